@@ -18,7 +18,7 @@ const VERBS = new Map([
   ['restore', 'put back'],
 ]);
 /** Past tenses that are not formed by simply adding "ed". */
-const PAST = new Map(
+const IRREGULAR_PAST_TENSES = new Map(
   Object.entries({
     read: 'read',
     put: 'put',
@@ -33,7 +33,7 @@ const PAST = new Map(
   }),
 );
 /** Path segments that name an action on the object. */
-const ACTS = new Set([
+const ACTION_SEGMENTS = new Set([
   ...['acknowledge', 'apply', 'approve', 'close', 'destroy', 'erase', 'export', 'finish', 'import', 'move'],
   ...['plan', 'pull', 'purge', 'rename', 'replace', 'restore', 'reveal', 'rewrap', 'rotate', 'run', 'seal'],
   ...['search', 'unseal'],
@@ -115,16 +115,16 @@ const PHRASES = new Map(
 );
 
 /** Phrases for results that say more than the request does. */
-const CLOSINGS = new Map([
+const RESULT_PHRASES = new Map([
   ['rejected', 'reject proposal *'],
   ['withdrawn', 'withdraw proposal *'],
 ]);
 /** Records that report on the log itself, by verb. Their error status doesn't mean that the action failed. */
-const REPORTS = new Map([
+const LOG_REPORT_PHRASES = new Map([
   ['gap', 'recorded a gap in the audit log'],
   ['suppress', 'counted refused requests without recording each one'],
 ]);
-const CAUSES: ReadonlyMap<string, string> = new Map<ErrorReason, string>([
+const CAUSE_PHRASES: ReadonlyMap<string, string> = new Map<ErrorReason, string>([
   ['breaks_certificates', 'it would break a certificate'],
   ['breaks_references', 'it would break a reference'],
   ['breaks_schema', 'it would break a schema'],
@@ -133,14 +133,14 @@ const CAUSES: ReadonlyMap<string, string> = new Map<ErrorReason, string>([
   ['outdated', 'the proposal is outdated'],
 ]);
 /** A pillar's record names its collection, but gives only the type of any other target. */
-const TARGETS = new Map([
+const TARGET_LABELS = new Map([
   ['root', 'base'],
   ['collection', 'a collection'],
   ['minion', 'a minion'],
   ['task', 'a task'],
   ['task_tpl', 'a task template'],
 ]);
-const WRITES = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
+const WRITE_VERBS = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
 
 /** Describes a record in one line, with the ID of its proposal. */
 export function tellAction(record: AuditAction): string {
@@ -155,32 +155,36 @@ export function tellAction(record: AuditAction): string {
 }
 
 /** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */
-export function describeAction(found: AuditAction): AuditSentence {
-  const record = withoutProposalId(found);
+export function describeAction(rawRecord: AuditAction): AuditSentence {
+  const record = withoutProposalId(rawRecord);
   const { name, uri, resource, notes, facts } = record;
-  const report = REPORTS.get(record.verb);
+  const report = LOG_REPORT_PHRASES.get(record.verb);
   if (report !== undefined) return { deed: report, object: '', where: '', rest: name && ` (${name})` };
-  const phrase = phraseOf(record);
+  const phrase = buildActionPhrase(record);
   const [verb = '', ...words] = phrase.split(' ').filter((word) => word !== '*');
-  const deed = [tellVerb(verb, record), ...words].join(' ');
+  const action = [conjugateVerb(verb, record), ...words].join(' ');
   const summary = resource === 'review' ? '' : (notes?.summary ?? '');
   // After a bare verb, the summary is the object: "put back 1 pillar of collection web".
-  const detail = summary && (phrase === actOf(record) ? ` ${summary}` : ` (${summary})`);
-  const rest = `${detail}${tellObstacle(record)}`;
-  if (facts?.move !== undefined) return { deed, ...describeMove(facts.move.from, facts.move.to), rest };
+  const detail = summary && (phrase === getActionVerb(record) ? ` ${summary}` : ` (${summary})`);
+  const rest = `${detail}${describeObstacle(record)}`;
+  if (facts?.move !== undefined)
+    return { deed: action, ...describeMove(facts.move.from, facts.move.to), rest };
   const object = phrase.endsWith('*') ? (resource === '' ? uri : name) : '';
-  const place = placeOf(record);
-  return { deed, object, where: place && ` in ${place}`, rest };
+  const location = describeLocation(record);
+  return { deed: action, object, where: location && ` in ${location}`, rest };
 }
 
-type Place = { name: string; pillarenv: string };
+type PillarLocation = { name: string; pillarenv: string };
 
 /** Names both ends of a move or a rename: "motd", " from db to web". */
-export function describeMove(from: Place, to: Place): Pick<AuditSentence, 'object' | 'where'> {
+export function describeMove(
+  from: PillarLocation,
+  to: PillarLocation,
+): Pick<AuditSentence, 'object' | 'where'> {
   const [name, scope] = [showName(to.name), nameScope(to.pillarenv)];
   if (from.pillarenv === to.pillarenv) return { object: from.name, where: ` to ${name} in ${scope}` };
-  const as = from.name === to.name ? '' : ` as ${name}`;
-  return { object: from.name, where: ` from ${nameScope(from.pillarenv)} to ${scope}${as}` };
+  const renameSuffix = from.name === to.name ? '' : ` as ${name}`;
+  return { object: from.name, where: ` from ${nameScope(from.pillarenv)} to ${scope}${renameSuffix}` };
 }
 
 /** Shortens a pillarenv to the ID of its collection or minion. */
@@ -194,87 +198,91 @@ export function nameScope(pillarenv: string): string {
 export function withoutProposalId<T extends AuditAction & { uid?: string }>(record: T): T {
   const { name, uid = '', outcome } = record;
   if (outcome?.result !== 'proposed') return record;
-  const own = (id: string) => (id === outcome.proposal ? '' : id);
-  return { ...record, name: own(name), uid: own(uid) };
+  const clearIfProposalId = (id: string) => (id === outcome.proposal ? '' : id);
+  return { ...record, name: clearIfProposalId(name), uid: clearIfProposalId(uid) };
 }
 
-function placeOf({ resource, namespace = '', uri, notes, facts }: AuditAction): string {
+function describeLocation({ resource, namespace = '', uri, notes, facts }: AuditAction): string {
   if (resource.split('/')[0] !== 'pillars') return namespace;
   if (facts?.environment !== undefined) return `environment ${facts.environment}`;
   // The records of crypto-kms don't name the environment.
   if (namespace === 'root' && uri.startsWith('nats:')) return 'base or another environment';
-  return notes?.minion || (TARGETS.get(namespace) ?? nameScope(namespace));
+  return notes?.minion || (TARGET_LABELS.get(namespace) ?? nameScope(namespace));
 }
 
 /** Says why the action didn't happen. */
-function tellObstacle({ status, reason = '', outcome, facts }: AuditAction): string {
+function describeObstacle({ status, reason = '', outcome, facts }: AuditAction): string {
   if (outcome?.result === 'held') return ', which needs approval';
   if (status < 400) return '';
   const emergency = facts?.is_emergency ? ' in an emergency' : '';
-  const cause = CAUSES.get(facts?.cause ?? '') ?? (status === 403 ? '' : reason.replaceAll('_', ' '));
+  const cause = CAUSE_PHRASES.get(facts?.cause ?? '') ?? (status === 403 ? '' : reason.replaceAll('_', ' '));
   return `${emergency}${cause && `: ${cause}`}`;
 }
 
 /** Says whether the action happened. */
-function tellVerb(verb: string, record: AuditAction): string {
+function conjugateVerb(verb: string, record: AuditAction): string {
   const { kind, resource, status, uri, outcome } = record;
   if (kind === 'refused') return `was not allowed to ${verb}`;
   if (outcome?.result === 'held') return `tried to ${verb}`;
   if (kind === 'failed' || status >= 400) return `failed to ${verb}`;
   if (status === 0) return `asked to ${verb}`;
   // A write over HTTP counts as a read only if it was a dry run.
-  if (kind === 'read' && WRITES.has(record.verb) && uri.startsWith('/'))
+  if (kind === 'read' && WRITE_VERBS.has(record.verb) && uri.startsWith('/'))
     return `previewed a request to ${verb}`;
   if (outcome?.result === 'proposed') return `proposed to ${verb}`;
-  if (outcome?.result !== 'applied') return pastOf(verb);
+  if (outcome?.result !== 'applied') return toPastTense(verb);
   return resource.startsWith('proposals')
     ? `applied ${outcome.author}'s`
     : `applied ${outcome.author}'s proposal to ${verb}`;
 }
 
 /** Returns the action in its base form, as it would follow "failed to". */
-function phraseOf(record: AuditAction): string {
+function buildActionPhrase(record: AuditAction): string {
   const { verb, name, kind, notes, outcome, facts } = record;
   const { from, to } = facts?.move ?? {};
   if (from && to) return from.pillarenv === to.pillarenv ? 'rename *' : 'move *';
   if (facts?.is_restore) return 'put back *';
-  const closing = CLOSINGS.get(outcome?.result ?? '');
-  if (closing !== undefined) return closing;
+  const resultPhrase = RESULT_PHRASES.get(outcome?.result ?? '');
+  if (resultPhrase !== undefined) return resultPhrase;
   if (record.resource === 'review' && notes?.summary)
     return notes.summary === 'enabled' ? 'enable reviews' : 'disable reviews';
-  const [resource = '', part] = record.resource.split('/');
+  const [resource = '', subresource] = record.resource.split('/');
   // An import's record includes the minion's name. For a direct request, the name is at most the last path segment.
   if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))
-    return `${actOf(record)} the inventory of *`;
+    return `${getActionVerb(record)} the inventory of *`;
   // crypto-kms records its part of `create keys/undestroy` with the verb `key.undestroy`.
-  const phrase = PHRASES.get(`${verb === `key.${part}` ? 'create' : verb} ${record.resource}`);
+  const phrase = PHRASES.get(`${verb === `key.${subresource}` ? 'create' : verb} ${record.resource}`);
   if (phrase !== undefined) return phrase;
-  const act = actOf(record);
-  if (resource === '') return `${act} *`;
-  const owned = part === undefined || ACTS.has(part) || part === verb ? '' : `the ${nounOf(part)} of `;
-  if (name !== '') return `${act} ${owned}${resource === 'pillars' ? '' : `${singular(nounOf(resource))} `}*`;
-  if (kind === 'change' && notes?.summary && part !== undefined) return act;
-  return `${act} ${owned}${act === 'create' ? withArticle(singular(nounOf(resource))) : nounOf(resource)}`;
+  const action = getActionVerb(record);
+  if (resource === '') return `${action} *`;
+  const subresourcePrefix =
+    subresource === undefined || ACTION_SEGMENTS.has(subresource) || subresource === verb
+      ? ''
+      : `the ${toReadableNoun(subresource)} of `;
+  if (name !== '')
+    return `${action} ${subresourcePrefix}${resource === 'pillars' ? '' : `${toSingular(toReadableNoun(resource))} `}*`;
+  if (kind === 'change' && notes?.summary && subresource !== undefined) return action;
+  return `${action} ${subresourcePrefix}${action === 'create' ? withArticle(toSingular(toReadableNoun(resource))) : toReadableNoun(resource)}`;
 }
 
-function actOf({ verb, resource, status }: AuditAction): string {
-  const [, part = ''] = resource.split('/');
+function getActionVerb({ verb, resource, status }: AuditAction): string {
+  const [, subresource = ''] = resource.split('/');
   // crypto-kms puts the kind of object before its verbs: `key.rotate`.
-  const asked = status === 201 ? 'create' : (verb.split('.').at(-1) ?? verb);
-  const isAct = ACTS.has(part) && !(part === 'rewrap' && verb === 'get');
-  const word = isAct ? part : asked;
+  const requestVerb = status === 201 ? 'create' : (verb.split('.').at(-1) ?? verb);
+  const isAction = ACTION_SEGMENTS.has(subresource) && !(subresource === 'rewrap' && verb === 'get');
+  const word = isAction ? subresource : requestVerb;
   return VERBS.get(word) ?? word;
 }
 
-function pastOf(verb: string): string {
-  return PAST.get(verb) ?? `${verb.replace(/e$/u, '').replace(/(?<![aeiou])y$/u, 'i')}ed`;
+function toPastTense(verb: string): string {
+  return IRREGULAR_PAST_TENSES.get(verb) ?? `${verb.replace(/e$/u, '').replace(/(?<![aeiou])y$/u, 'i')}ed`;
 }
 
-function nounOf(word: string): string {
+function toReadableNoun(word: string): string {
   return NOUNS.get(word) ?? word;
 }
 
-function singular(noun: string): string {
+function toSingular(noun: string): string {
   return noun.replace(/ies$/u, 'y').replace(/(?<=ss)es$|(?<!s)s$/u, '');
 }
 

@@ -6,7 +6,7 @@ const FORCE_ADVICE =
 
 type Rule = [pattern: RegExp, read: (groups: string[], message: string) => Reasoned];
 
-const withoutForce = (message: string) => ({ summary: message.replace(FORCE_ADVICE, '') });
+const stripForceAdvice = (message: string) => ({ summary: message.replace(FORCE_ADVICE, '') });
 
 const RULES: readonly Rule[] = [
   [
@@ -15,13 +15,13 @@ const RULES: readonly Rule[] = [
   ],
   [
     /^this would break references/u,
-    (_, text) => ({ reason: 'breaks_references', details: withoutForce(text) }),
+    (_, text) => ({ reason: 'breaks_references', details: stripForceAdvice(text) }),
   ],
   [
     /To write anyway, add --force/u,
-    (_, text) => ({ reason: 'breaks_certificates', details: withoutForce(text) }),
+    (_, text) => ({ reason: 'breaks_certificates', details: stripForceAdvice(text) }),
   ],
-  [/\. --force skips /u, (_, text) => ({ reason: 'check_timed_out', details: withoutForce(text) })],
+  [/\. --force skips /u, (_, text) => ({ reason: 'check_timed_out', details: stripForceAdvice(text) })],
   [
     /^this needs the permission (\S+)( here)? \(roles: /u,
     ([permission = '', here]) => ({

@@ -6,25 +6,25 @@ import { test } from 'node:test';
 import { createApiClient } from './api-client.ts';
 
 test('a streamed request outlasts the default timeout of fetch', async (t) => {
-  const mayAnswer = Promise.withResolvers<void>();
+  const responseGate = Promise.withResolvers<void>();
   await using server = createServer((request, response) => {
     request.resume();
-    void mayAnswer.promise.then(() => response.end('late'));
+    void responseGate.promise.then(() => response.end('late'));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   // Load the default dispatcher, so that its five-minute timeout can be shortened.
   await fetch('data:,');
   const Agent = Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.1')).constructor;
-  const hasty = new Agent({ headersTimeout: 100 });
-  t.after(() => hasty.destroy());
+  const shortTimeoutAgent = new Agent({ headersTimeout: 100 });
+  t.after(() => shortTimeoutAgent.destroy());
   for (const version of [1, 2])
-    Reflect.set(globalThis, Symbol.for(`undici.globalDispatcher.${version}`), hasty);
+    Reflect.set(globalThis, Symbol.for(`undici.globalDispatcher.${version}`), shortTimeoutAgent);
 
   const api = createApiClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'token');
   const streamed = api.stream('POST', '/import', { body: new Blob(['{}']).stream() });
   await once(server, 'request');
   // This request started later, so the streamed one would already have failed if it had the same timeout.
   await assert.rejects(api.send('GET', '/pillars'), { code: 'unavailable' });
-  mayAnswer.resolve();
+  responseGate.resolve();
   assert.equal(await (await streamed).text(), 'late');
 });

@@ -1,13 +1,13 @@
 type Dispatcher = NonNullable<RequestInit['dispatcher']>;
 
 /** Matches the timeout of the proxy that `colonnade deploy` installs. */
-const ANSWER_MS = 3_600_000;
+const RESPONSE_TIMEOUT_MS = 3_600_000;
 
 /**
  * Returns the dispatcher that `fetch` uses by default, with its proxy settings. Older versions of Node.js define only
  * the first symbol.
  */
-function defaultDispatcher(): Dispatcher {
+function getDefaultDispatcher(): Dispatcher {
   const find = (version: number) => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
   return find(2) ?? find(1);
 }
@@ -18,5 +18,5 @@ function defaultDispatcher(): Dispatcher {
  */
 export const LONG_TIMEOUT_DISPATCHER = {
   dispatch: (options, handler) =>
-    defaultDispatcher().dispatch({ ...options, headersTimeout: ANSWER_MS }, handler),
+    getDefaultDispatcher().dispatch({ ...options, headersTimeout: RESPONSE_TIMEOUT_MS }, handler),
 } as Dispatcher;

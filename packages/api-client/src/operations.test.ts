@@ -12,8 +12,8 @@ test('escapes parameters and omits undefined query fields', () => {
 test('preserves the exact numbers and key order of a value', () => {
   const text = '{"z":9223372036854775807,"2":1.0,"1":1}';
   const body = { tgt_type: 'root', name: 'n', value: parseValue(text), is_secret: undefined } as const;
-  const sent = toHttpRequest('POST /pillars', { body }).body;
-  assert.equal(orderedText(sent ?? null), `{"tgt_type":"root","name":"n","value":${text}}`);
+  const sentBody = toHttpRequest('POST /pillars', { body }).body;
+  assert.equal(orderedText(sentBody ?? null), `{"tgt_type":"root","name":"n","value":${text}}`);
 });
 
 test('throws if a path parameter is missing', () => {

@@ -4,14 +4,14 @@ import type { OPERATIONS, OperationName } from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value/json';
 import type { z } from 'zod';
 
-export type OperationOf<Name extends OperationName> = ByName[Name];
-type ByName = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
+export type OperationOf<Name extends OperationName> = OperationMap[Name];
+type OperationMap = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
 
-export type Params<Name extends OperationName> = z.output<ByName[Name]['params']>;
-export type Query<Name extends OperationName> = z.input<ByName[Name]['query']>;
-export type Body<Name extends OperationName> = z.input<ByName[Name]['body']>;
+export type Params<Name extends OperationName> = z.output<OperationMap[Name]['params']>;
+export type Query<Name extends OperationName> = z.input<OperationMap[Name]['query']>;
+export type Body<Name extends OperationName> = z.input<OperationMap[Name]['body']>;
 /** A response exactly as it was sent: integers are bigints, and keys keep their order. */
-export type Answer<Name extends OperationName> = z.input<ByName[Name]['answer']>;
+export type Answer<Name extends OperationName> = z.input<OperationMap[Name]['answer']>;
 /** One item of a list response. */
 export type Item<Name extends OperationName> = Answer<Name> extends { items: (infer One)[] } ? One : never;
 

@@ -17,13 +17,13 @@ import { outlineOf } from '@colonnade/value/outline';
 /** `!` marks a problem, `-` a removal, and `*` a note. */
 type RemarkRow = { kind: 'remark'; sign: '!' | '-' | '*' | ''; text: string };
 /** A changed record. `sides` holds its values as outlines. */
-export type RecordRow = { kind: 'record'; change: Change; sides: Sides };
+export type RecordRow = { kind: 'record'; change: ReviewChange; sides: Sides };
 /** The change to one path, for some minions. A row without `sides` is a fault, which `remark` describes. */
 export type EffectRow = {
   kind: 'effect';
   path: string;
   env?: string | undefined;
-  who: Who;
+  who: AffectedMinions;
   sides?: Sides;
   remark?: string | undefined;
 };
@@ -40,30 +40,33 @@ export type ReviewSection = {
   isAlarming?: boolean;
 };
 
-type Who = Pick<Effects['changes'][number], 'count' | 'minions' | 'new_minion'> & Coverage;
+type AffectedMinions = Pick<Effects['changes'][number], 'count' | 'minions' | 'new_minion'> & Coverage;
 /** A closed proposal keeps only the names of its changes. */
-type Change = ProposalView['changes'][number] & Partial<ChangeRow>;
-type Problem = string | (Plan['problems'][number] & { file?: string | undefined });
-type Written = NonNullable<ProposalView['written']>;
+type ReviewChange = ProposalView['changes'][number] & Partial<ChangeRow>;
+type ReviewProblem = string | (Plan['problems'][number] & { file?: string | undefined });
+type WrittenChanges = NonNullable<ProposalView['written']>;
 
 /** A plan of files, the plan of a proposal, or a part of either. */
 export type Reviewed = Partial<Omit<Plan & ProposalPlan, 'problems' | 'changes'>> &
-  Partial<Pick<Written, 'skipped'>> & { problems?: readonly Problem[]; changes?: readonly Change[] };
+  Partial<Pick<WrittenChanges, 'skipped'>> & {
+    problems?: readonly ReviewProblem[];
+    changes?: readonly ReviewChange[];
+  };
 
 /** Doesn't compile while a field is left over, so that a new field can't be forgotten. */
-function leavesOut(_fields: Record<string, never>): void {}
+function assertNoFieldsLeft(_fields: Record<string, never>): void {}
 
-/** @param refusal the title for the reasons why it cannot be applied */
-export function reviewOf(reviewed: Reviewed, refusal = 'Refused'): ReviewSection[] {
-  const { problems = [], problems_more, skipped = [], changes = [], changes_more, ...others } = reviewed;
+/** @param refusalTitle the title for the reasons why it cannot be applied */
+export function reviewOf(input: Reviewed, refusalTitle = 'Refused'): ReviewSection[] {
+  const { problems = [], problems_more, skipped = [], changes = [], changes_more, ...otherFields } = input;
   const {
     effects,
-    newly_protected: entering,
+    newly_protected: newlyProtected,
     more_paths = [],
     outcome,
-    secrets: proposed = [],
-    ...last
-  } = others;
+    secrets: proposedSecrets = [],
+    ...remainingFields
+  } = otherFields;
   // The summary and the approvals show the last six, the notes repeat `misfits`, and the rows repeat `moves`.
   const {
     protections = [],
@@ -76,9 +79,9 @@ export function reviewOf(reviewed: Reviewed, refusal = 'Refused'): ReviewSection
     authors,
     needs,
     may,
-    ...unshown
-  } = last;
-  leavesOut(unshown);
+    ...unhandledFields
+  } = remainingFields;
+  assertNoFieldsLeft(unhandledFields);
   const {
     coverage,
     effects_more,
@@ -87,131 +90,146 @@ export function reviewOf(reviewed: Reviewed, refusal = 'Refused'): ReviewSection
     secrets_more,
     ...rest
   } = outcome ?? NO_OUTCOME;
-  const { needs: permissions = [], problem_fields, ...unshownOutcome } = rest;
-  leavesOut(unshownOutcome);
+  const { needs: permissions = [], problem_fields, ...unhandledOutcomeFields } = rest;
+  assertNoFieldsLeft(unhandledOutcomeFields);
 
-  const removed = secrets.filter(({ op }) => op === 'remove');
-  const kept = secrets.filter(({ op }) => op !== 'remove');
-  const listsMisfits = problems.some((one) => typeof one !== 'string' && one.code === 'schema');
+  const removedSecrets = secrets.filter(({ op }) => op === 'remove');
+  const keptSecrets = secrets.filter(({ op }) => op !== 'remove');
+  const hasSchemaProblems = problems.some(
+    (problem) => typeof problem !== 'string' && problem.code === 'schema',
+  );
   const alarms = [
-    section('refused', refusal, remarks('!', problems.map(describeProblem)), problems_more),
-    section(
+    buildSection('refused', refusalTitle, buildRemarkRows('!', problems.map(describeProblem)), problems_more),
+    buildSection(
       'broken',
       'Broken references: these minions would get no pillar at all',
-      brokenRows(effects, entering),
+      buildBrokenReferenceRows(effects, newlyProtected),
     ),
-    section('misfits', 'Schema violations', listsMisfits ? [] : misfitRows(effects)),
-    section('skipped', 'Skipped checks', remarks('!', skipped)),
-    section(
+    buildSection('misfits', 'Schema violations', hasSchemaProblems ? [] : buildViolationRows(effects)),
+    buildSection('skipped', 'Skipped checks', buildRemarkRows('!', skipped)),
+    buildSection(
       'removed',
       'Secrets that are removed',
-      details('-', removed),
-      kept.length === 0 ? secrets_more : 0,
+      buildDetailRows('-', removedSecrets),
+      keptSecrets.length === 0 ? secrets_more : 0,
     ),
-    section('warnings', 'Warnings', details('!', warnings)),
+    buildSection('warnings', 'Warnings', buildDetailRows('!', warnings)),
   ];
   return [
-    ...alarms.map((one) => ({ ...one, isAlarming: true })),
-    section('secrets', 'Secrets', details('*', kept), secrets_more),
-    section('changes', 'Changes', changes.map(recordRow), changes_more),
-    ...valueSections('effects', effects, outcome),
-    ...valueSections('entering', entering),
-    section('paths', 'More paths that change for protected minions', remarks('', more_paths)),
-    section(
+    ...alarms.map((section) => ({ ...section, isAlarming: true })),
+    buildSection('secrets', 'Secrets', buildDetailRows('*', keptSecrets), secrets_more),
+    buildSection('changes', 'Changes', changes.map(buildRecordRow), changes_more),
+    ...buildValueSections('effects', effects, outcome),
+    ...buildValueSections('entering', newlyProtected),
+    buildSection('paths', 'More paths that change for protected minions', buildRemarkRows('', more_paths)),
+    buildSection(
       'proposed',
       'Proposed secrets',
-      proposed.map((secret) => ({ kind: 'secret', secret })),
+      proposedSecrets.map((secret) => ({ kind: 'secret', secret })),
     ),
-    section(
+    buildSection(
       'permissions',
       'Permissions',
-      permissions.flatMap((one) => details(one.missing ? '!' : '*', [one])),
+      permissions.flatMap((permission) => buildDetailRows(permission.missing ? '!' : '*', [permission])),
     ),
-    section('protections', 'Protections', remarks('*', protections.map(describeProtection))),
-    section('notes', 'Notes', remarks('*', notes)),
+    buildSection('protections', 'Protections', buildRemarkRows('*', protections.map(describeProtection))),
+    buildSection('notes', 'Notes', buildRemarkRows('*', notes)),
   ].filter(({ rows }) => rows.length > 0);
 }
 
 /** Reviews what an applied proposal or an emergency wrote. */
-export function reviewOfWritten({ secrets, secrets_more, ...written }: Written): ReviewSection[] {
-  const { changes, changes_more, skipped, ...unshown } = written;
-  leavesOut(unshown);
+export function reviewOfWritten({ secrets, secrets_more, ...written }: WrittenChanges): ReviewSection[] {
+  const { changes, changes_more, skipped, ...unhandledFields } = written;
+  assertNoFieldsLeft(unhandledFields);
   return reviewOf({ changes, changes_more, skipped, outcome: { ...NO_OUTCOME, secrets, secrets_more } });
 }
 
 const NO_OUTCOME: PlanOutcome = { coverage: [] };
 
-function section(id: string, title: string, rows: ReviewRow[], more = 0): ReviewSection {
-  return { id, title, rows, more };
+function buildSection(id: string, title: string, rows: ReviewRow[], omittedCount = 0): ReviewSection {
+  return { id, title, rows, more: omittedCount };
 }
 
-function remarks(sign: RemarkRow['sign'], texts: readonly string[]): RemarkRow[] {
+function buildRemarkRows(sign: RemarkRow['sign'], texts: readonly string[]): RemarkRow[] {
   return texts.map((text) => ({ kind: 'remark', sign, text }));
 }
 
-function details(sign: RemarkRow['sign'], items: readonly { detail: string }[]): RemarkRow[] {
+function buildDetailRows(sign: RemarkRow['sign'], items: readonly { detail: string }[]): RemarkRow[] {
   return items.map(({ detail }) => ({ kind: 'remark', sign, text: detail }));
 }
 
-function describeProblem(problem: Problem): string {
+function describeProblem(problem: ReviewProblem): string {
   if (typeof problem === 'string') return problem;
   const { code, file, line, detail } = problem;
-  const place = file === undefined ? '' : `${file}${line === undefined ? '' : `:${line}`}: `;
-  return `${code === 'drift' || code === 'schema' ? `${code}: ` : ''}${place}${detail}`;
+  const location = file === undefined ? '' : `${file}${line === undefined ? '' : `:${line}`}: `;
+  return `${code === 'drift' || code === 'schema' ? `${code}: ` : ''}${location}${detail}`;
 }
 
 function describeProtection({ id, approvals, via }: NonNullable<Plan['protections']>[number]): string {
-  const unless = via === undefined ? '' : `, unless it is applied by the CI for ${via}`;
-  return `Protection ${id} needs ${quantity(approvals, 'approval')}${unless}.`;
+  const exception = via === undefined ? '' : `, unless it is applied by the CI for ${via}`;
+  return `Protection ${id} needs ${quantity(approvals, 'approval')}${exception}.`;
 }
 
-function recordRow(row: Change): RecordRow {
+function buildRecordRow(row: ReviewChange): RecordRow {
   const change = withProtectedMinions(row);
   const hasMarkers = change.kind === 'pillar' || change.kind === 'schema';
-  const read = (side: Value | undefined) => (side === undefined || hasMarkers ? side : outlineOf(side));
-  return { kind: 'record', change, sides: { before: read(change.before), after: read(change.after) } };
+  const toSideOutline = (side: Value | undefined) =>
+    side === undefined || hasMarkers ? side : outlineOf(side);
+  return {
+    kind: 'record',
+    change,
+    sides: { before: toSideOutline(change.before), after: toSideOutline(change.after) },
+  };
 }
 
 /** A minion that becomes protected may have had its broken reference before, so that only `entering` lists it. */
-function brokenRows(effects: Effects | undefined, entering: Effects | undefined): EffectRow[] {
-  const keysOf = ({ env, path, minions }: Effects['broken'][number]) =>
+function buildBrokenReferenceRows(
+  effects: Effects | undefined,
+  newlyProtected: Effects | undefined,
+): EffectRow[] {
+  const listRowKeys = ({ env, path, minions }: Effects['broken'][number]) =>
     minions.map((minion) => JSON.stringify([env, path, minion]));
-  const listed = new Set(effects?.broken.flatMap(keysOf));
-  const earlier = (entering?.broken ?? []).filter((row) => keysOf(row).some((key) => !listed.has(key)));
-  return [...(effects?.broken ?? []), ...earlier].map(({ path, env, reason, ...who }) => {
-    return { kind: 'effect', path, env, who, remark: reason };
+  const listedKeys = new Set(effects?.broken.flatMap(listRowKeys));
+  const preexistingRows = (newlyProtected?.broken ?? []).filter((row) =>
+    listRowKeys(row).some((key) => !listedKeys.has(key)),
+  );
+  return [...(effects?.broken ?? []), ...preexistingRows].map(({ path, env, reason, ...affected }) => {
+    return { kind: 'effect', path, env, who: affected, remark: reason };
   });
 }
 
-function misfitRows(effects: Effects | undefined): EffectRow[] {
-  return (effects?.misfits ?? []).map(({ name: _, path, env, reason, scope, ...who }) => {
-    return { kind: 'effect', path, env, who, remark: `${reason}, by the schema in ${scope}` };
+function buildViolationRows(effects: Effects | undefined): EffectRow[] {
+  return (effects?.misfits ?? []).map(({ name: _, path, env, reason, scope, ...affected }) => {
+    return { kind: 'effect', path, env, who: affected, remark: `${reason}, by the schema in ${scope}` };
   });
 }
 
 /** Lists removed values first, then secrets. */
-function valueSections(id: 'effects' | 'entering', effects: Effects | undefined, outcome?: PlanOutcome) {
+function buildValueSections(id: 'effects' | 'entering', effects: Effects | undefined, outcome?: PlanOutcome) {
   if (effects === undefined) return [];
   // Broken references and schema violations have sections of their own.
-  const { affected, changes, more, broken, misfits, ...unshown } = effects;
-  leavesOut(unshown);
+  const { affected, changes, more, broken, misfits, ...unhandledFields } = effects;
+  assertNoFieldsLeft(unhandledFields);
   const rank = ({ after, secret }: Effects['changes'][number]) => (after === undefined ? 0 : secret ? 1 : 2);
   const rows = changes
     .map((row, i) => ({ ...outcome?.coverage[i], ...row }))
     .sort((a, b) => rank(a) - rank(b))
-    .map(({ path, env, before, after, secret, ...who }): EffectRow => {
+    .map(({ path, env, before, after, secret, ...affectedMinions }): EffectRow => {
       const sides = { before: outlineOfEffect(before), after: outlineOfEffect(after) };
       // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
       const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
-      return { kind: 'effect', path, env, who, sides, remark };
+      return { kind: 'effect', path, env, who: affectedMinions, sides, remark };
     });
   const title =
     id === 'effects'
       ? `Effects on ${quantity(affected, 'minion')}`
       : `Pillars of ${quantity(affected, 'newly protected minion')}`;
-  const cut = outcome?.effects_more;
-  const count = cut === undefined ? '' : ` (${quantity(cut, 'pillar has', 'pillars have')} more changes)`;
-  return [section(id, more ? `${title}, not all shown${count}` : title, rows)];
+  const truncatedCount = outcome?.effects_more;
+  const count =
+    truncatedCount === undefined
+      ? ''
+      : ` (${quantity(truncatedCount, 'pillar has', 'pillars have')} more changes)`;
+  return [buildSection(id, more ? `${title}, not all shown${count}` : title, rows)];
 }
 
 function describeSecret(secret: string, after: Value = null): string {

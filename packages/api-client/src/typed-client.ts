@@ -59,14 +59,15 @@ export function createApi(
   options: ApiClientOptions & { review?: ReviewMode } = {},
 ): Api {
   const client = createApiClient(baseUrl, token, options);
-  const requestOf = <Name extends OperationName>(name: Name, request: Request<Name> = {}) => {
-    const way = options.review !== undefined && REVIEWABLE.has(name) ? REVIEW_QUERIES[options.review] : {};
+  const buildRequest = <Name extends OperationName>(name: Name, request: Request<Name> = {}) => {
+    const reviewQuery =
+      options.review !== undefined && REVIEWABLE.has(name) ? REVIEW_QUERIES[options.review] : {};
     return toHttpRequest(name, {
       ...request,
-      query: { ...(request.query as object), ...way } as Query<Name>,
+      query: { ...(request.query as object), ...reviewQuery } as Query<Name>,
     });
   };
-  const answerOf = <Name extends OperationName>(
+  const unwrapResponse = <Name extends OperationName>(
     name: Name,
     { status, value }: Pick<ApiAnswer, 'status' | 'value'>,
   ) => {
@@ -77,39 +78,39 @@ export function createApi(
   };
   const api: Api = {
     async call(name, request) {
-      const { method, path, body, headers } = requestOf(name, request);
-      return answerOf(name, await client.call(method, path, body, headers));
+      const { method, path, body, headers } = buildRequest(name, request);
+      return unwrapResponse(name, await client.call(method, path, body, headers));
     },
     async callWithJson(name, request) {
-      const { method, path, body, headers } = requestOf(name, request);
-      const whole = await client.call(method, path, body, headers);
-      return { answer: answerOf(name, whole), json: new TextDecoder().decode(whole.bytes) };
+      const { method, path, body, headers } = buildRequest(name, request);
+      const response = await client.call(method, path, body, headers);
+      return { answer: unwrapResponse(name, response), json: new TextDecoder().decode(response.bytes) };
     },
     async tryCall(name, request) {
-      const { method, path, body, headers } = requestOf(name, request);
-      const answer = await client.send(method, path, body, headers);
-      return answer.status < 400 ? answerOf(name, answer) : undefined;
+      const { method, path, body, headers } = buildRequest(name, request);
+      const response = await client.send(method, path, body, headers);
+      return response.status < 400 ? unwrapResponse(name, response) : undefined;
     },
     async readAll(name, filters) {
       type Page = { items: Item<typeof name>[]; next_cursor?: string | null };
-      const all: Page['items'] = [];
+      const items: Page['items'] = [];
       let cursor: string | undefined;
       do {
         const query = { ...(filters as object), limit: String(LIMITS.pageRows), cursor } as typeof filters;
         const page = (await api.call(name, { query })) as Page;
-        all.push(...page.items);
+        items.push(...page.items);
         cursor = page.next_cursor ?? undefined;
       } while (cursor !== undefined);
-      return all;
+      return items;
     },
     stream(name, { body, ...request } = {}) {
-      const { method, path, headers } = requestOf(name, request);
+      const { method, path, headers } = buildRequest(name, request);
       return client.stream(method, path, { body, headers });
     },
     async upload(name, request) {
       const response = await api.stream(name, request);
       const value = parseValue(new Uint8Array(await response.arrayBuffer()));
-      return answerOf(name, { status: response.status, value });
+      return unwrapResponse(name, { status: response.status, value });
     },
   };
   return api;

@@ -5,7 +5,7 @@ import { createGunzip } from 'node:zlib';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type JournalHeader, type JournalRecord, parseHeader, parseRecord } from './journal.ts';
 
-const STAMP = '\\d{4}-\\d{2}-\\d{2}T\\d{2}-\\d{2}-\\d{2}\\.\\d{3}';
+const TIMESTAMP_PATTERN = '\\d{4}-\\d{2}-\\d{2}T\\d{2}-\\d{2}-\\d{2}\\.\\d{3}';
 
 /**
  * The file names of a log: `audit.log`, its journal, and lumberjack-style rotated files such as
@@ -15,25 +15,28 @@ export function namesOf(logPath: string) {
   const dir = path.dirname(logPath);
   const extension = path.extname(logPath);
   const stem = path.basename(logPath, extension);
-  const escaped = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/gu, '\\$&');
-  const rotated = new RegExp(`^${escaped(stem)}-(${STAMP})${escaped(extension)}(\\.gz)?(\\.chain)?$`, 'u');
-  const journalOf = (file: string) => `${file}.chain`;
+  const escapeRegExp = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/gu, '\\$&');
+  const rotatedPattern = new RegExp(
+    `^${escapeRegExp(stem)}-(${TIMESTAMP_PATTERN})${escapeRegExp(extension)}(\\.gz)?(\\.chain)?$`,
+    'u',
+  );
+  const getJournalPath = (file: string) => `${file}.chain`;
   return {
     dir,
-    journal: journalOf(logPath),
+    journal: getJournalPath(logPath),
     lock: `${logPath}.lock`,
     times: `${logPath}.times`,
-    journalOf,
+    journalOf: getJournalPath,
     rotatedAt: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
     /** Lists the rotated logs and journals, grouped by timestamp, oldest first. */
     async list(): Promise<Rotated[]> {
       const byStamp = new Map<string, Rotated>();
       for (const name of await readdir(dir)) {
-        const [, stamp, gz, chain] = rotated.exec(name) ?? [];
+        const [, stamp, gz, chain] = rotatedPattern.exec(name) ?? [];
         if (stamp === undefined) continue;
-        const one = byStamp.get(stamp) ?? { stamp, log: undefined, gz: undefined, journal: undefined };
+        const rotatedLog = byStamp.get(stamp) ?? { stamp, log: undefined, gz: undefined, journal: undefined };
         const kind = chain !== undefined ? 'journal' : gz !== undefined ? 'gz' : 'log';
-        byStamp.set(stamp, { ...one, [kind]: path.join(dir, name) });
+        byStamp.set(stamp, { ...rotatedLog, [kind]: path.join(dir, name) });
       }
       return [...byStamp.values()].sort((a, b) => (a.stamp < b.stamp ? -1 : 1));
     },
@@ -71,22 +74,28 @@ export type LogPart = { name: string; log: string | undefined; journal: string |
  */
 export async function listLogParts(logPath: string): Promise<LogPart[]> {
   const names = namesOf(logPath);
-  const here = (file: string) => (existsSync(file) ? file : undefined);
-  const rotated = await names.list().catch((thrown: NodeJS.ErrnoException) => {
-    if (thrown.code !== 'ENOENT' && thrown.code !== 'ENOTDIR') throw thrown;
-    throw new ColonnadeError('not_found', `there is no folder ${names.dir}`, { cause: thrown });
+  const keepIfExists = (file: string) => (existsSync(file) ? file : undefined);
+  const rotated = await names.list().catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
+    throw new ColonnadeError('not_found', `there is no folder ${names.dir}`, { cause: error });
   });
   const parts = rotated.map(({ stamp, log, gz, journal }) => ({
     name: path.basename(names.rotatedAt(stamp)),
     log: log ?? gz,
     journal,
   }));
-  const written = { name: path.basename(logPath), log: here(logPath), journal: here(names.journal) };
+  const activePart = {
+    name: path.basename(logPath),
+    log: keepIfExists(logPath),
+    journal: keepIfExists(names.journal),
+  };
   const newest = parts.at(-1);
   // Rotation renames the journal first, so for a moment the log still has its old name.
-  const half = newest?.journal !== undefined && newest.log === undefined && written.journal === undefined;
-  if (half && written.log !== undefined) return [...parts.slice(0, -1), { ...newest, log: written.log }];
-  return [...parts, written];
+  const isMidRotation =
+    newest?.journal !== undefined && newest.log === undefined && activePart.journal === undefined;
+  if (isMidRotation && activePart.log !== undefined)
+    return [...parts.slice(0, -1), { ...newest, log: activePart.log }];
+  return [...parts, activePart];
 }
 
 /**
@@ -102,12 +111,12 @@ export async function listReadable(logPath: string): Promise<(LogPart & { log: s
 }
 
 /** Whether a read failed because the file no longer exists or is a damaged .gz. */
-export function isUnreadable(thrown: unknown): boolean {
-  const { code } = thrown as NodeJS.ErrnoException;
+export function isUnreadable(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
   return code === 'ENOENT' || code === 'EISDIR' || code === 'not_found' || code?.startsWith('Z_') === true;
 }
 
-const LINE_END = 0x0a;
+const NEWLINE = 0x0a;
 
 /** A line without its newline. `ended` is false if the file's last line has no newline. */
 export type RawLine = { bytes: Buffer; ended: boolean };
@@ -124,10 +133,10 @@ export async function* readChunks(file: string, from = 0): AsyncGenerator<Buffer
   raw.on('error', (error) => gunzip?.destroy(error));
   try {
     yield* (gunzip ?? raw) as AsyncIterable<Buffer>;
-  } catch (thrown) {
-    if (!isUnreadable(thrown)) throw thrown;
-    const why = thrown instanceof Error ? thrown.message : String(thrown);
-    throw new ColonnadeError('not_found', `${file} cannot be read completely: ${why}`, { cause: thrown });
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new ColonnadeError('not_found', `${file} cannot be read completely: ${reason}`, { cause: error });
   } finally {
     // If the caller stops early, only the last stream of the pipe is destroyed automatically.
     raw.destroy();
@@ -137,18 +146,21 @@ export async function* readChunks(file: string, from = 0): AsyncGenerator<Buffer
 /** Like readChunks, but yields lines. */
 export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawLine> {
   // The chunks of the current, incomplete line.
-  let open: Buffer[] = [];
-  for await (const part of readChunks(file, from)) {
+  let pendingChunks: Buffer[] = [];
+  for await (const chunk of readChunks(file, from)) {
     let start = 0;
-    for (let end = part.indexOf(LINE_END); end >= 0; end = part.indexOf(LINE_END, start)) {
-      const last = part.subarray(start, end);
-      yield { bytes: open.length === 0 ? last : Buffer.concat([...open, last]), ended: true };
-      open = [];
+    for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, start)) {
+      const last = chunk.subarray(start, end);
+      yield {
+        bytes: pendingChunks.length === 0 ? last : Buffer.concat([...pendingChunks, last]),
+        ended: true,
+      };
+      pendingChunks = [];
       start = end + 1;
     }
-    if (start < part.length) open.push(part.subarray(start));
+    if (start < chunk.length) pendingChunks.push(chunk.subarray(start));
   }
-  if (open.length > 0) yield { bytes: Buffer.concat(open), ended: false };
+  if (pendingChunks.length > 0) yield { bytes: Buffer.concat(pendingChunks), ended: false };
 }
 
 /**
@@ -165,11 +177,11 @@ export async function openJournal(
   const { value: first } = await lines.next();
   const header = tryHeader(first);
   if (header === undefined || from !== undefined) await lines.return(undefined);
-  const records = async function* () {
+  const readRecords = async function* () {
     const rest = from === undefined ? lines : readRawLines(journal, from);
     for await (const { bytes, ended } of rest) if (ended) yield parseRecord(bytes.toString('latin1'));
   };
-  return { header, records: records() };
+  return { header, records: readRecords() };
 }
 
 /** Parses a journal's first line, or returns undefined if it is not a header. */

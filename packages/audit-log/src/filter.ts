@@ -14,7 +14,7 @@ import { type ParsedEvent, type ReadEvent, readEvent } from './read-message.ts';
  */
 export type EventFilter = (event: ParsedEvent) => AuditLevel;
 
-type Read = Extract<ReadEvent, { ok: true }>;
+type ValidEvent = Extract<ReadEvent, { ok: true }>;
 
 /** The nesting limit, which must allow for Kubernetes objects in bodies. */
 const MAX_DEPTH = 512;
@@ -36,18 +36,20 @@ export function filterBy(policy: PolicyEvaluator): EventFilter {
  * Returns the event as the backend should receive it, or undefined to drop it. The bytes change only if the level is
  * lowered.
  */
-export function applyFilter(read: Read, filter: EventFilter | undefined): Read | undefined {
-  if (filter === undefined) return read;
-  const level = filter(read.event);
+export function applyFilter(parsed: ValidEvent, filter: EventFilter | undefined): ValidEvent | undefined {
+  if (filter === undefined) return parsed;
+  const level = filter(parsed.event);
   if (level === 'None') return undefined;
-  return isAtLeast(level, read.event.level as AuditLevel) ? read : lower(read, level);
+  return isAtLeast(level, parsed.event.level as AuditLevel) ? parsed : lowerLevel(parsed, level);
 }
 
-function lower(read: Read, level: AuditLevel): Read {
-  const event = parseValue(read.bytes, { maxDepth: MAX_DEPTH }) as ValueObject;
+function lowerLevel(parsed: ValidEvent, level: AuditLevel): ValidEvent {
+  const event = parseValue(parsed.bytes, { maxDepth: MAX_DEPTH }) as ValueObject;
   const { responseObject: _response, ...withRequest } = event;
-  const { requestObject: _request, ...bare } = withRequest;
-  const lowered = readEvent(canonicalBytes({ ...(level === 'Request' ? withRequest : bare), level }));
+  const { requestObject: _request, ...withoutBodies } = withRequest;
+  const lowered = readEvent(
+    canonicalBytes({ ...(level === 'Request' ? withRequest : withoutBodies), level }),
+  );
   // This cannot happen, because removing the bodies from a valid event leaves a valid event.
   if (!lowered.ok)
     throw new Error(`an event is not valid after its audit level was lowered: ${lowered.detail}`);
@@ -55,31 +57,31 @@ function lower(read: Read, level: AuditLevel): Read {
 }
 
 function hasFloor({ annotations }: ParsedEvent): boolean {
-  return textOf(annotations, AUDIT_FLOOR) === 'true';
+  return getStringField(annotations, AUDIT_FLOOR) === 'true';
 }
 
 /** Extracts the attributes that a Kubernetes audit policy matches on. */
 export function attributesOf(event: ParsedEvent): AuditAttributes {
   const { objectRef, user } = event;
-  const resource = textOf(objectRef, 'resource');
+  const resource = getStringField(objectRef, 'resource');
   const groups = (user as { groups?: unknown } | undefined)?.groups;
   return {
     user: {
-      name: textOf(user, 'username'),
+      name: getStringField(user, 'username'),
       groups: Array.isArray(groups) ? groups.filter((group) => typeof group === 'string') : [],
     },
-    verb: textOf(event, 'verb'),
+    verb: getStringField(event, 'verb'),
     isResource: resource !== '',
-    apiGroup: textOf(objectRef, 'apiGroup'),
+    apiGroup: getStringField(objectRef, 'apiGroup'),
     resource,
-    subresource: textOf(objectRef, 'subresource'),
-    namespace: textOf(objectRef, 'namespace'),
-    name: textOf(objectRef, 'name'),
-    path: textOf(event, 'requestURI').split(/[?#]/u, 1)[0] ?? '',
+    subresource: getStringField(objectRef, 'subresource'),
+    namespace: getStringField(objectRef, 'namespace'),
+    name: getStringField(objectRef, 'name'),
+    path: getStringField(event, 'requestURI').split(/[?#]/u, 1)[0] ?? '',
   };
 }
 
-function textOf(object: unknown, key: string): string {
+function getStringField(object: unknown, key: string): string {
   const text = typeof object === 'object' && object !== null ? (object as Record<string, unknown>)[key] : '';
   return typeof text === 'string' ? text : '';
 }

@@ -10,7 +10,7 @@ test('searching by user finds their own requests and requests that impersonate t
     { user: { username: 'admin' } },
     {},
   ] as unknown as ParsedEvent[];
-  const found = (user: string) => events.map(createMatcher({ user }));
-  assert.deepEqual(found('jane'), [true, true, false, false]);
-  assert.deepEqual(found('admin'), [false, true, true, false]);
+  const matchUser = (user: string) => events.map(createMatcher({ user }));
+  assert.deepEqual(matchUser('jane'), [true, true, false, false]);
+  assert.deepEqual(matchUser('admin'), [false, true, true, false]);
 });

@@ -43,38 +43,39 @@ export async function* findEvents(
   { range, writtenSinceMs, onSkipped = () => {} }: FindOptions = {},
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
   const matches = createMatcher(query);
-  const sinceMs = timeOf(query.since);
+  const sinceMs = parseOptionalTime(query.since);
   const parts = await listReadable(logPath);
-  const latest = sinceMs === undefined ? {} : await readLatestTimes(namesOf(logPath));
+  const latestTimes = sinceMs === undefined ? {} : await readLatestTimes(namesOf(logPath));
   for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-    if (sinceMs !== undefined && (await isOlder(part, latest, sinceMs))) continue;
-    const old = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
-    if (old === 'all') continue;
-    for await (const { record, bytes } of readVouched(part, onSkipped, old)) {
-      if (range !== undefined && !isWithin(record, range)) continue;
-      const read = readEvent(bytes);
-      if (read.ok && matches(read.event)) yield { file: part.name, line: read.text, event: read.event };
+    if (sinceMs !== undefined && (await isOlder(part, latestTimes, sinceMs))) continue;
+    const oldLines = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
+    if (oldLines === 'all') continue;
+    for await (const { record, bytes } of readVouched(part, onSkipped, oldLines)) {
+      if (range !== undefined && !isInRange(record, range)) continue;
+      const parsed = readEvent(bytes);
+      if (parsed.ok && matches(parsed.event))
+        yield { file: part.name, line: parsed.text, event: parsed.event };
     }
   }
 }
 
 /** Whether a record is in the range. Gap records never are, because they did not come from the stream. */
-function isWithin({ kind, seq }: JournalRecord, { from, to }: SequenceRange): boolean {
+function isInRange({ kind, seq }: JournalRecord, { from, to }: SequenceRange): boolean {
   return kind !== 'g' && seq >= from && seq <= to;
 }
 
 export function createMatcher(query: Query): (event: ParsedEvent) => boolean {
-  const [since, until] = [timeOf(query.since), timeOf(query.until)];
+  const [since, until] = [parseOptionalTime(query.since), parseOptionalTime(query.until)];
   const { auditID, user, verb, resource, namespace, name } = query;
   return (event) => {
     const object = (event.objectRef ?? {}) as Record<string, unknown>;
-    const notes = (event.annotations ?? {}) as Record<string, unknown>;
+    const annotations = (event.annotations ?? {}) as Record<string, unknown>;
     const users = [event.user, event.impersonatedUser] as ({ username?: unknown } | undefined)[];
     const time = Date.parse(String(event.stageTimestamp));
     return (
-      (auditID === undefined || event.auditID === auditID || notes[AUDIT_PART_OF] === auditID) &&
-      (user === undefined || users.some((one) => one?.username === user)) &&
+      (auditID === undefined || event.auditID === auditID || annotations[AUDIT_PART_OF] === auditID) &&
+      (user === undefined || users.some((candidate) => candidate?.username === user)) &&
       (verb === undefined || event.verb === verb) &&
       (resource === undefined ||
         object.resource === resource ||
@@ -89,6 +90,6 @@ export function createMatcher(query: Query): (event: ParsedEvent) => boolean {
   };
 }
 
-function timeOf(text: string | undefined): number | undefined {
+function parseOptionalTime(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Date.parse(text);
 }

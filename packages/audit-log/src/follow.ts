@@ -12,9 +12,9 @@ export type FollowOptions = {
 };
 
 /** The polling interval for new lines. Polling is necessary because not every file system reports changes. */
-const LOOK_MS = 200;
+const POLL_INTERVAL_MS = 200;
 const CHUNK_BYTES = 64 * 1024;
-const LINE_END = 0x0a;
+const NEWLINE = 0x0a;
 
 /**
  * Yields the last lines of a log, then each new complete line, across rotations. It may yield an unacknowledged line
@@ -23,60 +23,60 @@ const LINE_END = 0x0a;
  */
 export async function* followLog(logPath: string, options: FollowOptions): AsyncGenerator<string> {
   const { last, follow, matches, signal } = options;
-  let reading = await openLog(logPath);
+  let reader = await openLog(logPath);
   try {
-    const before = last === 0 ? [] : await lastLines(logPath, last, reading?.end ?? 0, matches);
-    yield* before;
+    const recentLines = last === 0 ? [] : await readLastLines(logPath, last, reader?.end ?? 0, matches);
+    yield* recentLines;
     while (follow && !signal.aborted) {
-      if (reading === undefined) {
-        reading = await openLog(logPath, 0);
+      if (reader === undefined) {
+        reader = await openLog(logPath, 0);
       } else {
-        yield* reading.more();
-        const now = await stat(logPath).catch(() => undefined);
-        if (now !== undefined && now.ino !== reading.inode) {
+        yield* reader.more();
+        const stats = await stat(logPath).catch(() => undefined);
+        if (stats !== undefined && stats.ino !== reader.inode) {
           // The log was rotated, so lines written since the last read are still in the old file.
-          yield* reading.more();
-          await reading.close();
-          reading = await openLog(logPath, 0);
+          yield* reader.more();
+          await reader.close();
+          reader = await openLog(logPath, 0);
           continue;
         }
       }
-      await sleep(LOOK_MS, undefined, { signal }).catch(() => {});
+      await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => {});
     }
   } finally {
-    await reading?.close();
+    await reader?.close();
   }
 }
 
 /**
  * Reads the parts, newest first, until there are enough lines. The part that is being written is read only up to `end`.
  */
-async function lastLines(
+async function readLastLines(
   logPath: string,
   count: number,
   end: number,
   matches: (line: string) => boolean,
 ): Promise<string[]> {
-  let found: string[] = [];
+  let lines: string[] = [];
   const parts = await listLogParts(logPath);
   for (const [i, { log }] of parts.toReversed().entries()) {
     if (log === undefined) continue;
-    const own: string[] = [];
-    let at = 0;
+    const partLines: string[] = [];
+    let offset = 0;
     for await (const line of readLogLines(log)) {
-      at += Buffer.byteLength(line) + 1;
-      if (i === 0 && at > end) break;
+      offset += Buffer.byteLength(line) + 1;
+      if (i === 0 && offset > end) break;
       if (!matches(line)) continue;
-      own.push(line);
-      if (own.length > count) own.shift();
+      partLines.push(line);
+      if (partLines.length > count) partLines.shift();
     }
-    found = [...own, ...found].slice(-count);
-    if (found.length === count) break;
+    lines = [...partLines, ...lines].slice(-count);
+    if (lines.length === count) break;
   }
-  return found;
+  return lines;
 }
 
-type Reading = {
+type LogReader = {
   inode: number;
   /** The end offset of the last complete line when the file was opened. */
   end: number;
@@ -85,32 +85,32 @@ type Reading = {
 };
 
 /** @param from the offset to start at; defaults to the end of the last complete line */
-async function openLog(logPath: string, from?: number): Promise<Reading | undefined> {
-  const handle = await open(logPath, 'r').catch((thrown: NodeJS.ErrnoException) => {
-    if (thrown.code === 'ENOENT') return undefined;
-    throw thrown;
+async function openLog(logPath: string, from?: number): Promise<LogReader | undefined> {
+  const handle = await open(logPath, 'r').catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return undefined;
+    throw error;
   });
   if (handle === undefined) return undefined;
   const { ino: inode, size } = await handle.stat();
-  const end = from ?? (await endOfLines(handle, size));
+  const end = from ?? (await findLastLineEnd(handle, size));
   let position = end;
   return {
     inode,
     end,
     async *more() {
-      const { size: now } = await handle.stat();
+      const { size: currentSize } = await handle.stat();
       // The writer has truncated lines that were not in the journal yet.
-      if (now < position) position = now;
+      if (currentSize < position) position = currentSize;
       let rest = Buffer.alloc(0);
-      for (let at = position; ; ) {
-        const { bytesRead, buffer } = await handle.read(Buffer.alloc(CHUNK_BYTES), 0, CHUNK_BYTES, at);
+      for (let offset = position; ; ) {
+        const { bytesRead, buffer } = await handle.read(Buffer.alloc(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
         if (bytesRead === 0) return;
-        at += bytesRead;
+        offset += bytesRead;
         rest = Buffer.concat([rest, buffer.subarray(0, bytesRead)]);
-        for (let stop = rest.indexOf(LINE_END); stop >= 0; stop = rest.indexOf(LINE_END)) {
-          const line = rest.subarray(0, stop).toString('utf8');
-          rest = rest.subarray(stop + 1);
-          position += stop + 1;
+        for (let lineEnd = rest.indexOf(NEWLINE); lineEnd >= 0; lineEnd = rest.indexOf(NEWLINE)) {
+          const line = rest.subarray(0, lineEnd).toString('utf8');
+          rest = rest.subarray(lineEnd + 1);
+          position += lineEnd + 1;
           yield line;
         }
       }
@@ -119,13 +119,13 @@ async function openLog(logPath: string, from?: number): Promise<Reading | undefi
   };
 }
 
-async function endOfLines(handle: FileHandle, size: number): Promise<number> {
+async function findLastLineEnd(handle: FileHandle, size: number): Promise<number> {
   const buffer = Buffer.alloc(CHUNK_BYTES);
   for (let end = size; end > 0; ) {
     const start = Math.max(0, end - CHUNK_BYTES);
     const { bytesRead } = await handle.read(buffer, 0, end - start, start);
-    const found = buffer.subarray(0, bytesRead).lastIndexOf(LINE_END);
-    if (found >= 0) return start + found + 1;
+    const newlineIndex = buffer.subarray(0, bytesRead).lastIndexOf(NEWLINE);
+    if (newlineIndex >= 0) return start + newlineIndex + 1;
     end = start;
   }
   return 0;

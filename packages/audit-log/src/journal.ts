@@ -38,7 +38,7 @@ const zJournalHeader = z.strictObject({
 });
 export type JournalHeader = z.infer<typeof zJournalHeader>;
 
-const RECORD = /^([epsg]) (\d{1,16}) (\d{1,20}) (\d{1,16}) ([0-9a-f]{64})$/u;
+const RECORD_PATTERN = /^([epsg]) (\d{1,16}) (\d{1,20}) (\d{1,16}) ([0-9a-f]{64})$/u;
 
 export function formatHeader(header: JournalHeader): string {
   return `${encodeText(zJournalHeader, header)}\n`;
@@ -55,7 +55,7 @@ export function formatRecord({ kind, seq, storedAtNs, end, head }: JournalRecord
 
 /** Returns undefined if the line is not a record, such as a partly written last line. */
 export function parseRecord(line: string): JournalRecord | undefined {
-  const [, kind, seq, storedAtNs, end, head] = RECORD.exec(line) ?? [];
+  const [, kind, seq, storedAtNs, end, head] = RECORD_PATTERN.exec(line) ?? [];
   if (head === undefined) return undefined;
   return {
     kind: kind as JournalRecord['kind'],
@@ -74,7 +74,7 @@ export const CHAIN_START = '0'.repeat(64);
  */
 export type Chained = Pick<JournalRecord, 'kind' | 'seq' | 'storedAtNs'>;
 
-const BEFORE_LINE = 32 + 8 + 8 + 1;
+const PREFIX_BYTES = 32 + 8 + 8 + 1;
 /** Reused for every record, which is safe because hashing is synchronous. Longer lines get their own buffer. */
 const scratch = Buffer.alloc(16 * 1024);
 
@@ -86,13 +86,13 @@ const scratch = Buffer.alloc(16 * 1024);
 export function nextHead(head: string, { kind, seq, storedAtNs }: Chained, line: Uint8Array): string {
   // Hash one buffer in one call, because this runs for every record and creating a Hash object costs as much as
   // hashing.
-  const size = BEFORE_LINE + line.length;
+  const size = PREFIX_BYTES + line.length;
   const input = size <= scratch.length ? scratch.subarray(0, size) : Buffer.allocUnsafe(size);
   input.write(head, 0, 'hex');
   input.writeBigUInt64BE(BigInt(seq), 32);
   input.writeBigUInt64BE(BigInt.asUintN(64, storedAtNs), 40);
   input.write(kind, 48, 'latin1');
-  input.set(line, BEFORE_LINE);
+  input.set(line, PREFIX_BYTES);
   return hash('sha256', input, 'hex');
 }
 
@@ -104,9 +104,9 @@ export function removalUri(keptFrom: string): string {
   return `audit-sink:file?kept-from=${keptFrom}`;
 }
 
-const IN_LINE = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kept-from=([0-9a-f]{64})"/u;
+const REMOVAL_URI_PATTERN = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kept-from=([0-9a-f]{64})"/u;
 
 /** Returns the head named by a removal record, or undefined for any other line. */
 export function readRemoval(line: string): string | undefined {
-  return IN_LINE.exec(line)?.[1];
+  return REMOVAL_URI_PATTERN.exec(line)?.[1];
 }

@@ -9,7 +9,7 @@ import { type FileNames, isUnreadable, type LogPart } from './files.ts';
 import { findTimestamp } from './old-lines.ts';
 import { lastRecord } from './position.ts';
 
-/** The latest time at which a record of a file is dated, in epoch milliseconds, by `versionOf` the file. */
+/** The latest time at which a record of a file is dated, in epoch milliseconds, by `readFileVersion` the file. */
 type LatestTimes = Readonly<Record<string, number>>;
 
 const FORMAT = 'colonnade-audit-times/1';
@@ -18,7 +18,7 @@ const zCache = z.object({ format: z.literal(FORMAT), latest_ms: z.record(z.strin
 const UNKNOWN_MS = Number.MAX_SAFE_INTEGER;
 
 /** Changes when the file is edited, so that its cached time no longer applies. */
-async function versionOf(log: string): Promise<string> {
+async function readFileVersion(log: string): Promise<string> {
   const { size, mtimeNs } = await stat(log, { bigint: true });
   return `${path.basename(log)} ${size} ${mtimeNs}`;
 }
@@ -27,10 +27,10 @@ async function versionOf(log: string): Promise<string> {
 export async function readLatestTimes({ times }: FileNames): Promise<LatestTimes> {
   try {
     return decode(zCache, await readFile(times, 'utf8')).latest_ms;
-  } catch (thrown) {
-    const isDenied = (thrown as NodeJS.ErrnoException).code === 'EACCES';
-    if (thrown instanceof ColonnadeError || isDenied || isUnreadable(thrown)) return {};
-    throw thrown;
+  } catch (error) {
+    const isDenied = (error as NodeJS.ErrnoException).code === 'EACCES';
+    if (error instanceof ColonnadeError || isDenied || isUnreadable(error)) return {};
+    throw error;
   }
 }
 
@@ -44,7 +44,7 @@ export async function isOlder(
   sinceMs: number,
 ): Promise<boolean> {
   if (journal === undefined || !existsSync(log)) return false;
-  if ((times[await versionOf(log)] ?? UNKNOWN_MS) >= sinceMs) return false;
+  if ((times[await readFileVersion(log)] ?? UNKNOWN_MS) >= sinceMs) return false;
   const last = await lastRecord(journal);
   return last !== undefined && last.storedAtNs < sinceMs * 1e6;
 }
@@ -54,28 +54,29 @@ export async function completeLatestTimes(
   names: FileNames,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const known = await readLatestTimes(names);
+  const cachedTimes = await readLatestTimes(names);
   const latest: Record<string, number> = {};
   for (const { gz, log = gz } of await names.list()) {
     if (log === undefined) continue;
-    const version = await versionOf(log);
-    if (version in known || !signal.aborted) latest[version] = known[version] ?? (await findLatest(log));
+    const version = await readFileVersion(log);
+    if (version in cachedTimes || !signal.aborted)
+      latest[version] = cachedTimes[version] ?? (await findLatestTime(log));
   }
-  const isComplete = Object.keys(latest).every((version) => version in known);
+  const isComplete = Object.keys(latest).every((version) => version in cachedTimes);
   return isComplete ? undefined : encodeText(zCache, { format: FORMAT, latest_ms: latest });
 }
 
-async function findLatest(log: string): Promise<number> {
+async function findLatestTime(log: string): Promise<number> {
   try {
     let latestMs = 0;
-    const unusual = await findTimestamp(log, (timeMs) => {
+    const unusualOffset = await findTimestamp(log, (timeMs) => {
       if (timeMs > latestMs) latestMs = timeMs;
       return false;
     });
-    return unusual === Number.POSITIVE_INFINITY ? latestMs : UNKNOWN_MS;
-  } catch (thrown) {
+    return unusualOffset === Number.POSITIVE_INFINITY ? latestMs : UNKNOWN_MS;
+  } catch (error) {
     // Searches keep reading a damaged file, and report it.
-    if (!isUnreadable(thrown)) throw thrown;
+    if (!isUnreadable(error)) throw error;
     return UNKNOWN_MS;
   }
 }

@@ -43,7 +43,7 @@ test('pagination returns each event once across blocks, short time budgets, rota
   const { rotatedAt } = namesOf(log);
   const head = await writeLog(log, 4000, 6000, await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 0, 4000));
   let page = await findNewest(log, { pick, limit: 7, budgetMs: 0 });
-  const found = [...page.items];
+  const foundIds = [...page.items];
   const rotated = rotatedAt('2026-01-02T00-00-00.000');
   await writeFile(`${rotated}.gz`, gzipSync(await readFile(log)));
   await rename(`${log}.chain`, `${rotated}.chain`);
@@ -51,10 +51,10 @@ test('pagination returns each event once across blocks, short time budgets, rota
   await writeLog(log, 6000, 6010, head);
   while (page.next !== undefined) {
     page = await findNewest(log, { pick, limit: 1900, budgetMs: 0, after: page.next });
-    found.push(...page.items);
+    foundIds.push(...page.items);
   }
   assert.deepEqual(
-    found,
+    foundIds,
     Array.from({ length: 6000 }, (_, i) => 5999 - i),
   );
 });

@@ -58,7 +58,7 @@ export type NewestPage<T> = {
   position?: AuditPosition;
 };
 
-type Header = {
+type FileHeader = {
   /** Identifies the file in cursors. It is the hash of the header, so it survives renaming. */
   id: string;
   /** The chain's head at the start of the file. An empty file shares it with the next file. */
@@ -66,16 +66,16 @@ type Header = {
   /** Whether the file begins with the first record of the stream. */
   isStart: boolean;
 };
-type File = Header & { log: string; journal: string };
-type Part = File & { stretches: FileStretches | undefined };
+type LogFile = FileHeader & { log: string; journal: string };
+type SearchedFile = LogFile & { stretches: FileStretches | undefined };
 type Listing = readonly (LogPart & { log: string })[];
-type Before = Pick<JournalRecord, 'end' | 'head'>;
+type PreviousRecord = Pick<JournalRecord, 'end' | 'head'>;
 /** A journal record with its byte range in the journal and the preceding record. */
-type Entry = { record: JournalRecord; from: number; to: number; before: Before };
+type JournalEntry = { record: JournalRecord; from: number; to: number; before: PreviousRecord };
 /** The entries that start at byte `start`, and the skipped stretch that follows them. */
-type Block = { part: Part; start: number; entries: Entry[]; skipped: Stretch | undefined };
+type Block = { part: SearchedFile; start: number; entries: JournalEntry[]; skipped: Stretch | undefined };
 /** The data that a search keeps for a verified line. */
-type Line<T> = { item: T | undefined; at: string; isRoutine: boolean };
+type VerifiedLine<T> = { item: T | undefined; at: string; isRoutine: boolean };
 
 /**
  * Returns one page of a JSON log's events, newest first, reading only as far back as the page needs.
@@ -102,22 +102,22 @@ async function readPage<T>(
   const page: NewestPage<T> = { items: [], unverified: 0, oldest: '' };
   const files = await readHeaders(listing);
   const journals = files.map(({ journal }) => journal);
-  const begin = await findBegin(files, search, deadlineMs);
-  const describe = async (place: Place): Promise<{ position?: AuditPosition }> =>
-    search.withPosition ? { position: (await positionAt(journals, place)) ?? NEWEST } : {};
-  const stopAt = async ({ id, journal }: Part, offset: number) => ({
+  const pageStart = await findPageStart(files, search, deadlineMs);
+  const buildPositionField = async (location: Place): Promise<{ position?: AuditPosition }> =>
+    search.withPosition ? { position: (await positionAt(journals, location)) ?? NEWEST } : {};
+  const stopAt = async ({ id, journal }: SearchedFile, offset: number) => ({
     ...page,
     next: `${id}.${offset}`,
-    ...(await describe({ journal, offset })),
+    ...(await buildPositionField({ journal, offset })),
   });
-  for await (const { part, start, entries, skipped } of readBlocks(files, begin, skip?.known)) {
-    const newest = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
-    if (newest > 0n && Number(newest / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) return page;
+  for await (const { part, start, entries, skipped } of readBlocks(files, pageStart, skip?.known)) {
+    const newestNs = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
+    if (newestNs > 0n && Number(newestNs / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) return page;
     page.oldest = earlierOf(page.oldest, skipped?.oldest ?? '');
-    const withLines = entries.filter(({ record }) => record.kind !== 's');
-    const verified = await readVerified(part.log, withLines, search);
-    part.stretches?.note(stretchesOf(entries, verified));
-    for (const entry of withLines.reverse()) {
+    const entriesWithLines = entries.filter(({ record }) => record.kind !== 's');
+    const verified = await readVerifiedLines(part.log, entriesWithLines, search);
+    part.stretches?.note(groupRoutineStretches(entries, verified));
+    for (const entry of entriesWithLines.reverse()) {
       const line = verified.get(entry);
       if (line === undefined) page.unverified += 1;
       else page.oldest = earlierOf(page.oldest, line.at);
@@ -128,20 +128,20 @@ async function readPage<T>(
   }
   const [first] = files;
   if (!search.withPosition || first?.isStart) return page;
-  if (first === undefined || begin === undefined) return { ...page, position: search.position ?? NEWEST };
-  return { ...page, ...(await describe({ journal: first.journal, offset: 0 })) };
+  if (first === undefined || pageStart === undefined) return { ...page, position: search.position ?? NEWEST };
+  return { ...page, ...(await buildPositionField({ journal: first.journal, offset: 0 })) };
 }
 
 /** Finds where the page begins. Returns undefined if the log does not go back that far. */
-async function findBegin(
-  files: readonly File[],
+async function findPageStart(
+  files: readonly LogFile[],
   { after, position }: Pick<NewestSearch<unknown>, 'after' | 'position'>,
   deadlineMs: number,
 ): Promise<Place | undefined> {
   const [, id, offset] = /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after ?? '') ?? [];
   // Cursors from earlier releases identify the file by its head.
-  const named = files.findLast((file) => file.id === id || file.head === id);
-  if (named !== undefined) return { journal: named.journal, offset: Number(offset) };
+  const cursorFile = files.findLast((file) => file.id === id || file.head === id);
+  if (cursorFile !== undefined) return { journal: cursorFile.journal, offset: Number(offset) };
   if (after !== undefined && position === undefined)
     throw new ColonnadeError(
       'unprocessable',
@@ -160,15 +160,15 @@ async function findBegin(
 }
 
 async function* readBlocks(
-  files: readonly File[],
-  begin: Place | undefined,
-  known: KnownStretches | undefined,
+  files: readonly LogFile[],
+  pageStart: Place | undefined,
+  cache: KnownStretches | undefined,
 ): AsyncGenerator<Block> {
-  const count = files.findIndex(({ journal }) => journal === begin?.journal) + 1;
+  const count = files.findIndex(({ journal }) => journal === pageStart?.journal) + 1;
   for (const file of files.slice(0, count).reverse()) {
     let end = (await stat(file.journal)).size;
-    if (file.journal === begin?.journal) end = Math.min(end, begin.offset);
-    const part = { ...file, stretches: known && (await openStretches(known, file)) };
+    if (file.journal === pageStart?.journal) end = Math.min(end, pageStart.offset);
+    const part = { ...file, stretches: cache && (await openStretches(cache, file)) };
     while (end > 0) {
       const block = await readBlock(part, end);
       end = block.start;
@@ -178,8 +178,8 @@ async function* readBlocks(
 }
 
 /** The files that have a journal, oldest first. */
-async function readHeaders(listing: Listing): Promise<File[]> {
-  const files: File[] = [];
+async function readHeaders(listing: Listing): Promise<LogFile[]> {
+  const files: LogFile[] = [];
   for (const { log, journal } of listing) {
     const header = journal === undefined ? undefined : await readHeader(journal);
     if (journal !== undefined && header !== undefined) files.push({ ...header, log, journal });
@@ -187,7 +187,7 @@ async function readHeaders(listing: Listing): Promise<File[]> {
   return files;
 }
 
-async function readHeader(journal: string): Promise<Header | undefined> {
+async function readHeader(journal: string): Promise<FileHeader | undefined> {
   for await (const line of readRawLines(journal)) {
     const header = tryHeader(line);
     const isStart = header?.seq === 0 && header.previous === '';
@@ -197,17 +197,22 @@ async function readHeader(journal: string): Promise<Header | undefined> {
 }
 
 /** Skips the stretch that reaches `end`, if any, and reads the entries before it, stopping at the previous stretch. */
-async function readBlock(part: Part, end: number): Promise<Block> {
+async function readBlock(part: SearchedFile, end: number): Promise<Block> {
   const nearest = await part.stretches?.findBefore(end);
   const skipped = nearest !== undefined && nearest.to >= end ? nearest : undefined;
   const to = skipped?.from ?? end;
   const isCompressed = part.log.endsWith('.gz');
   // In a compressed log, many small blocks would cost more than a large one.
-  const earlier = isCompressed ? undefined : await part.stretches?.findBefore(to);
-  const floor = earlier?.to ?? 0;
+  const previousStretch = isCompressed ? undefined : await part.stretches?.findBefore(to);
+  const floor = previousStretch?.to ?? 0;
   const from = to - (isCompressed ? COMPRESSED_BLOCK_BYTES : BLOCK_BYTES);
   if (from <= floor) {
-    const entries = await readEntries(part.journal, floor, to, earlier?.last ?? { end: 0, head: part.head });
+    const entries = await readEntries(
+      part.journal,
+      floor,
+      to,
+      previousStretch?.last ?? { end: 0, head: part.head },
+    );
     return { part, start: floor, entries, skipped };
   }
   const entries = await readEntries(part.journal, from, to, undefined);
@@ -215,37 +220,37 @@ async function readBlock(part: Part, end: number): Promise<Block> {
 }
 
 /**
- * @param first the record that ends at `from`. If it is undefined, the first complete record that is read serves only
+ * @param predecessor the record that ends at `from`. If it is undefined, the first complete record that is read serves only
  * as the predecessor of the second
  */
 async function readEntries(
   journal: string,
   from: number,
   to: number,
-  first: Before | undefined,
-): Promise<Entry[]> {
-  const entries: Entry[] = [];
-  let before = first;
+  predecessor: PreviousRecord | undefined,
+): Promise<JournalEntry[]> {
+  const entries: JournalEntry[] = [];
+  let before = predecessor;
   let offset = from;
   for await (const { bytes, ended } of readRawLines(journal, from)) {
     if (offset >= to || !ended) break;
     const record = parseRecord(bytes.toString('latin1'));
-    const next = offset + bytes.length + 1;
+    const nextOffset = offset + bytes.length + 1;
     if (record !== undefined && before !== undefined)
-      entries.push({ record, from: offset, to: next, before });
+      entries.push({ record, from: offset, to: nextOffset, before });
     before = record ?? before;
-    offset = next;
+    offset = nextOffset;
   }
   return entries;
 }
 
 /** Returns the entries whose lines match their hashes. */
-async function readVerified<T>(
+async function readVerifiedLines<T>(
   log: string,
-  entries: readonly Entry[],
+  entries: readonly JournalEntry[],
   { pick, skip }: NewestSearch<T>,
-): Promise<Map<Entry, Line<T>>> {
-  const verified = new Map<Entry, Line<T>>();
+): Promise<Map<JournalEntry, VerifiedLine<T>>> {
+  const verified = new Map<JournalEntry, VerifiedLine<T>>();
   if (entries.length === 0) return verified;
   const byStart = new Map(entries.map((entry) => [entry.before.end, entry]));
   const end = entries.at(-1)?.record.end ?? 0;
@@ -256,15 +261,15 @@ async function readVerified<T>(
     offset += bytes.length + 1;
     if (entry === undefined || nextHead(entry.before.head, entry.record, bytes) !== entry.record.head)
       continue;
-    const read = readEvent(bytes);
-    if (!read.ok) {
+    const parsed = readEvent(bytes);
+    if (!parsed.ok) {
       verified.set(entry, { item: undefined, at: '', isRoutine: true });
       continue;
     }
-    const isRoutine = skip?.isRoutine(read.event) === true;
+    const isRoutine = skip?.isRoutine(parsed.event) === true;
     verified.set(entry, {
-      item: isRoutine ? undefined : pick(read.event),
-      at: statedTime(read.event),
+      item: isRoutine ? undefined : pick(parsed.event),
+      at: statedTime(parsed.event),
       isRoutine,
     });
   }
@@ -274,7 +279,10 @@ async function readVerified<T>(
 /**
  * Groups routine records into stretches. Lines that fail verification are excluded, so that every search counts them.
  */
-function stretchesOf(entries: readonly Entry[], verified: ReadonlyMap<Entry, Line<unknown>>): Stretch[] {
+function groupRoutineStretches(
+  entries: readonly JournalEntry[],
+  verified: ReadonlyMap<JournalEntry, VerifiedLine<unknown>>,
+): Stretch[] {
   const stretches: Stretch[] = [];
   for (const entry of entries) {
     const { record, from, to, before } = entry;

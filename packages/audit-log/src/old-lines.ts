@@ -7,7 +7,7 @@ import { firstFrom, lastBefore, type PlacedRecord } from './position.ts';
 
 /** Matches a timestamp, or else anything that could be one in an unusual spelling, such as an escaped letter. */
 const TIMESTAMP = /"stageTimestamp"(?::"([\w:.+-]*)")?|\\u00[4-7]/gu;
-const LINE_END = 0x0a;
+const NEWLINE = 0x0a;
 
 /**
  * Finds how much of a file a search for events since this time can skip. Lines that were stored since then are never
@@ -20,21 +20,22 @@ export async function findOldLines(
   sinceMs: number,
 ): Promise<PlacedRecord | 'all' | undefined> {
   if (journal === undefined) return undefined;
-  const recentFrom = await findTimestamp(log, (timeMs) => timeMs >= sinceMs);
+  const firstRecentOffset = await findTimestamp(log, (timeMs) => timeMs >= sinceMs);
   const storedBeforeNs = sinceMs * 1e6;
   const last = await lastBefore(
     journal,
-    ({ end, storedAtNs }) => end <= recentFrom && storedAtNs < storedBeforeNs,
+    ({ end, storedAtNs }) => end <= firstRecentOffset && storedAtNs < storedBeforeNs,
   );
   if (last === undefined) return undefined;
-  if (recentFrom === Number.POSITIVE_INFINITY && !(await firstFrom(journal, last.offset + 1))) return 'all';
+  if (firstRecentOffset === Number.POSITIVE_INFINITY && !(await firstFrom(journal, last.offset + 1)))
+    return 'all';
   if (log.endsWith('.gz')) return undefined;
   // Verify one of the old lines, because the journal's offsets are wrong if earlier lines were added or removed.
-  const skipped = await lastBefore(journal, ({ end }) => end < last.end);
-  const next = skipped && (await firstFrom(journal, skipped.offset + 1));
-  if (skipped === undefined || next === undefined) return undefined;
-  for await (const { bytes } of readRawLines(log, skipped.end))
-    return nextHead(skipped.head, next, bytes) === next.head ? skipped : undefined;
+  const lastSkipped = await lastBefore(journal, ({ end }) => end < last.end);
+  const next = lastSkipped && (await firstFrom(journal, lastSkipped.offset + 1));
+  if (lastSkipped === undefined || next === undefined) return undefined;
+  for await (const { bytes } of readRawLines(log, lastSkipped.end))
+    return nextHead(lastSkipped.head, next, bytes) === next.head ? lastSkipped : undefined;
   return undefined;
 }
 
@@ -43,7 +44,7 @@ export async function findTimestamp(log: string, isWanted: (timeMs: number) => b
   let offset = 0;
   let partial = '';
   for await (const chunk of readChunks(log)) {
-    const end = chunk.lastIndexOf(LINE_END) + 1;
+    const end = chunk.lastIndexOf(NEWLINE) + 1;
     if (end > 0) {
       const lines = partial + chunk.toString('latin1', 0, end);
       for (const { 1: time, index } of lines.matchAll(TIMESTAMP))

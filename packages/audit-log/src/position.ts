@@ -5,7 +5,7 @@ import { listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
 /** Enough for about ten records. */
-const END_BYTES = 1024;
+const TAIL_BYTES = 1024;
 
 /** A byte offset in a journal. */
 export type Place = { journal: string; offset: number };
@@ -16,12 +16,18 @@ export type PlacedRecord = JournalRecord & { offset: number };
  * Returns the position of the first record at or after a place, or undefined if there is none yet.
  * @param journals all journals of the log, oldest first
  */
-export async function positionAt(journals: readonly string[], place: Place): Promise<Position | undefined> {
-  for (const journal of journals.slice(journals.indexOf(place.journal))) {
-    const record = await firstFrom(journal, journal === place.journal ? place.offset : 0);
+export async function positionAt(
+  journals: readonly string[],
+  location: Place,
+): Promise<Position | undefined> {
+  for (const journal of journals.slice(journals.indexOf(location.journal))) {
+    const record = await firstFrom(journal, journal === location.journal ? location.offset : 0);
     if (record === undefined) continue;
     let index = 0;
-    for await (const { offset } of readFrom(journal, await bisect(journal, ({ seq }) => seq < record.seq))) {
+    for await (const { offset } of readRecordsFrom(
+      journal,
+      await bisect(journal, ({ seq }) => seq < record.seq),
+    )) {
       if (offset >= record.offset) break;
       index += 1;
     }
@@ -43,7 +49,7 @@ export async function placeOf(journals: readonly string[], position: Position): 
     const first = await firstFrom(journal, 0);
     if (first === undefined || (first.seq > position.seq && first.storedAtNs >= position.storedAtNs))
       continue;
-    const offset = await findLine(journal, position);
+    const offset = await findRecordOffset(journal, position);
     if (offset !== undefined) return { journal, offset };
     if (first.storedAtNs < position.storedAtNs)
       return { journal, offset: await bisect(journal, ({ storedAtNs }) => storedAtNs < position.storedAtNs) };
@@ -65,12 +71,18 @@ export async function hasReached(journals: readonly string[], position: Position
   return false;
 }
 
-async function findLine(journal: string, { seq, storedAtNs, index }: Position): Promise<number | undefined> {
-  let left = index;
-  for await (const record of readFrom(journal, await bisect(journal, (one) => one.seq < seq))) {
+async function findRecordOffset(
+  journal: string,
+  { seq, storedAtNs, index }: Position,
+): Promise<number | undefined> {
+  let remaining = index;
+  for await (const record of readRecordsFrom(
+    journal,
+    await bisect(journal, (candidate) => candidate.seq < seq),
+  )) {
     if (record.seq !== seq || record.storedAtNs !== storedAtNs) break;
-    if (left === 0 || record.kind !== 'p') return record.offset;
-    left -= 1;
+    if (remaining === 0 || record.kind !== 'p') return record.offset;
+    remaining -= 1;
   }
   return undefined;
 }
@@ -79,14 +91,14 @@ async function findLine(journal: string, { seq, storedAtNs, index }: Position): 
 async function bisect(journal: string, isBefore: (record: PlacedRecord) => boolean): Promise<number> {
   let low = 0;
   let high = (await stat(journal)).size;
-  let found = high;
+  let offset = high;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     const record = await firstFrom(journal, middle);
     if (record !== undefined && isBefore(record)) low = record.offset + 1;
-    else [high, found] = [middle, record?.offset ?? found];
+    else [high, offset] = [middle, record?.offset ?? offset];
   }
-  return found;
+  return offset;
 }
 
 /** Returns the last record for which `isBefore` is true. If the records are not in order, it may return an earlier one. */
@@ -117,16 +129,16 @@ export async function lastStoredMs(logPath: string): Promise<number> {
 /** Reads only the end of a journal, so it returns undefined if that holds nothing but gap records or damage. */
 export async function lastRecord(journal: string): Promise<PlacedRecord | undefined> {
   const { size } = await stat(journal);
-  return (await Array.fromAsync(readFrom(journal, size - END_BYTES))).at(-1);
+  return (await Array.fromAsync(readRecordsFrom(journal, size - TAIL_BYTES))).at(-1);
 }
 
 export async function firstFrom(journal: string, from: number): Promise<PlacedRecord | undefined> {
-  for await (const record of readFrom(journal, from)) return record;
+  for await (const record of readRecordsFrom(journal, from)) return record;
   return undefined;
 }
 
 /** Yields the records that begin at or after a byte offset. Gap records are left out, because each log has its own. */
-async function* readFrom(journal: string, from: number): AsyncGenerator<PlacedRecord> {
+async function* readRecordsFrom(journal: string, from: number): AsyncGenerator<PlacedRecord> {
   const start = Math.max(0, from - 1);
   let offset = start;
   for await (const { bytes, ended } of readRawLines(journal, start)) {

@@ -23,23 +23,23 @@ const LEVELS: ReadonlySet<unknown> = new Set(AUDIT_LEVELS);
  * the view.
  */
 export function readMessage(payload: Uint8Array): ReadEvent[] {
-  const read = parse(payload);
-  if (!read.ok) return [{ ...read, bytes: payload }];
-  const { parsed, text } = read;
-  if (!isList(parsed)) return [validateEvent(parsed, text, payload)];
+  const result = parse(payload);
+  if (!result.ok) return [{ ...result, bytes: payload }];
+  const { parsed, text } = result;
+  if (!isEventList(parsed)) return [validateEvent(parsed, text, payload)];
   return sliceItems(text).map((item) => validateEvent(JSON.parse(item), item, Buffer.from(item)));
 }
 
 /** Like readMessage, but for a single event. */
 export function readEvent(payload: Uint8Array): ReadEvent {
-  const read = parse(payload);
-  return read.ok ? validateEvent(read.parsed, read.text, payload) : { ...read, bytes: payload };
+  const result = parse(payload);
+  return result.ok ? validateEvent(result.parsed, result.text, payload) : { ...result, bytes: payload };
 }
 
-type Parsed = { ok: true; parsed: unknown; text: string };
-type Unparsed = { ok: false; reason: DeadLetterReason; detail: string };
+type ParsedJson = { ok: true; parsed: unknown; text: string };
+type ParseFailure = { ok: false; reason: DeadLetterReason; detail: string };
 
-function parse(payload: Uint8Array): Parsed | Unparsed {
+function parse(payload: Uint8Array): ParsedJson | ParseFailure {
   if (!isUtf8(payload)) return { ok: false, reason: 'not_json', detail: 'not UTF-8' };
   const text = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength).toString('utf8');
   try {
@@ -49,19 +49,19 @@ function parse(payload: Uint8Array): Parsed | Unparsed {
   }
 }
 
-function isList(parsed: unknown): boolean {
+function isEventList(parsed: unknown): boolean {
   if (typeof parsed !== 'object' || parsed === null) return false;
   const { kind, apiVersion, items } = parsed as Record<string, unknown>;
   return kind === 'EventList' && apiVersion === 'audit.k8s.io/v1' && Array.isArray(items);
 }
 
 function validateEvent(parsed: unknown, text: string, bytes: Uint8Array): ReadEvent {
-  const fault = faultOf(parsed);
-  if (fault !== undefined) return { ok: false, reason: 'not_an_event', detail: fault, bytes };
+  const problem = findEventProblem(parsed);
+  if (problem !== undefined) return { ok: false, reason: 'not_an_event', detail: problem, bytes };
   return { ok: true, event: parsed as ParsedEvent, text, bytes };
 }
 
-function faultOf(parsed: unknown): string | undefined {
+function findEventProblem(parsed: unknown): string | undefined {
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) return 'not an object';
   const { kind, apiVersion, auditID, stage, level } = parsed as Record<string, unknown>;
   if (apiVersion !== 'audit.k8s.io/v1') return 'apiVersion is not audit.k8s.io/v1';
@@ -74,8 +74,8 @@ function faultOf(parsed: unknown): string | undefined {
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
-const OPENING: ReadonlySet<number> = new Set([0x7b, 0x5b]);
-const CLOSING: ReadonlySet<number> = new Set([0x7d, 0x5d]);
+const OPENING_BRACKETS: ReadonlySet<number> = new Set([0x7b, 0x5b]);
+const CLOSING_BRACKETS: ReadonlySet<number> = new Set([0x7d, 0x5d]);
 const COMMA = 0x2c;
 const COLON = 0x3a;
 
@@ -88,9 +88,9 @@ export function sliceItems(text: string): string[] {
   const items: string[] = [];
   let depth = 0;
   let key = '';
-  let last = '';
+  let lastString = '';
   let start = 0;
-  const take = (end: number) => {
+  const takeItem = (end: number) => {
     if (depth !== 2) return;
     const item = text.slice(start, end);
     if (key === 'items' && item.trim() !== '') items.push(item);
@@ -99,23 +99,23 @@ export function sliceItems(text: string): string[] {
   for (let i = 0; i < text.length; i += 1) {
     const code = text.charCodeAt(i);
     if (code === QUOTE) {
-      const end = endOfString(text, i);
-      if (depth === 1) last = text.slice(i, end + 1);
+      const end = findStringEnd(text, i);
+      if (depth === 1) lastString = text.slice(i, end + 1);
       i = end;
-    } else if (OPENING.has(code)) {
+    } else if (OPENING_BRACKETS.has(code)) {
       depth += 1;
       if (depth === 2) start = i + 1;
-    } else if (CLOSING.has(code)) {
-      take(i);
+    } else if (CLOSING_BRACKETS.has(code)) {
+      takeItem(i);
       depth -= 1;
     } else if (code === COLON && depth === 1) {
-      key = JSON.parse(last) as string;
-    } else if (code === COMMA) take(i);
+      key = JSON.parse(lastString) as string;
+    } else if (code === COMMA) takeItem(i);
   }
   return items;
 }
 
-function endOfString(text: string, start: number): number {
+function findStringEnd(text: string, start: number): number {
   let i = start + 1;
   while (i < text.length && text.charCodeAt(i) !== QUOTE) i += text.charCodeAt(i) === BACKSLASH ? 2 : 1;
   return i;

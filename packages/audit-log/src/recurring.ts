@@ -2,7 +2,7 @@ import type { ParsedEvent } from './read-message.ts';
 import { isUnchanged, originOf, summarise } from './summarise.ts';
 
 /** Workloads make these requests all day, and none of them changes the estate. */
-const OF_WORKLOADS: ReadonlySet<string> = new Set([
+const WORKLOAD_RESOURCES: ReadonlySet<string> = new Set([
   'events',
   'events/next',
   'events/ack',
@@ -10,17 +10,17 @@ const OF_WORKLOADS: ReadonlySet<string> = new Set([
   'identity/renew',
 ]);
 /** A cluster's own components write these continually. The same write by a person is worth seeing. */
-const OF_COMPONENTS =
+const COMPONENT_RESOURCES =
   /^(leases|events|endpoints|endpointslices|tokenreviews|subjectaccessreviews|[a-z]+\/status)$/u;
 /** Despite their prefix, these users are not components. k3s and OpenShift call their administrator `system:admin`. */
-const PEOPLE: ReadonlySet<string> = new Set(['system:anonymous', 'system:admin']);
+const HUMAN_SYSTEM_USERS: ReadonlySet<string> = new Set(['system:anonymous', 'system:admin']);
 
 /** Whether a successful write is one that programs repeat by themselves, such as the renewal of a lease. */
 export function isRecurring(event: ParsedEvent): boolean {
   const { kind, verb, resource, user } = summarise(event);
   if (kind !== 'change' || verb.startsWith('delete')) return false;
-  if (originOf(event).cluster === undefined) return isUnchanged(event) || OF_WORKLOADS.has(resource);
+  if (originOf(event).cluster === undefined) return isUnchanged(event) || WORKLOAD_RESOURCES.has(resource);
   // Leader election renews a lease under whatever name the program's kubeconfig has.
   if (resource === 'leases' && verb === 'update') return user !== 'system:anonymous';
-  return user.startsWith('system:') && !PEOPLE.has(user) && OF_COMPONENTS.test(resource);
+  return user.startsWith('system:') && !HUMAN_SYSTEM_USERS.has(user) && COMPONENT_RESOURCES.test(resource);
 }

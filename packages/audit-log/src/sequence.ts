@@ -18,8 +18,9 @@ export function judgeFirst(
   header: JournalHeader,
   { kind }: JournalRecord,
 ): 'numbering_changed' | undefined {
-  const same = before === undefined || (before.stream === header.stream && before.seq === header.seq);
-  return same || kind === 'g' ? undefined : 'numbering_changed';
+  const isSameNumbering =
+    before === undefined || (before.stream === header.stream && before.seq === header.seq);
+  return isSameNumbering || kind === 'g' ? undefined : 'numbering_changed';
 }
 
 /** Whether this is the gap record that opens the very first file and accounts for earlier records. */
@@ -33,27 +34,29 @@ export function isBeginning(header: JournalHeader, { kind, seq }: JournalRecord)
  * @param line the record's line in the log, or undefined if the log file is missing
  */
 export function followsPrevious(
-  before: number,
+  previousSeq: number,
   last: JournalRecord | undefined,
   { kind, seq }: JournalRecord,
   line: string | undefined,
 ): boolean {
-  if (last?.kind === 'p') return seq === before && (kind === 'e' || kind === 'p');
-  if (kind === 's') return seq > before;
-  if (kind !== 'g') return seq === before + 1;
-  if (seq < before) return false;
-  return line === undefined || namesGap(line, seq > before ? { from: before + 1, to: seq } : undefined);
+  if (last?.kind === 'p') return seq === previousSeq && (kind === 'e' || kind === 'p');
+  if (kind === 's') return seq > previousSeq;
+  if (kind !== 'g') return seq === previousSeq + 1;
+  if (seq < previousSeq) return false;
+  return (
+    line === undefined || isGapLine(line, seq > previousSeq ? { from: previousSeq + 1, to: seq } : undefined)
+  );
 }
 
 /**
  * Whether a line is a gap record for the given range.
  * @param range undefined to accept any range, as for a record about the file itself
  */
-function namesGap(line: string, range: { from: number; to: number } | undefined): boolean {
-  const read = readEvent(Buffer.from(line));
+function isGapLine(line: string, range: { from: number; to: number } | undefined): boolean {
+  const parsed = readEvent(Buffer.from(line));
   // The legacy line format does not include the range.
-  if (!read.ok) return line.includes(' method="gap" ');
-  const { verb, objectRef } = read.event;
+  if (!parsed.ok) return line.includes(' method="gap" ');
+  const { verb, objectRef } = parsed.event;
   const { name } = (objectRef ?? {}) as Record<string, unknown>;
   return verb === 'gap' && (range === undefined || name === `${range.from}-${range.to}`);
 }

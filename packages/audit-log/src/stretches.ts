@@ -29,16 +29,16 @@ export type KnownStretches = {
 };
 
 /** The minimum size of a useful stretch, about 40 records. Anything shorter is as cheap to read as to skip. */
-const SHORTEST_BYTES = 4096;
+const MIN_STRETCH_BYTES = 4096;
 
 /** Returns the event's timestamp, or an empty string. */
-export function statedTime({ stageTimestamp: at }: ParsedEvent): string {
-  return typeof at === 'string' ? clipText(at, LIMITS.auditSearchChars) : '';
+export function statedTime({ stageTimestamp: timestamp }: ParsedEvent): string {
+  return typeof timestamp === 'string' ? clipText(timestamp, LIMITS.auditSearchChars) : '';
 }
 
 /** Returns the earlier of two timestamps, ignoring empty ones. */
-export function earlierOf(one: string, other: string): string {
-  return one === '' || (other !== '' && other < one) ? other : one;
+export function earlierOf(first: string, second: string): string {
+  return first === '' || (second !== '' && second < first) ? second : first;
 }
 
 /** Appends a stretch to a list, merging it with the last one if they are adjacent in both the journal and the chain. */
@@ -55,60 +55,64 @@ export function appendStretch(stretches: Stretch[], next: Stretch): void {
 
 /**
  * Remembers stretches of a file.
- * @param found must be in order and already merged by `appendStretch`
+ * @param newStretches must be in order and already merged by `appendStretch`
  */
-export function noteStretches(known: KnownStretches, file: string, found: readonly Stretch[]): void {
+export function noteStretches(cache: KnownStretches, file: string, newStretches: readonly Stretch[]): void {
   // Drop short stretches, because nearly every write produces one and each addition copies the list. Keep the first and
   // last, which can still grow.
-  const useful = found.filter((stretch, i) => isLong(stretch) || i === 0 || i === found.length - 1);
-  if (useful.length > 0) known.set(file, useful.reduce(withStretch, known.get(file) ?? []));
+  const useful = newStretches.filter(
+    (stretch, i) => isLong(stretch) || i === 0 || i === newStretches.length - 1,
+  );
+  if (useful.length > 0) cache.set(file, useful.reduce(insertStretch, cache.get(file) ?? []));
 }
 
 function isLong({ from, to }: Stretch): boolean {
-  return to - from >= SHORTEST_BYTES;
+  return to - from >= MIN_STRETCH_BYTES;
 }
 
-function withStretch(stretches: readonly Stretch[], added: Stretch): readonly Stretch[] {
-  const at = stretches.findLastIndex(({ from }) => from < added.to) + 1;
+function insertStretch(stretches: readonly Stretch[], added: Stretch): readonly Stretch[] {
+  const index = stretches.findLastIndex(({ from }) => from < added.to) + 1;
   // The writer or another search has already noted this range.
-  if ((stretches[at - 1]?.to ?? 0) > added.from) return stretches;
-  const [start, end] = [Math.max(0, at - 1), at + 1];
+  if ((stretches[index - 1]?.to ?? 0) > added.from) return stretches;
+  const [start, end] = [Math.max(0, index - 1), index + 1];
   const joined: Stretch[] = [];
-  for (const one of [...stretches.slice(start, at), added, ...stretches.slice(at, end)])
-    appendStretch(joined, one);
+  for (const stretch of [...stretches.slice(start, index), added, ...stretches.slice(index, end)])
+    appendStretch(joined, stretch);
   // Keep a short stretch only if it includes the one just added, because that one may still grow.
-  const kept = joined.filter((one) => isLong(one) || (one.from <= added.from && one.to >= added.to));
-  return stretches.toSpliced(start, end - start, ...kept);
+  const keptStretches = joined.filter(
+    (stretch) => isLong(stretch) || (stretch.from <= added.from && stretch.to >= added.to),
+  );
+  return stretches.toSpliced(start, end - start, ...keptStretches);
 }
 
 /** A view of one file's known stretches, used by a single search. */
 export type FileStretches = {
   /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
   findBefore(end: number): Promise<Stretch | undefined>;
-  note(found: readonly Stretch[]): void;
+  note(newStretches: readonly Stretch[]): void;
 };
 
 type Files = { log: string; journal: string };
 
 /** Returns undefined if the log is gone. The error is reported later, when its lines are read. */
-export async function openStretches(known: KnownStretches, files: Files): Promise<FileStretches | undefined> {
-  const file = await identify(files.log).catch(unlessUnreadable);
+export async function openStretches(cache: KnownStretches, files: Files): Promise<FileStretches | undefined> {
+  const file = await readCacheKey(files.log).catch(ignoreUnreadableError);
   if (file === undefined) return undefined;
-  let stretches = known.get(file) ?? [];
-  let checked: Stretch | undefined;
+  let stretches = cache.get(file) ?? [];
+  let verifiedStretch: Stretch | undefined;
   return {
     async findBefore(end) {
       const stretch = stretches.findLast(({ from }) => from < end);
-      if (stretch === undefined || stretch === checked) return stretch;
-      if (await isStillThere(stretch, files).catch(unlessUnreadable)) {
-        checked = stretch;
+      if (stretch === undefined || stretch === verifiedStretch) return stretch;
+      if (await isStretchIntact(stretch, files).catch(ignoreUnreadableError)) {
+        verifiedStretch = stretch;
         return stretch;
       }
       stretches = [];
-      known.set(file, stretches);
+      cache.set(file, stretches);
       return undefined;
     },
-    note: (found) => noteStretches(known, file, found),
+    note: (newStretches) => noteStretches(cache, file, newStretches),
   };
 }
 
@@ -116,12 +120,12 @@ export async function openStretches(known: KnownStretches, files: Files): Promis
  * Returns a log's cache key. For a compressed log, the key includes the size and mtime, because the file never changes
  * and its size can't be checked against the journal.
  */
-async function identify(log: string): Promise<string> {
+async function readCacheKey(log: string): Promise<string> {
   const { dev, ino, size, mtimeNs } = await stat(log, { bigint: true });
   return log.endsWith('.gz') ? `${dev}:${ino}:${size}:${mtimeNs}` : `${dev}:${ino}`;
 }
 
-async function isStillThere({ to, last }: Stretch, { log, journal }: Files): Promise<boolean> {
+async function isStretchIntact({ to, last }: Stretch, { log, journal }: Files): Promise<boolean> {
   if (!log.endsWith('.gz') && (await stat(log)).size < last.end) return false;
   const expected = Buffer.from(formatRecord(last), 'latin1');
   await using handle = await open(journal);
@@ -129,6 +133,6 @@ async function isStillThere({ to, last }: Stretch, { log, journal }: Files): Pro
   return buffer.equals(expected);
 }
 
-function unlessUnreadable(thrown: unknown): undefined {
-  if (!isUnreadable(thrown)) throw thrown;
+function ignoreUnreadableError(error: unknown): undefined {
+  if (!isUnreadable(error)) throw error;
 }

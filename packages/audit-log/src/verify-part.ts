@@ -20,7 +20,7 @@ export type Walk = {
 };
 
 /** The walk's progress within one file. */
-type PartWalk = {
+type PartProgress = {
   place: ChainPoint;
   /**
    * The number of lines checked so far. `end` and `journalEnd` are the matching byte offsets in the log and the
@@ -41,12 +41,12 @@ const MAX_POLLS = 60;
 
 /**
  * Verifies one file.
- * @param growing true for the newest file, where a write may be in progress
+ * @param isActive true for the newest file, where a write may be in progress
  * @returns the point where the file ends, or undefined if there is a problem
  */
 export async function verifyPart(
   part: LogPart,
-  growing: boolean,
+  isActive: boolean,
   walk: Walk,
   result: Verification,
 ): Promise<ChainPoint | undefined> {
@@ -54,49 +54,67 @@ export async function verifyPart(
   const fail = (what: Fault['what'], line: number, seq: number, detail?: string): undefined => {
     result.fault = { file: part.name, line, seq, what, ...(detail === undefined ? {} : { detail }) };
   };
-  if (part.journal === undefined) return (await isUnvouched(part)) ? fail('file_unvouched', 0, 0) : before;
+  if (part.journal === undefined) return (await needsJournal(part)) ? fail('file_unvouched', 0, 0) : before;
   const first = (await readRawLines(part.journal).next()).value as RawLine | undefined;
   const header = tryHeader(first);
   if (first === undefined || header === undefined) return fail('journal_broken', 0, 0);
-  const wrong = judgeHeader(before, header);
-  if (wrong !== undefined) return fail(wrong, 0, header.seq);
+  const violation = judgeHeader(before, header);
+  if (violation !== undefined) return fail(violation, 0, header.seq);
   const { head, seq, stream, stored_at_ns } = header;
-  const place: ChainPoint = { head, seq, stream, storedAtNs: BigInt(stored_at_ns) };
-  walk.check.pass(place, { file: part.name, line: 0 }, true);
+  const point: ChainPoint = { head, seq, stream, storedAtNs: BigInt(stored_at_ns) };
+  walk.check.pass(point, { file: part.name, line: 0 }, true);
   if (part.log === undefined) result.withoutLog.push(part.name);
-  else walk.opened ??= { ...place, file: part.name };
-  const at: PartWalk = { place, number: 0, end: 0, journalEnd: first.bytes.length + 1, last: undefined };
-  for (let looks = 0, seen: number | undefined; ; looks += 1) {
-    const what = await walkRecords({ ...part, journal: part.journal, growing }, header, at, walk, result);
-    if (what !== undefined) return fail(what, at.number, at.place.seq);
-    const size = growing && part.log !== undefined ? (await stat(part.log)).size : at.end;
-    if (size < at.end) return fail('line_missing', at.number, at.place.seq);
+  else walk.opened ??= { ...point, file: part.name };
+  const progress: PartProgress = {
+    place: point,
+    number: 0,
+    end: 0,
+    journalEnd: first.bytes.length + 1,
+    last: undefined,
+  };
+  for (let polls = 0, initialSize: number | undefined; ; polls += 1) {
+    const violationKind = await walkRecords(
+      { ...part, journal: part.journal, growing: isActive },
+      header,
+      progress,
+      walk,
+      result,
+    );
+    if (violationKind !== undefined) return fail(violationKind, progress.number, progress.place.seq);
+    const size = isActive && part.log !== undefined ? (await stat(part.log)).size : progress.end;
+    if (size < progress.end) return fail('line_missing', progress.number, progress.place.seq);
     // Everything that was in the log on the first pass now has a journal record or has been truncated.
-    if ((size === at.end || at.end >= (seen ?? size + 1)) && at.last?.kind !== 'p') break;
-    seen ??= size;
-    if (looks === MAX_POLLS)
-      return fail('line_added', at.number + 1, at.place.seq, 'the journal has no record of it yet');
+    if ((size === progress.end || progress.end >= (initialSize ?? size + 1)) && progress.last?.kind !== 'p')
+      break;
+    initialSize ??= size;
+    if (polls === MAX_POLLS)
+      return fail(
+        'line_added',
+        progress.number + 1,
+        progress.place.seq,
+        'the journal has no record of it yet',
+      );
     await sleep(POLL_MS);
   }
   // An empty file has no record to report a change of numbering, so the next file must report it.
-  return at.last === undefined ? (before ?? at.place) : at.place;
+  return progress.last === undefined ? (before ?? progress.place) : progress.place;
 }
 
 type WalkedPart = LogPart & { journal: string; growing: boolean };
 
 /**
  * Continues the walk to the end of the journal.
- * @returns the first problem, if any, with `at` pointing to its line
+ * @returns the first problem, if any, with `progress` pointing to its line
  */
 async function walkRecords(
   part: WalkedPart,
   header: JournalHeader,
-  at: PartWalk,
+  progress: PartProgress,
   walk: Walk,
   result: Verification,
 ): Promise<Fault['what'] | undefined> {
-  const records = readRawLines(part.journal, at.journalEnd);
-  const lines = part.log === undefined ? undefined : readRawLines(part.log, at.end);
+  const records = readRawLines(part.journal, progress.journalEnd);
+  const lines = part.log === undefined ? undefined : readRawLines(part.log, progress.end);
   try {
     for (let next = await records.next(); next.done !== true; next = await records.next()) {
       const { bytes, ended } = next.value;
@@ -105,12 +123,12 @@ async function walkRecords(
         if (part.growing && (await records.next()).done === true) return undefined;
         return 'journal_broken';
       }
-      const what = await takeRecord(part, record, lines, header, at, walk, result);
-      if (what !== undefined) return what;
-      at.journalEnd += bytes.length + 1;
+      const violationKind = await verifyRecord(part, record, lines, header, progress, walk, result);
+      if (violationKind !== undefined) return violationKind;
+      progress.journalEnd += bytes.length + 1;
     }
     if (part.growing || (await lines?.next())?.done !== false) return undefined;
-    at.number += 1;
+    progress.number += 1;
     return 'line_added';
   } finally {
     await lines?.return(undefined);
@@ -118,44 +136,46 @@ async function walkRecords(
   }
 }
 
-async function takeRecord(
+async function verifyRecord(
   part: WalkedPart,
   record: JournalRecord,
   lines: AsyncGenerator<RawLine> | undefined,
   header: JournalHeader,
-  at: PartWalk,
+  progress: PartProgress,
   walk: Walk,
   result: Verification,
 ): Promise<Fault['what'] | undefined> {
-  const { place, last } = at;
-  const before = place.seq;
-  const opens = last === undefined;
-  if (record.kind !== 's') at.number += 1;
-  at.place = { ...place, seq: record.seq };
-  const { what, line } = await compareLine(lines, record, place.head, at.end);
+  const { place, last } = progress;
+  const previousSeq = place.seq;
+  const isFirstRecord = last === undefined;
+  if (record.kind !== 's') progress.number += 1;
+  progress.place = { ...place, seq: record.seq };
+  const { what, line } = await compareLine(lines, record, place.head, progress.end);
   if (what !== undefined) return what;
-  if (record.kind !== 's' && line === undefined && !mayBeGone(part, at, walk)) return 'file_missing';
+  if (record.kind !== 's' && line === undefined && !acceptMissingLog(part, progress, walk))
+    return 'file_missing';
   if (line !== undefined) result.lines += 1;
-  const leap = opens ? judgeFirst(walk.before, header, record) : undefined;
-  if (leap !== undefined) return leap;
+  const numberingViolation = isFirstRecord ? judgeFirst(walk.before, header, record) : undefined;
+  if (numberingViolation !== undefined) return numberingViolation;
   const text = record.kind === 'g' ? line?.toString('utf8') : undefined;
-  if (!followsPrevious(before, last, record, text)) return 'sequence_jump';
-  const isLeap = record.kind === 'g' && record.seq > before;
-  if (isLeap) walk.check.leaps(place, record.seq);
+  if (!followsPrevious(previousSeq, last, record, text)) return 'sequence_jump';
+  const skipsSequences = record.kind === 'g' && record.seq > previousSeq;
+  if (skipsSequences) walk.check.leaps(place, record.seq);
   const keptFrom = text === undefined ? undefined : readRemoval(text);
   if (keptFrom !== undefined) walk.removals.add(keptFrom);
-  if (opens && isBeginning(header, record)) {
+  if (isFirstRecord && isBeginning(header, record)) {
     walk.check.beginsAfter(place);
     if (text !== undefined && place.seq > 0)
       result.earlier = text.includes('file_gone') ? 'deleted' : 'elsewhere';
   }
-  at.last = record;
-  at.end = record.end;
-  at.place = { ...place, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };
+  progress.last = record;
+  progress.end = record.end;
+  progress.place = { ...place, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };
   // A file's opening record or a gap record may share its sequence number with an earlier record, so an anchor with
   // that number need not match here.
-  const where = { file: part.name, line: at.number };
-  if (record.kind !== 'p') walk.check.pass(at.place, where, isLeap || record.seq === header.seq);
+  const location = { file: part.name, line: progress.number };
+  if (record.kind !== 'p')
+    walk.check.pass(progress.place, location, skipsSequences || record.seq === header.seq);
   return undefined;
 }
 
@@ -163,7 +183,11 @@ async function takeRecord(
  * Whether a missing log could be one of the oldest files, which the sink removes before their journals. The walk later
  * checks that the sink recorded the removal.
  */
-function mayBeGone({ name, growing }: WalkedPart, { number, place }: PartWalk, walk: Walk): boolean {
+function acceptMissingLog(
+  { name, growing }: WalkedPart,
+  { number, place }: PartProgress,
+  walk: Walk,
+): boolean {
   if (walk.opened !== undefined || growing) return false;
   walk.gone ??= { file: name, line: number, seq: place.seq };
   return true;
@@ -191,6 +215,6 @@ export async function compareLine(
  * Whether a log without a journal is a problem. An empty one is not, because the sink creates each log just before its
  * journal.
  */
-async function isUnvouched({ log }: LogPart): Promise<boolean> {
+async function needsJournal({ log }: LogPart): Promise<boolean> {
   return log !== undefined && (await stat(log)).size > 0;
 }

@@ -7,8 +7,8 @@ import type { ChainPoint, Fault, LogPoint, Verification } from './verification.t
 import { verifyPart, type Walk } from './verify-part.ts';
 
 /** The writer may rotate, compress or remove files during the walk, so the walk is attempted up to this many times. */
-const TRIES = 5;
-const AGAIN_MS = 100;
+const MAX_ATTEMPTS = 5;
+const RETRY_DELAY_MS = 100;
 
 /**
  * Walks the hash chain through every file of a log, and compares it with the stream's anchors. If a line was changed,
@@ -21,11 +21,11 @@ const AGAIN_MS = 100;
  * @throws ColonnadeError `not_found` if the directory does not exist
  */
 export async function verifyLog(logPath: string, anchors: readonly AuditAnchor[]): Promise<Verification> {
-  for (let tried = 1; ; tried += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     const parts = await listLogParts(logPath);
     const result = await walkParts(logPath, parts, anchors);
-    if (result.fault === undefined || tried === TRIES) return result;
-    await sleep(AGAIN_MS);
+    if (result.fault === undefined || attempt === MAX_ATTEMPTS) return result;
+    await sleep(RETRY_DELAY_MS);
     if (JSON.stringify(await listLogParts(logPath)) === JSON.stringify(parts)) return result;
   }
 }
@@ -35,8 +35,14 @@ async function walkParts(
   parts: readonly LogPart[],
   anchors: readonly AuditAnchor[],
 ): Promise<Verification> {
-  const check = createAnchorCheck(anchors);
-  const walk: Walk = { before: undefined, opened: undefined, gone: undefined, removals: new Set(), check };
+  const anchorCheck = createAnchorCheck(anchors);
+  const walk: Walk = {
+    before: undefined,
+    opened: undefined,
+    gone: undefined,
+    removals: new Set(),
+    check: anchorCheck,
+  };
   const result: Verification = {
     lines: 0,
     anchors: 0,
@@ -49,22 +55,22 @@ async function walkParts(
   for (const part of parts) {
     try {
       walk.before = await verifyPart(part, part === parts.at(-1), walk, result);
-    } catch (thrown) {
-      if (!isUnreadable(thrown)) throw thrown;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
       result.fault = { file: part.name, line: 0, seq: walk.before?.seq ?? 0, what: 'file_unreadable' };
     }
     if (result.fault !== undefined) break;
   }
-  result.begins = pointOf(walk.opened);
-  result.ends = pointOf(walk.before);
-  result.fault ??= judgeBeginning(walk) ?? check.judge(logPath, walk, result);
-  result.anchors = check.met();
-  result.olderAnchors = check.passedOver();
+  result.begins = toLogPoint(walk.opened);
+  result.ends = toLogPoint(walk.before);
+  result.fault ??= checkLogStart(walk) ?? anchorCheck.judge(logPath, walk, result);
+  result.anchors = anchorCheck.met();
+  result.olderAnchors = anchorCheck.passedOver();
   return result;
 }
 
 /** Checks that the sink itself removed the missing oldest files, and recorded that in the files that are kept. */
-function judgeBeginning({ opened, gone, removals }: Walk): Fault | undefined {
+function checkLogStart({ opened, gone, removals }: Walk): Fault | undefined {
   if (opened !== undefined && (opened.head === CHAIN_START || removals.has(opened.head))) return undefined;
   if (gone !== undefined) return { ...gone, what: 'file_missing' };
   if (opened === undefined) return undefined;
@@ -72,7 +78,7 @@ function judgeBeginning({ opened, gone, removals }: Walk): Fault | undefined {
   return { file: opened.file, line: 0, seq: opened.seq, what: 'beginning_missing', detail };
 }
 
-function pointOf(place: ChainPoint | undefined): LogPoint | undefined {
-  if (place === undefined) return undefined;
-  return { seq: place.seq, time: new Date(Number(place.storedAtNs / 1_000_000n)).toISOString() };
+function toLogPoint(point: ChainPoint | undefined): LogPoint | undefined {
+  if (point === undefined) return undefined;
+  return { seq: point.seq, time: new Date(Number(point.storedAtNs / 1_000_000n)).toISOString() };
 }

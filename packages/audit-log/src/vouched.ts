@@ -43,17 +43,17 @@ export async function* readVouched(
   try {
     for await (const record of records) {
       if (record === undefined) break;
-      const before = head;
+      const previousHead = head;
       head = record.head;
       if (record.kind === 's') continue;
-      const found = await findLine(
+      const match = await findLine(
         lines,
         pending,
-        (bytes) => nextHead(before, record, bytes) === record.head,
+        (bytes) => nextHead(previousHead, record, bytes) === record.head,
       );
-      unmatchedRecords = found.bytes === undefined ? unmatchedRecords + 1 : 0;
-      skipped += found.skipped;
-      if (found.bytes !== undefined) yield { record, bytes: found.bytes };
+      unmatchedRecords = match.bytes === undefined ? unmatchedRecords + 1 : 0;
+      skipped += match.skipped;
+      if (match.bytes !== undefined) yield { record, bytes: match.bytes };
     }
   } finally {
     await lines.return(undefined);
@@ -65,7 +65,7 @@ export async function* readVouched(
  * How many lines to look ahead for a record's line. If more lines than this were inserted, the rest of the file is
  * skipped.
  */
-const AHEAD = 64;
+const MAX_LOOKAHEAD_LINES = 64;
 
 /**
  * Finds the next line that matches. If none does, the line was changed or removed, and the lines read ahead stay in
@@ -74,16 +74,16 @@ const AHEAD = 64;
 async function findLine(
   lines: AsyncGenerator<RawLine>,
   pending: RawLine[],
-  fits: (bytes: Buffer) => boolean,
+  matches: (bytes: Buffer) => boolean,
 ): Promise<{ bytes: Buffer | undefined; skipped: number }> {
-  for (let i = 0; i < AHEAD; i += 1) {
+  for (let i = 0; i < MAX_LOOKAHEAD_LINES; i += 1) {
     if (i === pending.length) {
       const next = await lines.next();
       if (next.done === true) break;
       pending.push(next.value);
     }
     const line = pending[i] as RawLine;
-    if (!line.ended || !fits(line.bytes)) continue;
+    if (!line.ended || !matches(line.bytes)) continue;
     pending.splice(0, i + 1);
     return { bytes: line.bytes, skipped: i };
   }
@@ -100,14 +100,14 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
   if (header === undefined) return 'else';
   let { head } = header;
   let end = 0;
-  let fitting = 0;
+  let matchedLines = 0;
   try {
     for await (const record of records) {
       if (record === undefined) return 'else';
       const { what, line } = await compareLine(lines, record, head, end);
-      if (what === 'line_missing' && fitting > 0) return 'beginning';
+      if (what === 'line_missing' && matchedLines > 0) return 'beginning';
       if (what !== undefined) return 'else';
-      if (line !== undefined) fitting += 1;
+      if (line !== undefined) matchedLines += 1;
       ({ head, end } = record);
     }
     return 'all';
@@ -123,16 +123,16 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
  * @throws ColonnadeError `not_found`, like findEvents
  */
 export async function missingSequences(logPath: string, range: SequenceRange): Promise<SequenceRange[]> {
-  const held: SequenceRange[] = [];
+  const coveredRanges: SequenceRange[] = [];
   for (const { journal } of await listReadable(logPath)) {
-    if (journal !== undefined) held.push(...(await heldBy(journal)));
+    if (journal !== undefined) coveredRanges.push(...(await readCoveredRanges(journal)));
   }
-  held.sort((a, b) => a.from - b.from);
-  const greatest = Math.max(0, ...held.map(({ to }) => to));
-  let next = range.from === 0 ? (held[0]?.from ?? 1) : range.from;
-  const last = range.to === Number.MAX_SAFE_INTEGER ? Math.max(greatest, next) : range.to;
+  coveredRanges.sort((a, b) => a.from - b.from);
+  const maxSeq = Math.max(0, ...coveredRanges.map(({ to }) => to));
+  let next = range.from === 0 ? (coveredRanges[0]?.from ?? 1) : range.from;
+  const last = range.to === Number.MAX_SAFE_INTEGER ? Math.max(maxSeq, next) : range.to;
   const missing: SequenceRange[] = [];
-  for (const { from, to } of held) {
+  for (const { from, to } of coveredRanges) {
     if (from > last) break;
     if (from > next) missing.push({ from: next, to: from - 1 });
     next = Math.max(next, to + 1);
@@ -142,16 +142,16 @@ export async function missingSequences(logPath: string, range: SequenceRange): P
 }
 
 /** Returns the ranges of sequence numbers that a journal accounts for, excluding those that gap records skip. */
-async function heldBy(journal: string): Promise<SequenceRange[]> {
-  const held: SequenceRange[] = [];
+async function readCoveredRanges(journal: string): Promise<SequenceRange[]> {
+  const coveredRanges: SequenceRange[] = [];
   const { header, records } = await openJournal(journal);
-  let before = header?.seq ?? 0;
+  let previousSeq = header?.seq ?? 0;
   for await (const record of records) {
     if (record === undefined) break;
-    const run = held.at(-1);
-    if (record.kind !== 'g' && run?.to === before) run.to = record.seq;
-    else if (record.kind !== 'g') held.push({ from: before + 1, to: record.seq });
-    before = record.seq;
+    const lastRange = coveredRanges.at(-1);
+    if (record.kind !== 'g' && lastRange?.to === previousSeq) lastRange.to = record.seq;
+    else if (record.kind !== 'g') coveredRanges.push({ from: previousSeq + 1, to: record.seq });
+    previousSeq = record.seq;
   }
-  return held.filter(({ from, to }) => from <= to);
+  return coveredRanges.filter(({ from, to }) => from <= to);
 }

@@ -23,8 +23,8 @@ const SUFFIX = Buffer.from(']}');
 export function fitEvent(bytes: Uint8Array, event: ParsedEvent, limits: SizeLimits): Uint8Array | undefined {
   if (!limits.truncate || bytes.length <= limits.maxEventBytes) return bytes;
   if (!LEVELS_WITH_BODIES.has(event.level)) return undefined;
-  const cut = truncateEvent(bytes);
-  return cut.length > limits.maxEventBytes ? undefined : cut;
+  const truncated = truncateEvent(bytes);
+  return truncated.length > limits.maxEventBytes ? undefined : truncated;
 }
 
 /** Splits events into lists within the batch limits. An event that exceeds the byte limit gets its own list. */
@@ -36,8 +36,8 @@ export function splitLists<T extends Item>(
   let list: T[] = [];
   let size = 0;
   for (const item of items) {
-    const full = list.length >= maxBatchEvents || size + item.bytes.length > maxBatchBytes;
-    if (list.length > 0 && full) {
+    const isFull = list.length >= maxBatchEvents || size + item.bytes.length > maxBatchBytes;
+    if (list.length > 0 && isFull) {
       lists.push(list);
       list = [];
       size = 0;
@@ -50,11 +50,11 @@ export function splitLists<T extends Item>(
 
 /** Builds a request body: an EventList made from the events' original bytes. */
 export function eventListBody(items: readonly Item[]): Buffer {
-  const parts: Uint8Array[] = [PREFIX];
+  const chunks: Uint8Array[] = [PREFIX];
   for (const [i, { bytes }] of items.entries()) {
-    if (i > 0) parts.push(COMMA);
-    parts.push(bytes);
+    if (i > 0) chunks.push(COMMA);
+    chunks.push(bytes);
   }
-  parts.push(SUFFIX);
-  return Buffer.concat(parts);
+  chunks.push(SUFFIX);
+  return Buffer.concat(chunks);
 }

@@ -47,19 +47,22 @@ const zUser = z.object({
   exec: z.undefined('credential plugins are not supported').optional(),
   'auth-provider': z.undefined('authentication providers are not supported').optional(),
 });
-const zNamed = <T extends z.ZodType<{ name: string }>>(one: T) =>
+const zNamedList = <T extends z.ZodType<{ name: string }>>(itemSchema: T) =>
   z
-    .array(one)
-    .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name is listed twice');
+    .array(itemSchema)
+    .refine(
+      (items) => new Set(items.map(({ name }) => name)).size === items.length,
+      'a name is listed twice',
+    );
 const zKubeconfig = z.object({
   apiVersion: z.literal('v1').optional(),
   kind: z.literal('Config').optional(),
   'current-context': z.string().optional(),
-  contexts: zNamed(
+  contexts: zNamedList(
     z.object({ name: z.string(), context: z.object({ cluster: z.string(), user: z.string().optional() }) }),
   ),
-  clusters: zNamed(z.object({ name: z.string(), cluster: zCluster })),
-  users: zNamed(z.object({ name: z.string(), user: zUser.nullish() })).nullish(),
+  clusters: zNamedList(z.object({ name: z.string(), cluster: zCluster })),
+  users: zNamedList(z.object({ name: z.string(), user: zUser.nullish() })).nullish(),
 });
 type Cluster = z.infer<typeof zCluster>;
 type User = z.infer<typeof zUser>;
@@ -70,31 +73,31 @@ type User = z.infer<typeof zUser>;
  * @throws ColonnadeError `misconfigured`, which names the problem but never a credential
  */
 export function readKubeconfig(file: string): WebhookTarget {
-  const config = parse(file);
-  const { cluster, user } = choose(file, config);
-  const fault = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
-  if (!URL.canParse(cluster.server)) throw fault('server is not a URL');
+  const config = parseKubeconfigFile(file);
+  const { cluster, user } = resolveCurrentContext(file, config);
+  const configError = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
+  if (!URL.canParse(cluster.server)) throw configError('server is not a URL');
   const url = new URL(cluster.server);
   if (url.protocol !== 'https:' && url.protocol !== 'http:')
-    throw fault('server must be http:// or https://');
-  if (user.token && (user.username || user.password)) throw fault(CONFLICTING_CREDENTIALS);
-  const authorization = authorizationOf(file, user);
+    throw configError('server must be http:// or https://');
+  if (user.token && (user.username || user.password)) throw configError(CONFLICTING_CREDENTIALS);
+  const authorization = createAuthorizationGetter(file, user);
   const tls = readTlsMaterial(file, { cluster, user, isUsed: url.protocol === 'https:' });
   // Without TLS, client-go does not read the token, so a missing one is only reported on the first delivery.
   const proxyUrl = cluster['proxy-url'];
   const target = { url, authorization, ...(proxyUrl && { proxyUrl }) };
   if (tls === undefined)
     return user.token || user.tokenFile || user.username ? { ...target, isInClear: true } : target;
-  if (user.tokenFile && user.username) throw fault(CONFLICTING_CREDENTIALS);
+  if (user.tokenFile && user.username) throw configError(CONFLICTING_CREDENTIALS);
   try {
     authorization();
   } catch {
-    throw fault(`tokenFile ${user.tokenFile} is unreadable or empty`);
+    throw configError(`tokenFile ${user.tokenFile} is unreadable or empty`);
   }
   return { ...target, tls };
 }
 
-function parse(file: string): z.infer<typeof zKubeconfig> {
+function parseKubeconfigFile(file: string): z.infer<typeof zKubeconfig> {
   let tree: Value;
   try {
     tree = valueFromYaml(readFileSync(file, 'utf8'), { maxBytes: MAX_FILE_BYTES });
@@ -110,25 +113,28 @@ function parse(file: string): z.infer<typeof zKubeconfig> {
   );
 }
 
-function choose(file: string, config: z.infer<typeof zKubeconfig>): { cluster: Cluster; user: User } {
-  const fault = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
+function resolveCurrentContext(
+  file: string,
+  config: z.infer<typeof zKubeconfig>,
+): { cluster: Cluster; user: User } {
+  const configError = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
   const name = config['current-context'];
-  if (!name) throw fault('current-context is missing');
-  const context = config.contexts.find((c) => c.name === name)?.context;
-  if (context === undefined) throw fault('current-context refers to an undefined context');
-  const cluster = config.clusters.find((c) => c.name === context.cluster)?.cluster;
-  if (cluster === undefined) throw fault('the context refers to an undefined cluster');
+  if (!name) throw configError('current-context is missing');
+  const context = config.contexts.find((entry) => entry.name === name)?.context;
+  if (context === undefined) throw configError('current-context refers to an undefined context');
+  const cluster = config.clusters.find((entry) => entry.name === context.cluster)?.cluster;
+  if (cluster === undefined) throw configError('the context refers to an undefined cluster');
   if (!context.user) return { cluster, user: {} };
-  const found = config.users?.find((u) => u.name === context.user);
-  if (found === undefined) throw fault('the context refers to an undefined user');
-  return { cluster, user: found.user ?? {} };
+  const userEntry = config.users?.find((entry) => entry.name === context.user);
+  if (userEntry === undefined) throw configError('the context refers to an undefined user');
+  return { cluster, user: userEntry.user ?? {} };
 }
 
-function authorizationOf(file: string, user: User): WebhookTarget['authorization'] {
+function createAuthorizationGetter(file: string, user: User): WebhookTarget['authorization'] {
   const { token, tokenFile, username, password } = user;
   if (tokenFile) {
-    const at = path.resolve(path.dirname(file), tokenFile);
-    return () => `Bearer ${readToken(at, token)}`;
+    const tokenPath = path.resolve(path.dirname(file), tokenFile);
+    return () => `Bearer ${readToken(tokenPath, token)}`;
   }
   if (token) return () => `Bearer ${token}`;
   if (!username) return () => undefined;
@@ -140,13 +146,13 @@ function authorizationOf(file: string, user: User): WebhookTarget['authorization
  * As in client-go, the token file takes precedence, and the inline token is the fallback if the file is unreadable or
  * empty.
  */
-function readToken(at: string, otherwise: string | undefined): string {
+function readToken(tokenPath: string, fallbackToken: string | undefined): string {
   try {
-    const token = readFileSync(at, 'utf8').trim();
+    const token = readFileSync(tokenPath, 'utf8').trim();
     if (token !== '') return token;
-  } catch (thrown) {
-    if (!otherwise) throw thrown;
+  } catch (error) {
+    if (!fallbackToken) throw error;
   }
-  if (otherwise) return otherwise;
+  if (fallbackToken) return fallbackToken;
   throw new Error('the token file is empty');
 }

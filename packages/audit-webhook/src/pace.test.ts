@@ -5,8 +5,8 @@ import { createThrottle, retryPauseMs } from './pace.ts';
 import { parseRetryAfter } from './post.ts';
 
 test('retry delays grow by 50%, with up to 20% jitter, and stop growing at five minutes', () => {
-  const pauses = [1, 2, 3].map((n) => retryPauseMs(10_000, n, undefined, 0));
-  assert.deepEqual(pauses, [10_000, 15_000, 22_500]);
+  const delays = [1, 2, 3].map((attempt) => retryPauseMs(10_000, attempt, undefined, 0));
+  assert.deepEqual(delays, [10_000, 15_000, 22_500]);
   assert.equal(retryPauseMs(10_000, 1, undefined, 1), 12_000);
   assert.equal(retryPauseMs(10_000, 1000, undefined, 0), 300_000);
   assert.equal(retryPauseMs(10_000, 1, 60_000, 0), 60_000);

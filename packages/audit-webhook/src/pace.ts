@@ -6,7 +6,7 @@ import { pause } from '@colonnade/service-kit/scheduling';
  * The maximum retry delay. Kubernetes gives up after five attempts, but we keep retrying because the batch stays in the
  * stream.
  */
-const LONGEST_MS = 5 * 60 * 1000;
+const MAX_RETRY_DELAY_MS = 5 * 60 * 1000;
 
 /**
  * Returns the delay in milliseconds after a failed attempt, as in k8s.io/apiserver pkg/util/webhook. A webhook can ask
@@ -17,11 +17,11 @@ export function retryPauseMs(
   initialMs: number,
   attempt: number,
   retryAfterMs: number | undefined,
-  chance?: number,
+  random?: number,
 ): number {
-  const maxMs = Math.max(LONGEST_MS, initialMs);
-  const ownMs = backoffMs(attempt, { firstMs: initialMs, maxMs, factor: 1.5, jitter: [1, 1.2] }, chance);
-  return Math.max(ownMs, retryAfterMs ?? 0);
+  const maxMs = Math.max(MAX_RETRY_DELAY_MS, initialMs);
+  const delayMs = backoffMs(attempt, { firstMs: initialMs, maxMs, factor: 1.5, jitter: [1, 1.2] }, random);
+  return Math.max(delayMs, retryAfterMs ?? 0);
 }
 
 /** `accept` resolves when the next request may be sent, or when the signal aborts. */

@@ -8,7 +8,7 @@ export type Answer = { status: number; retryAfterMs: number | undefined };
 /** Posts bodies to one webhook over keep-alive connections. */
 export type Poster = Disposable & {
   /** @throws ColonnadeError `unavailable` if no complete response arrives */
-  post(body: Uint8Array, timeoutMs: number, giveUp?: AbortSignal): Promise<Answer>;
+  post(body: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Answer>;
 };
 
 const MAX_RETRY_AFTER_MS = 10 * 60 * 1000;
@@ -24,7 +24,7 @@ export function createPoster(target: WebhookTarget): Poster {
     : new http.Agent(options);
   const request = secure ? https.request : http.request;
   return {
-    async post(body, timeoutMs, giveUp) {
+    async post(body, timeoutMs, signal) {
       const { promise, resolve, reject } = Promise.withResolvers<Answer>();
       const fail = (code: string) =>
         reject(new ColonnadeError('unavailable', `the request to ${target.url.host} failed: ${code}`));
@@ -44,15 +44,15 @@ export function createPoster(target: WebhookTarget): Poster {
       let outgoing: http.ClientRequest;
       try {
         outgoing = request(target.url, { method: 'POST', agent, headers });
-      } catch (thrown) {
+      } catch (error) {
         // Node.js throws before creating the request if, for example, the token contains a newline.
-        fail(codeOf(thrown as Error));
+        fail(getErrorCode(error as Error));
         return promise;
       }
       // As in the Kubernetes client, the timeout covers the whole exchange, so that a trickling response times out too.
       const timer = setTimeout(() => outgoing.destroy(new Error('timeout')), timeoutMs);
-      const breakOff = () => outgoing.destroy(new Error('aborted'));
-      giveUp?.addEventListener('abort', breakOff, { once: true });
+      const abortRequest = () => outgoing.destroy(new Error('aborted'));
+      signal?.addEventListener('abort', abortRequest, { once: true });
       outgoing.on('response', (response) => {
         // Drain the response in order to detect a truncated one. An endless response times out.
         response.resume();
@@ -63,14 +63,14 @@ export function createPoster(target: WebhookTarget): Poster {
             retryAfterMs: parseRetryAfter(response.headers['retry-after'], Date.now()),
           });
         });
-        response.on('error', (error) => fail(codeOf(error)));
+        response.on('error', (error) => fail(getErrorCode(error)));
         response.on('aborted', () => fail('cut off'));
       });
-      outgoing.on('error', (error) => fail(codeOf(error)));
+      outgoing.on('error', (error) => fail(getErrorCode(error)));
       outgoing.end(body);
       return promise.finally(() => {
         clearTimeout(timer);
-        giveUp?.removeEventListener('abort', breakOff);
+        signal?.removeEventListener('abort', abortRequest);
       });
     },
     [Symbol.dispose]: () => agent.destroy(),
@@ -81,7 +81,7 @@ export function createPoster(target: WebhookTarget): Poster {
  * Returns an error code such as ECONNREFUSED or CERT_HAS_EXPIRED, or else the message. A TLS error may mention host
  * names, which are not secret.
  */
-function codeOf(error: Error & { code?: string }): string {
+function getErrorCode(error: Error & { code?: string }): string {
   return error.code ?? error.message;
 }
 

@@ -8,8 +8,8 @@ import { type Answer, createPoster } from './post.ts';
  * at a time.
  */
 export type ReloadingPoster = Disposable & {
-  /** @param giveUp aborts the request, although the webhook may already have received it */
-  post(body: Uint8Array, giveUp?: AbortSignal): Promise<Answer>;
+  /** @param signal aborts the request, although the webhook may already have received it */
+  post(body: Uint8Array, signal?: AbortSignal): Promise<Answer>;
   /** Whether the file had credentials for a URL without TLS when it was first read. */
   isInClear: boolean;
 };
@@ -27,29 +27,29 @@ export function createReloadingPoster(
 ): ReloadingPoster {
   let target = readKubeconfig(file);
   const connect = () => createPoster({ ...target, authorization: () => target.authorization() });
-  let poster = connect();
-  let reported: string | undefined;
+  let client = connect();
+  let reportedMessage: string | undefined;
   const reload = () => {
     const previous = target;
     try {
       target = readKubeconfig(file);
-      reported = undefined;
-    } catch (thrown) {
-      const error = thrown as ColonnadeError;
-      if (error.message !== reported) onBadFile(error);
-      reported = error.message;
+      reportedMessage = undefined;
+    } catch (caught) {
+      const error = caught as ColonnadeError;
+      if (error.message !== reportedMessage) onBadFile(error);
+      reportedMessage = error.message;
     }
     if (isSameConnection(previous, target)) return;
-    poster[Symbol.dispose]();
-    poster = connect();
+    client[Symbol.dispose]();
+    client = connect();
   };
   return {
     isInClear: target.isInClear === true,
-    post(body, giveUp) {
+    post(body, signal) {
       reload();
-      return poster.post(body, TIMEOUT_MS, giveUp);
+      return client.post(body, TIMEOUT_MS, signal);
     },
-    [Symbol.dispose]: () => poster[Symbol.dispose](),
+    [Symbol.dispose]: () => client[Symbol.dispose](),
   };
 }
 

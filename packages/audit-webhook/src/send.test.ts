@@ -5,12 +5,12 @@ import { createListSender } from './send.ts';
 /** Decides the status of a request from its events and its number, which starts at 1. */
 type Receiver = (ids: readonly string[], request: number) => number;
 
-const MOST_FAILURES = 50;
+const MAX_FAILURES = 50;
 
 function connect(receive: Receiver) {
   const delivered: string[] = [];
   const failures: string[] = [];
-  const giveUp = new AbortController();
+  const abortController = new AbortController();
   let requests = 0;
   const sendList = createListSender({
     async post(body) {
@@ -26,13 +26,13 @@ function connect(receive: Receiver) {
     onSuccess() {},
     onFailure({ message }, attempt) {
       failures.push(message);
-      if (attempt >= MOST_FAILURES) giveUp.abort();
+      if (attempt >= MAX_FAILURES) abortController.abort();
     },
   });
   /** @returns the events that were permanently rejected */
   const send = async (...ids: string[]) => {
     const items = ids.map((id) => ({ id, bytes: Buffer.from(JSON.stringify(id)) }));
-    return (await sendList(items, giveUp.signal)).refused.map(({ item }) => item.id);
+    return (await sendList(items, abortController.signal)).refused.map(({ item }) => item.id);
   };
   return { send, delivered, failures };
 }
@@ -45,7 +45,7 @@ describe('a webhook that rejects every request', () => {
         code: 'unavailable',
         message: /accepts no other request/u,
       });
-      assert.equal(failures.length, MOST_FAILURES);
+      assert.equal(failures.length, MAX_FAILURES);
     });
   }
 

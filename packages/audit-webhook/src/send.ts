@@ -20,7 +20,7 @@ export type SendOptions = {
   initialBackoffMs: number;
   /** Set if the caller can send a rejected event again, so that many rejections in a row need not count as an outage. */
   trustsEmptyList?: true;
-  onAnswer: (answer: string) => void;
+  onAnswer: (status: string) => void;
   onFailure: (error: ColonnadeError, attempt: number) => void;
   onSuccess: () => void;
 };
@@ -32,33 +32,40 @@ type Attempt = { status: number } | { error: ColonnadeError; retryAfterMs?: numb
  * These statuses usually blame the body. But nginx also answers 400 to an expired client certificate, and Go's servers
  * to plain HTTP on a TLS port.
  */
-const REFUSED: ReadonlySet<number> = new Set([400, 413, 422]);
+const REJECTION_STATUSES: ReadonlySet<number> = new Set([400, 413, 422]);
 
 /** After this many rejected events in a row, an accepted empty list no longer shows that the webhook works. */
-const DOUBTED_AFTER = 2;
+const SUSPICIOUS_REJECTION_COUNT = 2;
 /** This status is only ever about size, so an accepted empty list always shows that the event is at fault. */
 const TOO_LARGE = 413;
 
 const isRefused = (attempt: Attempt): attempt is { status: number } =>
-  'status' in attempt && REFUSED.has(attempt.status);
+  'status' in attempt && REJECTION_STATUSES.has(attempt.status);
 
 /** Creates the function that sends lists to one webhook, one list at a time. */
-export function createListSender(given: SendOptions): SendList {
+export function createListSender(baseOptions: SendOptions): SendList {
   let lastDelivered: Item | undefined;
-  let [refusedInARow, failures] = [0, 0];
+  let [consecutiveRejections, failures] = [0, 0];
   const options: SendOptions = {
-    ...given,
+    ...baseOptions,
     onFailure(error, attempt) {
       failures += 1;
-      given.onFailure(error, attempt);
+      baseOptions.onFailure(error, attempt);
     },
   };
   const listProbes = (item: Item, list: readonly Item[], status: number): Item[][] => {
-    const isDoubted = status !== TOO_LARGE && !given.trustsEmptyList && refusedInARow >= DOUBTED_AFTER;
-    const others = isDoubted || lastDelivered === undefined ? list.filter((one) => one !== item) : [];
+    const suspectsOutage =
+      status !== TOO_LARGE &&
+      !baseOptions.trustsEmptyList &&
+      consecutiveRejections >= SUSPICIOUS_REJECTION_COUNT;
+    const others =
+      suspectsOutage || lastDelivered === undefined ? list.filter((candidate) => candidate !== item) : [];
     // Try a different event after each failure, because this one may be bad too.
     const other = others.at(-1 - (failures % Math.max(others.length, 1)));
-    return [...(isDoubted ? [] : [[]]), ...[lastDelivered, other].flatMap((one) => (one ? [[one]] : []))];
+    return [
+      ...(suspectsOutage ? [] : [[]]),
+      ...[lastDelivered, other].flatMap((candidate) => (candidate ? [[candidate]] : [])),
+    ];
   };
   /** @param list the whole list, of which `items` is a part */
   const send = async <T extends Item>(
@@ -66,20 +73,20 @@ export function createListSender(given: SendOptions): SendList {
     list: readonly Item[],
     signal: AbortSignal,
   ): Promise<Sent<T>> => {
-    const [only] = items.length === 1 ? items : [];
+    const [onlyItem] = items.length === 1 ? items : [];
     const attempt = () =>
-      only === undefined
+      onlyItem === undefined
         ? postOnce(items, options, signal)
-        : postAlone(only, (status) => listProbes(only, list, status), options, signal);
-    const status = await retryUntilAnswered(attempt, options, signal);
-    if (!REFUSED.has(status)) {
+        : postSingleEvent(onlyItem, (status) => listProbes(onlyItem, list, status), options, signal);
+    const status = await retryUntilFinalStatus(attempt, options, signal);
+    if (!REJECTION_STATUSES.has(status)) {
       lastDelivered = items.at(-1);
-      refusedInARow = 0;
+      consecutiveRejections = 0;
       return { refused: [] };
     }
-    if (only !== undefined) {
-      refusedInARow += 1;
-      return { refused: [{ item: only, status }] };
+    if (onlyItem !== undefined) {
+      consecutiveRejections += 1;
+      return { refused: [{ item: onlyItem, status }] };
     }
     const middle = Math.ceil(items.length / 2);
     const first = await send(items.slice(0, middle), list, signal);
@@ -89,10 +96,10 @@ export function createListSender(given: SendOptions): SendList {
   return async (items, signal) => {
     if (items.length === 0) return { refused: [] };
     const failuresBefore = failures;
-    const sent = await send(items, items, signal);
-    if (failures === failuresBefore || sent.refused.length === 0) return sent;
+    const result = await send(items, items, signal);
+    if (failures === failuresBefore || result.refused.length === 0) return result;
     // These rejections may have been the beginning of the outage.
-    const refused = sent.refused.map(({ item }) => item);
+    const refused = result.refused.map(({ item }) => item);
     return await send(refused, items, signal);
   };
 }
@@ -102,7 +109,7 @@ export function createListSender(given: SendOptions): SendList {
  * @param listProbes returns the lists to try after a rejection. A strict webhook may reject an empty one,
  * and an event in one may arrive twice
  */
-async function postAlone(
+async function postSingleEvent(
   item: Item,
   listProbes: (status: number) => readonly Item[][],
   options: SendOptions,
@@ -111,8 +118,8 @@ async function postAlone(
   const first = await postOnce([item], options, signal);
   if (!isRefused(first)) return first;
   for (const probe of listProbes(first.status)) {
-    const probed = await postOnce(probe, options, signal);
-    if ('status' in probed && !isRefused(probed)) return await postOnce([item], options, signal);
+    const probeResult = await postOnce(probe, options, signal);
+    if ('status' in probeResult && !isRefused(probeResult)) return await postOnce([item], options, signal);
   }
   const message = `the webhook answered ${first.status}, and accepts no other request either; check its address and the credentials`;
   return { error: new ColonnadeError('unavailable', message) };
@@ -120,18 +127,18 @@ async function postAlone(
 
 async function postOnce(items: readonly Item[], options: SendOptions, signal: AbortSignal): Promise<Attempt> {
   await options.throttle.accept(signal);
-  const answer = await options
+  const response = await options
     .post(eventListBody(items))
-    .catch((thrown: unknown) => toColonnadeError(thrown));
-  options.onAnswer(answer instanceof ColonnadeError ? 'none' : String(answer.status));
-  if (answer instanceof ColonnadeError) return { error: answer };
-  const { status, retryAfterMs } = answer;
-  if ((status >= 200 && status < 300) || REFUSED.has(status)) return { status };
+    .catch((error: unknown) => toColonnadeError(error));
+  options.onAnswer(response instanceof ColonnadeError ? 'none' : String(response.status));
+  if (response instanceof ColonnadeError) return { error: response };
+  const { status, retryAfterMs } = response;
+  if ((status >= 200 && status < 300) || REJECTION_STATUSES.has(status)) return { status };
   return { error: new ColonnadeError('unavailable', `the webhook answered ${status}`), retryAfterMs };
 }
 
 /** @returns the final status, which is either a success or a rejection of the body */
-async function retryUntilAnswered(
+async function retryUntilFinalStatus(
   attempt: () => Promise<Attempt>,
   options: SendOptions,
   signal: AbortSignal,
@@ -139,7 +146,7 @@ async function retryUntilAnswered(
   for (let count = 1; ; count += 1) {
     const result = await attempt();
     if ('status' in result) {
-      if (!REFUSED.has(result.status)) options.onSuccess();
+      if (!REJECTION_STATUSES.has(result.status)) options.onSuccess();
       return result.status;
     }
     options.onFailure(result.error, count);

@@ -13,11 +13,13 @@ export type TlsMaterial = {
   rejectUnauthorized: boolean;
 };
 
-type Texts<Name extends string> = { [name in Name]?: string | undefined };
-type Cluster = Texts<'certificate-authority' | 'certificate-authority-data' | 'tls-server-name'> & {
+type OptionalStrings<Name extends string> = { [name in Name]?: string | undefined };
+type Cluster = OptionalStrings<'certificate-authority' | 'certificate-authority-data' | 'tls-server-name'> & {
   'insecure-skip-tls-verify'?: boolean | undefined;
 };
-type User = Texts<'client-certificate' | 'client-certificate-data' | 'client-key' | 'client-key-data'>;
+type User = OptionalStrings<
+  'client-certificate' | 'client-certificate-data' | 'client-key' | 'client-key-data'
+>;
 
 const CERTIFICATE = /^-----BEGIN CERTIFICATE-----\s*$[^-]*^-----END CERTIFICATE-----\s*$/gmu;
 
@@ -30,19 +32,19 @@ export function readTlsMaterial(
   file: string,
   { cluster, user, isUsed }: { cluster: Cluster; user: User; isUsed: boolean },
 ): TlsMaterial | undefined {
-  const fault = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
-  const load = (name: string, data: string | undefined, at: string | undefined): Buffer | undefined => {
-    if (data && at) throw fault(`${name} and ${name}-data are mutually exclusive`);
-    if (data) return decode(data) ?? fail(fault(`${name}-data is not base64`));
-    if (!at) return undefined;
+  const configError = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
+  const load = (name: string, data: string | undefined, filePath: string | undefined): Buffer | undefined => {
+    if (data && filePath) throw configError(`${name} and ${name}-data are mutually exclusive`);
+    if (data) return decodeBase64(data) ?? fail(configError(`${name}-data is not base64`));
+    if (!filePath) return undefined;
     try {
-      return readFileSync(path.resolve(path.dirname(file), at));
+      return readFileSync(path.resolve(path.dirname(file), filePath));
     } catch {
-      throw fault(`${name} refers to ${at}, which cannot be read`);
+      throw configError(`${name} refers to ${filePath}, which cannot be read`);
     }
   };
-  if (has(user, 'client-certificate') !== has(user, 'client-key'))
-    throw fault('a client certificate and its key must be set together');
+  if (hasCredential(user, 'client-certificate') !== hasCredential(user, 'client-key'))
+    throw configError('a client certificate and its key must be set together');
   const ca = load(
     'certificate-authority',
     cluster['certificate-authority-data'],
@@ -53,15 +55,15 @@ export function readTlsMaterial(
   if (!isUsed) return undefined;
   const isInsecure = cluster['insecure-skip-tls-verify'] === true;
   if (isInsecure && ca !== undefined)
-    throw fault('insecure-skip-tls-verify and certificate-authority are mutually exclusive');
-  const authorities = ca === undefined ? undefined : readable(ca);
+    throw configError('insecure-skip-tls-verify and certificate-authority are mutually exclusive');
+  const authorities = ca === undefined ? undefined : listValidCertificates(ca);
   if (authorities?.length === 0)
-    throw fault('certificate-authority contains no valid PEM certificate; is it encoded twice?');
+    throw configError('certificate-authority contains no valid PEM certificate; is it encoded twice?');
   const pair = cert === undefined || key === undefined ? {} : { cert, key };
   try {
     createSecureContext(pair);
   } catch {
-    throw fault('client-certificate and client-key must be a PEM certificate and its matching key');
+    throw configError('client-certificate and client-key must be a PEM certificate and its matching key');
   }
   const servername = cluster['tls-server-name'];
   return {
@@ -72,7 +74,7 @@ export function readTlsMaterial(
   };
 }
 
-function has(user: User, name: 'client-certificate' | 'client-key'): boolean {
+function hasCredential(user: User, name: 'client-certificate' | 'client-key'): boolean {
   return Boolean(user[name] || user[`${name}-data`]);
 }
 
@@ -81,7 +83,7 @@ function fail(error: ColonnadeError): never {
 }
 
 /** Decodes base64 strictly, allowing only line breaks. Node.js on its own would silently skip invalid characters. */
-function decode(data: string): Buffer | undefined {
+function decodeBase64(data: string): Buffer | undefined {
   const text = data.replaceAll(/[\r\n]/gu, '');
   return text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/u.test(text)
     ? Buffer.from(text, 'base64')
@@ -89,7 +91,7 @@ function decode(data: string): Buffer | undefined {
 }
 
 /** Returns the certificates that can be parsed and skips the rest, as client-go does. */
-function readable(pem: Buffer): string[] {
+function listValidCertificates(pem: Buffer): string[] {
   return (pem.toString('latin1').match(CERTIFICATE) ?? []).filter((block) => {
     try {
       return new X509Certificate(block).raw.length > 0;

@@ -11,12 +11,12 @@ import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { createReloadingPoster } from '../src/reloading-poster.ts';
 
-const FILES = 300;
+const FILE_COUNT = 300;
 /**
  * The errors for which we are stricter than Kubernetes, which ignores a key without a certificate and reads key pair
  * files only when it connects.
  */
-const STRICTER = /its key must be set together|must be a PEM certificate and its matching key/u;
+const STRICTER_ERRORS = /its key must be set together|must be a PEM certificate and its matching key/u;
 
 type Fields = Record<string, unknown>;
 
@@ -25,64 +25,71 @@ const skip = skipWithoutGo();
 const clientGo = skip ? '' : await buildGo(path.join(import.meta.dirname, 'client-go'));
 
 describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip }, () => {
-  test(`${FILES} files: rejects everything that a kube-apiserver rejects, and little else`, async () => {
+  test(`${FILE_COUNT} files: rejects everything that a kube-apiserver rejects, and little else`, async () => {
     await using dir = await tempDir('webhook-kubeconfig');
     const folder = dir.path;
     const { pick } = createRandom(seed);
-    const values = await valuesIn(folder);
-    const someOf = (fields: Readonly<Record<string, readonly unknown[]>>): Fields =>
+    const values = await createFieldValues(folder);
+    const pickRandomFields = (fields: Readonly<Record<string, readonly unknown[]>>): Fields =>
       Object.fromEntries(
-        Object.entries(fields).flatMap(([name, all]) =>
-          pick([true, false, false]) ? [[name, pick(all)]] : [],
+        Object.entries(fields).flatMap(([name, choices]) =>
+          pick([true, false, false]) ? [[name, pick(choices)]] : [],
         ),
       );
     const files: string[] = [];
-    for (let index = 0; index < FILES; index += 1) {
+    for (let index = 0; index < FILE_COUNT; index += 1) {
       const cluster = {
         server: pick(['https://127.0.0.1:1/', 'http://127.0.0.1:1/']),
-        ...someOf(values.cluster),
+        ...pickRandomFields(values.cluster),
       };
-      files.push(await writeKubeconfig(folder, cluster, someOf(values.user)));
+      files.push(await writeKubeconfig(folder, cluster, pickRandomFields(values.user)));
     }
     const { stdout, status } = spawnSync(clientGo, { input: files.join('\n'), maxBuffer: 2 ** 26 });
     assert.equal(status, 0);
-    const theirs = stdout.toString().trim().split('\n');
-    assert.equal(theirs.length, FILES);
+    const clientGoResults = stdout.toString().trim().split('\n');
+    assert.equal(clientGoResults.length, FILE_COUNT);
     for (const [index, file] of files.entries()) {
-      const ours = judge(file);
-      const facts = `${ours} | ${theirs[index]}\n${await readFile(file, 'utf8')}`;
-      if (theirs[index] === 'ok' && STRICTER.test(ours)) continue;
-      assert.equal(ours === 'ok', theirs[index] === 'ok', facts);
+      const ourResult = checkKubeconfig(file);
+      const failureMessage = `${ourResult} | ${clientGoResults[index]}\n${await readFile(file, 'utf8')}`;
+      if (clientGoResults[index] === 'ok' && STRICTER_ERRORS.test(ourResult)) continue;
+      assert.equal(ourResult === 'ok', clientGoResults[index] === 'ok', failureMessage);
     }
-    const accepted = theirs.filter((answer) => answer === 'ok').length;
-    assert.ok(accepted > FILES / 10 && accepted < (FILES * 9) / 10, `${accepted} accepted`);
+    const accepted = clientGoResults.filter((result) => result === 'ok').length;
+    assert.ok(accepted > FILE_COUNT / 10 && accepted < (FILE_COUNT * 9) / 10, `${accepted} accepted`);
   });
 });
 
 /** Returns valid and invalid values for each field. */
-async function valuesIn(folder: string) {
+async function createFieldValues(folder: string) {
   const authority = await makeAuthority(folder, 'ca');
-  const [one, other] = [await authority.issue('one'), await authority.issue('other')];
+  const [certificate, otherCertificate] = [await authority.issue('one'), await authority.issue('other')];
   const [empty, token] = [path.join(folder, 'empty'), path.join(folder, 'token')];
   await writeFile(empty, '');
   await writeFile(token, 'abc\n');
   const encode = (bytes: Buffer | string) => Buffer.from(bytes).toString('base64');
-  const data = async (file: string) => {
-    const once = encode(await readFile(file));
-    return [once, once, encode(once), `${once.slice(0, 76)}\n${once.slice(76)}`, `${once}%`, ''];
+  const readDataVariants = async (file: string) => {
+    const encoded = encode(await readFile(file));
+    return [
+      encoded,
+      encoded,
+      encode(encoded),
+      `${encoded.slice(0, 76)}\n${encoded.slice(76)}`,
+      `${encoded}%`,
+      '',
+    ];
   };
-  const { certFile, keyFile } = one;
+  const { certFile, keyFile } = certificate;
   return {
     cluster: {
       'certificate-authority': [authority.certFile, 'absent', keyFile, ''],
-      'certificate-authority-data': await data(authority.certFile),
+      'certificate-authority-data': await readDataVariants(authority.certFile),
       'insecure-skip-tls-verify': [true, false],
     },
     user: {
       'client-certificate': [certFile, certFile, 'absent', keyFile],
-      'client-certificate-data': await data(certFile),
-      'client-key': [keyFile, keyFile, 'absent', other.keyFile],
-      'client-key-data': await data(keyFile),
+      'client-certificate-data': await readDataVariants(certFile),
+      'client-key': [keyFile, keyFile, 'absent', otherCertificate.keyFile],
+      'client-key-data': await readDataVariants(keyFile),
       token: ['abc', ''],
       tokenFile: [token, empty, 'absent'],
       username: ['u', ''],
@@ -91,11 +98,11 @@ async function valuesIn(folder: string) {
   };
 }
 
-function judge(file: string): string {
+function checkKubeconfig(file: string): string {
   try {
     createReloadingPoster(file, () => {})[Symbol.dispose]();
     return 'ok';
-  } catch (thrown) {
-    return (thrown as Error).message;
+  } catch (error) {
+    return (error as Error).message;
   }
 }

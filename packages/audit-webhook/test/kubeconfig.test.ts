@@ -23,16 +23,16 @@ describe('a kubeconfig file', { skip }, () => {
   let client: Certificate;
   let url: string;
   let close: () => Promise<unknown>;
-  const seen: { authorization: string | undefined; name: string | undefined; servername: unknown }[] = [];
+  const requests: { authorization: string | undefined; name: string | undefined; servername: unknown }[] = [];
 
   before(async () => {
     dir = await tempDir('kubeconfig');
     authority = await makeAuthority(dir.path, 'ca');
-    const served = await authority.issue('webhook');
+    const serverCertificate = await authority.issue('webhook');
     client = await authority.issue('sender');
     const tls = {
-      cert: await readFile(served.certFile),
-      key: await readFile(served.keyFile),
+      cert: await readFile(serverCertificate.certFile),
+      key: await readFile(serverCertificate.keyFile),
       ca: await readFile(authority.certFile),
       requestCert: true,
       rejectUnauthorized: false,
@@ -40,7 +40,7 @@ describe('a kubeconfig file', { skip }, () => {
     const server = createServer(tls, (request, response) => {
       const socket = request.socket as TLSSocket & { servername?: string };
       const name = socket.authorized ? String(socket.getPeerCertificate().subject.CN) : undefined;
-      seen.push({ authorization: request.headers.authorization, name, servername: socket.servername });
+      requests.push({ authorization: request.headers.authorization, name, servername: socket.servername });
       response.end('{}');
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', () => resolve()));
@@ -56,10 +56,10 @@ describe('a kubeconfig file', { skip }, () => {
   });
 
   const post = async (file: string) => {
-    using poster = createPoster(readKubeconfig(file));
-    const { status } = await poster.post(Buffer.from('{}'), 5000);
+    using client = createPoster(readKubeconfig(file));
+    const { status } = await client.post(Buffer.from('{}'), 5000);
     assert.equal(status, 200);
-    return seen.at(-1);
+    return requests.at(-1);
   };
   const withCa = () => ({ server: url, 'certificate-authority': authority.certFile });
 
@@ -76,23 +76,23 @@ describe('a kubeconfig file', { skip }, () => {
     await using proxy = http.createServer().on('connect', (request, socket) => {
       tunnels.push(request.url);
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
-      const onward = connect(Number(new URL(url).port), '127.0.0.1');
-      for (const end of [socket, onward])
-        end.on('error', () => {}).on('close', () => [socket.destroy(), onward.destroy()]);
-      socket.pipe(onward).pipe(socket);
+      const upstream = connect(Number(new URL(url).port), '127.0.0.1');
+      for (const end of [socket, upstream])
+        end.on('error', () => {}).on('close', () => [socket.destroy(), upstream.destroy()]);
+      socket.pipe(upstream).pipe(socket);
     });
     await once(proxy.listen(0, '127.0.0.1'), 'listening');
-    const through = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-    await post(await writeKubeconfig(dir.path, { ...withCa(), 'proxy-url': through }));
+    const proxyUrl = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    await post(await writeKubeconfig(dir.path, { ...withCa(), 'proxy-url': proxyUrl }));
     assert.deepEqual(tunnels, [new URL(url).host]);
   });
 
   test('is flagged if it has credentials without TLS', async () => {
-    const isInClear = async (server: string, user: Record<string, string>) =>
+    const hasCleartextCredentials = async (server: string, user: Record<string, string>) =>
       readKubeconfig(await writeKubeconfig(dir.path, { server }, user)).isInClear;
-    assert.equal(await isInClear('http://127.0.0.1:1', { token: 't' }), true);
-    assert.equal(await isInClear('http://127.0.0.1:1', {}), undefined);
-    assert.equal(await isInClear(url, { token: 't' }), undefined);
+    assert.equal(await hasCleartextCredentials('http://127.0.0.1:1', { token: 't' }), true);
+    assert.equal(await hasCleartextCredentials('http://127.0.0.1:1', {}), undefined);
+    assert.equal(await hasCleartextCredentials(url, { token: 't' }), undefined);
   });
 
   test('does not trust the webhook without its CA', async () => {
@@ -100,10 +100,15 @@ describe('a kubeconfig file', { skip }, () => {
   });
 
   test('sends tls-server-name, and rejects a certificate for a different name', async () => {
-    const sent = await post(await writeKubeconfig(dir.path, { ...withCa(), 'tls-server-name': 'localhost' }));
-    assert.equal(sent?.servername, 'localhost');
-    const wrong = await writeKubeconfig(dir.path, { ...withCa(), 'tls-server-name': 'elsewhere.example' });
-    await assert.rejects(post(wrong), { code: 'unavailable' });
+    const sentRequest = await post(
+      await writeKubeconfig(dir.path, { ...withCa(), 'tls-server-name': 'localhost' }),
+    );
+    assert.equal(sentRequest?.servername, 'localhost');
+    const wrongNameFile = await writeKubeconfig(dir.path, {
+      ...withCa(),
+      'tls-server-name': 'elsewhere.example',
+    });
+    await assert.rejects(post(wrongNameFile), { code: 'unavailable' });
   });
 
   test('supports client certificates, tokens, token files and passwords', async () => {
@@ -125,108 +130,114 @@ describe('a kubeconfig file', { skip }, () => {
 
   test('is reloaded when replaced, unless the new file is invalid', async () => {
     const file = await writeKubeconfig(dir.path, withCa(), { token: 'old' });
-    const faults: unknown[] = [];
-    using poster = createReloadingPoster(file, (fault) => faults.push(fault));
-    const tokenNow = async () => {
-      await poster.post(Buffer.from('{}'));
-      return seen.at(-1)?.authorization;
+    const errors: unknown[] = [];
+    using client = createReloadingPoster(file, (error) => errors.push(error));
+    const postAndGetToken = async () => {
+      await client.post(Buffer.from('{}'));
+      return requests.at(-1)?.authorization;
     };
-    assert.equal(await tokenNow(), 'Bearer old');
+    assert.equal(await postAndGetToken(), 'Bearer old');
     await writeFile(file, (await readFile(file, 'utf8')).replace('old', 'new'));
-    assert.equal(await tokenNow(), 'Bearer new');
+    assert.equal(await postAndGetToken(), 'Bearer new');
     await writeFile(file, 'clusters: [');
-    assert.equal(await tokenNow(), 'Bearer new');
-    assert.equal(await tokenNow(), 'Bearer new');
-    assert.equal(faults.length, 1);
+    assert.equal(await postAndGetToken(), 'Bearer new');
+    assert.equal(await postAndGetToken(), 'Bearer new');
+    assert.equal(errors.length, 1);
   });
 
   test('has its renewed client certificate used while the old one still works', async () => {
     const [current, next] = [await authority.issue('current'), await authority.issue('next')];
     const user = { 'client-certificate': current.certFile, 'client-key': current.keyFile };
-    using poster = createReloadingPoster(await writeKubeconfig(dir.path, withCa(), user), () => {});
-    const nameNow = async () => {
-      await poster.post(Buffer.from('{}'));
-      return seen.at(-1)?.name;
+    using client = createReloadingPoster(await writeKubeconfig(dir.path, withCa(), user), () => {});
+    const postAndGetClientName = async () => {
+      await client.post(Buffer.from('{}'));
+      return requests.at(-1)?.name;
     };
-    assert.equal(await nameNow(), 'current');
+    assert.equal(await postAndGetClientName(), 'current');
     await copyFile(next.certFile, current.certFile);
-    assert.equal(await nameNow(), 'current', 'the key has not been replaced yet');
+    assert.equal(await postAndGetClientName(), 'current', 'the key has not been replaced yet');
     await copyFile(next.keyFile, current.keyFile);
-    assert.equal(await nameNow(), 'next');
+    assert.equal(await postAndGetClientName(), 'next');
   });
 
-  const text = async (cluster: object, user: object = {}) =>
+  const renderKubeconfig = async (cluster: object, user: object = {}) =>
     readFile(await writeKubeconfig(dir.path, cluster, user), 'utf8');
 
   /** Returns files that a kube-apiserver refuses to start with, and the error expected for each. */
-  async function refusedByKubernetes(): Promise<[string, RegExp][]> {
-    const once = (await readFile(authority.certFile)).toString('base64');
-    const twice = Buffer.from(once).toString('base64');
+  async function buildKubernetesRefusalCases(): Promise<[string, RegExp][]> {
+    const encodedOnce = (await readFile(authority.certFile)).toString('base64');
+    const encodedTwice = Buffer.from(encodedOnce).toString('base64');
     const { certFile, keyFile } = client;
-    const data = async (file: string) => (await readFile(file)).toString('base64');
-    const [cert, key] = [await data(certFile), await data(keyFile)];
+    const readBase64 = async (file: string) => (await readFile(file)).toString('base64');
+    const [cert, key] = [await readBase64(certFile), await readBase64(keyFile)];
     const ca = withCa();
     return [
       [
-        await text({ server: url, 'certificate-authority-data': twice }),
+        await renderKubeconfig({ server: url, 'certificate-authority-data': encodedTwice }),
         /certificate-authority contains no/u,
       ],
-      [await text({ server: url, 'certificate-authority-data': '%%%' }), /authority-data is not base64/u],
       [
-        await text({ ...ca, 'certificate-authority-data': once }),
+        await renderKubeconfig({ server: url, 'certificate-authority-data': '%%%' }),
+        /authority-data is not base64/u,
+      ],
+      [
+        await renderKubeconfig({ ...ca, 'certificate-authority-data': encodedOnce }),
         /certificate-authority-data are mutually exclusive/u,
       ],
-      [await text({ ...ca, 'insecure-skip-tls-verify': true }), /insecure-skip-tls-verify/u],
+      [await renderKubeconfig({ ...ca, 'insecure-skip-tls-verify': true }), /insecure-skip-tls-verify/u],
       [
-        await text(ca, { 'client-certificate-data': twice, 'client-key-data': key }),
+        await renderKubeconfig(ca, { 'client-certificate-data': encodedTwice, 'client-key-data': key }),
         /client-certificate and client-key/u,
       ],
       [
-        await text(ca, { 'client-certificate-data': once, 'client-key-data': key }),
+        await renderKubeconfig(ca, { 'client-certificate-data': encodedOnce, 'client-key-data': key }),
         /client-certificate and client-key/u,
       ],
       [
-        await text(ca, {
+        await renderKubeconfig(ca, {
           'client-certificate': certFile,
           'client-certificate-data': cert,
           'client-key': keyFile,
         }),
         /client-certificate-data are mutually exclusive/u,
       ],
-      [await text(ca, { token: 'a', username: 'u', password: 'p' }), /a token and a username/u],
-      [await text(ca, { tokenFile: 'absent' }), /tokenFile absent is unreadable/u],
-      [(await text(ca)).replace('kind: Config', 'kind: Pod'), /kind/u],
+      [await renderKubeconfig(ca, { token: 'a', username: 'u', password: 'p' }), /a token and a username/u],
+      [await renderKubeconfig(ca, { tokenFile: 'absent' }), /tokenFile absent is unreadable/u],
+      [(await renderKubeconfig(ca)).replace('kind: Config', 'kind: Pod'), /kind/u],
     ];
   }
 
   test('fails the request instead of crashing if the token is not a valid header value', async () => {
-    using poster = createPoster(readKubeconfig(await writeKubeconfig(dir.path, withCa(), { token: 'a\nb' })));
-    await assert.rejects(poster.post(Buffer.from('{}'), 5000), { code: 'unavailable' });
+    using client = createPoster(readKubeconfig(await writeKubeconfig(dir.path, withCa(), { token: 'a\nb' })));
+    await assert.rejects(client.post(Buffer.from('{}'), 5000), { code: 'unavailable' });
   });
 
   test('is rejected if invalid, with an error that names the problem', async () => {
-    const good = await text(withCa());
-    const bad: [string, RegExp][] = [
+    const validConfig = await renderKubeconfig(withCa());
+    const invalidCases: [string, RegExp][] = [
       ['', /the document/u],
       ['kind: Config', /contexts/u],
       ['a: [', /not a readable/u],
-      [good.replace('current-context', 'other'), /current-context is missing/u],
-      [good.replace('name: main', 'name: gone'), /undefined context/u],
-      [good.replace('name: sink', 'name: gone'), /undefined cluster/u],
-      [good.replace('name: sender', 'name: gone'), /undefined user/u],
-      [await text({ server: 'ftp://x' }), /http/u],
-      [await text({ server: 'nowhere' }), /not a URL/u],
+      [validConfig.replace('current-context', 'other'), /current-context is missing/u],
+      [validConfig.replace('name: main', 'name: gone'), /undefined context/u],
+      [validConfig.replace('name: sink', 'name: gone'), /undefined cluster/u],
+      [validConfig.replace('name: sender', 'name: gone'), /undefined user/u],
+      [await renderKubeconfig({ server: 'ftp://x' }), /http/u],
+      [await renderKubeconfig({ server: 'nowhere' }), /not a URL/u],
       [
-        await text({ server: url, 'certificate-authority': 'absent' }),
+        await renderKubeconfig({ server: url, 'certificate-authority': 'absent' }),
         /certificate-authority refers to absent, which cannot be read/u,
       ],
-      [await text(withCa(), { 'client-certificate': 'ca.crt' }), /must be set together/u],
-      ...(await refusedByKubernetes()),
-      [await text(withCa(), { exec: { command: 'x' } }), /plugins are not supported/u],
-      [await text({ ...withCa(), 'proxy-url': 'socks5://x' }), /must be an http:\/\/ or https:\/\/ proxy/u],
+      [await renderKubeconfig(withCa(), { 'client-certificate': 'ca.crt' }), /must be set together/u],
+      ...(await buildKubernetesRefusalCases()),
+      [await renderKubeconfig(withCa(), { exec: { command: 'x' } }), /plugins are not supported/u],
+      [
+        await renderKubeconfig({ ...withCa(), 'proxy-url': 'socks5://x' }),
+        /must be an http:\/\/ or https:\/\/ proxy/u,
+      ],
     ];
     await mkdir(path.join(dir.path, 'bad'));
-    for (const [content, message] of bad) {
+    for (const [content, message] of invalidCases) {
       const file = path.join(dir.path, 'kubeconfig');
       await writeFile(file, content);
       assert.throws(

@@ -47,16 +47,16 @@ export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; watch: Aud
 /** @throws ColonnadeError `misconfigured` if the policy file is missing or invalid */
 export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
   const { bus, service, config, logger, metrics } = options;
-  const watch = createAuditWatch(logger, metrics);
+  const auditTelemetry = createAuditWatch(logger, metrics);
   const policy = openPolicySource({
     file: config.auditPolicyFile,
     strict: config.auditStrictPolicy,
-    watch,
+    watch: auditTelemetry,
     flows: metrics,
   });
   return {
-    auditor: createAuditor({ bus, service, policy, watch }),
-    watch,
+    auditor: createAuditor({ bus, service, policy, watch: auditTelemetry }),
+    watch: auditTelemetry,
     [Symbol.asyncDispose]: () => policy[Symbol.asyncDispose](),
   };
 }

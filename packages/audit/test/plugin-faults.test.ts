@@ -47,7 +47,7 @@ function addRoutes(app: FastifyInstance): void {
   });
 }
 
-const started = async (options: Partial<Parameters<typeof startApp>[0]> = {}): Promise<TestApp> =>
+const startTestApp = async (options: Partial<Parameters<typeof startApp>[0]> = {}): Promise<TestApp> =>
   startApp({ bus: api, addRoutes, ...options });
 
 const send = (app: TestApp, method: string, path: string, headers: Record<string, string> = {}) =>
@@ -63,36 +63,36 @@ async function withoutStream(run: () => Promise<void>): Promise<void> {
   }
 }
 
-const stagesOf = async () =>
+const readStages = async () =>
   (await readRecords(bus)).map(({ stage, responseStatus }) => [stage, responseStatus?.code]);
 
 describe('while the stream cannot store records', () => {
   test('a write is refused before its handler runs, and the refusal is recorded later', async () => {
-    await using app = await started();
+    await using app = await startTestApp();
     await withoutStream(async () => {
-      const answer = await send(app, 'POST', '/pillars', { 'audit-id': 'refused' });
-      assert.equal(answer.status, 500);
-      assert.equal(answer.headers.get('audit-id'), 'refused');
-      assert.equal(((await answer.json()) as { code: string }).code, 'audit_unavailable');
+      const response = await send(app, 'POST', '/pillars', { 'audit-id': 'refused' });
+      assert.equal(response.status, 500);
+      assert.equal(response.headers.get('audit-id'), 'refused');
+      assert.equal(((await response.json()) as { code: string }).code, 'audit_unavailable');
       assert.equal(handled, 0);
     });
-    const late = await waitFor('the record', async () => (await readRecords(bus))[0]);
+    const lateRecord = await waitFor('the record', async () => (await readRecords(bus))[0]);
     assert.deepEqual(
-      [late.stage, late.responseStatus?.code, late.auditID],
+      [lateRecord.stage, lateRecord.responseStatus?.code, lateRecord.auditID],
       ['ResponseComplete', 500, 'refused'],
     );
     assert.equal(app.told.filter(({ what }) => what === 'rejected').length, 1);
   });
 
   test('blocking mode continues, and stores the missing records later', async () => {
-    await using app = await started({ mode: 'blocking' });
+    await using app = await startTestApp({ mode: 'blocking' });
     await withoutStream(async () => {
       assert.equal((await send(app, 'POST', '/pillars')).status, 200);
       assert.equal(handled, 1);
     });
     await waitFor('both records', async () => (await readRecords(bus)).length === 2);
     assert.deepEqual(
-      (await stagesOf()).sort(),
+      (await readStages()).sort(),
       [
         ['RequestReceived', undefined],
         ['ResponseComplete', 200],
@@ -101,7 +101,7 @@ describe('while the stream cannot store records', () => {
   });
 
   test('reads continue by default, and their records are batched', async () => {
-    await using app = await started();
+    await using app = await startTestApp();
     await withoutStream(async () => {
       for (let i = 0; i < 20; i += 1) assert.equal((await send(app, 'GET', '/pillars/1')).status, 200);
     });
@@ -112,7 +112,7 @@ describe('while the stream cannot store records', () => {
   });
 
   test('no setting and no policy lets a reveal go unrecorded', async () => {
-    await using app = await started({ mode: 'batch', policy: policyOf('- level: None') });
+    await using app = await startTestApp({ mode: 'batch', policy: policyOf('- level: None') });
     await withoutStream(async () => {
       assert.equal((await send(app, 'POST', '/pillars/1/reveal')).status, 500);
       assert.equal(handled, 0);
@@ -123,23 +123,23 @@ describe('while the stream cannot store records', () => {
 test('a reveal is withheld if its final record cannot be stored, and the record is stored later', async () => {
   await removeStream(bus);
   await restoreStream(bus);
-  await using app = await started();
-  const answer = await send(app, 'POST', '/pillars/1/reveal', { 'x-cut': '1' });
-  assert.equal(answer.status, 500);
+  await using app = await startTestApp();
+  const response = await send(app, 'POST', '/pillars/1/reveal', { 'x-cut': '1' });
+  assert.equal(response.status, 500);
   assert.equal(handled, 1);
-  assert.doesNotMatch(await answer.text(), /the answer"/u);
+  assert.doesNotMatch(await response.text(), /the answer"/u);
   await restoreStream(bus);
-  const late = await waitFor('the record', async () => (await readRecords(bus))[0]);
-  assert.deepEqual([late.stage, late.responseStatus?.code], ['ResponseComplete', 200]);
+  const lateRecord = await waitFor('the record', async () => (await readRecords(bus))[0]);
+  assert.deepEqual([lateRecord.stage, lateRecord.responseStatus?.code], ['ResponseComplete', 200]);
 });
 
 test('a streamed response is withheld and destroyed if its record cannot be stored', async () => {
   await removeStream(bus);
   await restoreStream(bus);
-  await using app = await started();
-  const answer = await send(app, 'GET', '/export');
-  assert.equal(answer.status, 500);
-  assert.doesNotMatch(await answer.text(), /estate"?$/u);
+  await using app = await startTestApp();
+  const response = await send(app, 'GET', '/export');
+  assert.equal(response.status, 500);
+  assert.doesNotMatch(await response.text(), /estate"?$/u);
   assert.equal(exported?.destroyed, true);
   await restoreStream(bus);
 });
@@ -147,9 +147,9 @@ test('a streamed response is withheld and destroyed if its record cannot be stor
 test('a write gets its response even if its final record cannot be stored, and the record is stored later', async () => {
   await removeStream(bus);
   await restoreStream(bus);
-  await using app = await started();
-  const answer = await send(app, 'POST', '/pillars', { 'x-cut': '1' });
-  assert.deepEqual([answer.status, await answer.text()], [200, 'the answer']);
+  await using app = await startTestApp();
+  const response = await send(app, 'POST', '/pillars', { 'x-cut': '1' });
+  assert.deepEqual([response.status, await response.text()], [200, 'the answer']);
   await restoreStream(bus);
   await waitFor('the record', async () => (await readRecords(bus)).length === 1);
 });
@@ -158,7 +158,7 @@ test('a policy of None still records both stages of a reveal at Metadata', async
   await removeStream(bus);
   await restoreStream(bus);
   const policy = policyOf('- level: None', '  omitStages: [RequestReceived, ResponseComplete]');
-  await using app = await started({ policy });
+  await using app = await startTestApp({ policy });
   await send(app, 'POST', '/pillars/1/reveal');
   await send(app, 'POST', '/pillars');
   const records = await readRecords(bus);
@@ -172,45 +172,45 @@ test('a policy of None still records both stages of a reveal at Metadata', async
 });
 
 test('a write is refused immediately while NATS is down, and accepted once it is back', async () => {
-  await using own = await startRealBus();
-  const lost = await own.as('pillar-api');
+  await using isolatedBus = await startRealBus();
+  const client = await isolatedBus.as('pillar-api');
   let published = 0;
-  const counting: Pick<Bus, 'publishDurable' | 'isConnected'> = {
-    isConnected: () => lost.isConnected(),
+  const countingBus: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+    isConnected: () => client.isConnected(),
     publishDurable(message, call) {
-      if (!lost.isConnected()) published += 1;
-      return lost.publishDurable(message, call);
+      if (!client.isConnected()) published += 1;
+      return client.publishDurable(message, call);
     },
   };
-  await using app = await started({ bus: counting });
+  await using app = await startTestApp({ bus: countingBus });
   assert.equal((await send(app, 'POST', '/pillars')).status, 200);
-  await own.nats.kill('SIGKILL');
-  await waitFor('the connection to be lost', () => !lost.isConnected());
+  await isolatedBus.nats.kill('SIGKILL');
+  await waitFor('the connection to be lost', () => !client.isConnected());
   for (let i = 0; i < 5; i += 1) assert.equal((await send(app, 'POST', '/pillars')).status, 500);
   assert.equal(published, 0, 'nobody waits for a bus that is away');
-  await own.nats.restart();
+  await isolatedBus.nats.restart();
   await waitFor('a write to be taken', async () => (await send(app, 'POST', '/pillars')).status === 200);
-  const refused = async () =>
-    (await readRecords(own)).filter((r) => r.responseStatus?.code === 500).length >= 5;
-  await waitFor('the refusals on record', refused);
+  const hasRecordedRefusals = async () =>
+    (await readRecords(isolatedBus)).filter((record) => record.responseStatus?.code === 500).length >= 5;
+  await waitFor('the refusals on record', hasRecordedRefusals);
 });
 
 test('a record whose acknowledgement is lost is resent, and stored only once', async () => {
-  let lost = 0;
-  const deaf: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+  let lostAcks = 0;
+  const ackLosingBus: Pick<Bus, 'publishDurable' | 'isConnected'> = {
     isConnected: () => true,
     async publishDurable(message, call) {
       const ack = await api.publishDurable(message, call);
-      lost += 1;
-      if (lost > 1) return ack;
+      lostAcks += 1;
+      if (lostAcks > 1) return ack;
       throw new ColonnadeError('bus_unavailable', 'the acknowledgement is lost');
     },
   };
   const before = (await readRecords(bus)).length;
   {
-    await using app = await started({ bus: deaf, mode: 'blocking' });
+    await using app = await startTestApp({ bus: ackLosingBus, mode: 'blocking' });
     assert.equal((await send(app, 'POST', '/pillars')).status, 200);
-    await waitFor('both records', async () => lost >= 3);
+    await waitFor('both records', async () => lostAcks >= 3);
   }
   const stages = (await readRecords(bus)).slice(before).map(({ stage }) => stage);
   assert.deepEqual(stages.sort(), ['RequestReceived', 'ResponseComplete']);
@@ -218,7 +218,7 @@ test('a record whose acknowledgement is lost is resent, and stored only once', a
 
 test('records in shared messages are stored only once when acknowledgements are lost', async () => {
   const counts: number[] = [];
-  const deaf: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+  const ackLosingBus: Pick<Bus, 'publishDurable' | 'isConnected'> = {
     isConnected: () => true,
     async publishDurable(message, call) {
       const ack = await api.publishDurable(message, call);
@@ -229,16 +229,16 @@ test('records in shared messages are stored only once when acknowledgements are 
   };
   const before = (await readRecords(bus)).length;
   const ids = Array.from({ length: 20 }, (_, i) => `shared-${i}`);
-  const all = Promise.withResolvers<void>();
+  const allArrived = Promise.withResolvers<void>();
   let arrived = 0;
   const endTogether = async () => {
-    if (++arrived === ids.length) all.resolve();
-    await all.promise;
+    if (++arrived === ids.length) allArrived.resolve();
+    await allArrived.promise;
     return 'the answer';
   };
   {
     const routes = (app: FastifyInstance) => void app.post('/pillars', endTogether);
-    await using app = await started({ bus: deaf, mode: 'blocking', addRoutes: routes });
+    await using app = await startTestApp({ bus: ackLosingBus, mode: 'blocking', addRoutes: routes });
     await Promise.all(ids.map((id) => send(app, 'POST', '/pillars', { 'audit-id': id })));
   }
   assert.ok(Math.max(...counts) > 1, 'no message was shared');

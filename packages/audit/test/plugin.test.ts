@@ -26,7 +26,7 @@ import {
 let bus: RealBus;
 let api: Bus;
 let handled = 0;
-let atHandler: AuditEvent[] = [];
+let recordsAtHandler: AuditEvent[] = [];
 const stream = { current: new PassThrough() };
 
 before(async () => {
@@ -44,10 +44,10 @@ function addRoutes(app: FastifyInstance): void {
   const audit = { request: zThing, response: zThing };
   app.post('/pillars', { config: { audit } }, async (request, reply) => {
     handled += 1;
-    atHandler = await readRecords(bus);
+    recordsAtHandler = await readRecords(bus);
     reply.type('application/json');
-    const { 'x-answer': answer = '{"name":"n","value":"plain"}' } = request.headers;
-    return answer === 'large' ? `{"name":"n","value":"${'y'.repeat(5_000_000)}"}` : answer;
+    const { 'x-answer': responseBody = '{"name":"n","value":"plain"}' } = request.headers;
+    return responseBody === 'large' ? `{"name":"n","value":"${'y'.repeat(5_000_000)}"}` : responseBody;
   });
   app.post('/pillars/:pid/reveal', { config: { audit: { ...audit, floor: true } } }, async (_, reply) => {
     reply.type('application/json');
@@ -72,7 +72,7 @@ function addRoutes(app: FastifyInstance): void {
   });
 }
 
-const started = async (options: Partial<Parameters<typeof startApp>[0]> = {}): Promise<TestApp> =>
+const startTestApp = async (options: Partial<Parameters<typeof startApp>[0]> = {}): Promise<TestApp> =>
   startApp({ bus: api, addRoutes, ...options });
 
 const post = (app: TestApp, path: string, body: string, headers: Record<string, string> = {}) =>
@@ -84,15 +84,15 @@ const post = (app: TestApp, path: string, body: string, headers: Record<string, 
 
 describe('a request', () => {
   test('is recorded before its handler runs, and again before its response is sent', async () => {
-    await using app = await started();
-    const answer = await post(app, '/pillars?dry=1', '{"name":"n","value":1}', {
+    await using app = await startTestApp();
+    const response = await post(app, '/pillars?dry=1', '{"name":"n","value":1}', {
       'audit-id': 'my-id',
       'user-agent': 'probe/1',
     });
-    assert.equal(answer.status, 200);
-    assert.equal(answer.headers.get('audit-id'), 'my-id');
+    assert.equal(response.status, 200);
+    assert.equal(response.headers.get('audit-id'), 'my-id');
     assert.deepEqual(
-      atHandler.map(({ stage }) => stage),
+      recordsAtHandler.map(({ stage }) => stage),
       ['RequestReceived'],
     );
     const [received, complete, ...others] = await readRecords(bus);
@@ -115,7 +115,7 @@ describe('a request', () => {
   });
 
   test('that is denied gets a final record, and its handler never runs', async () => {
-    await using app = await started();
+    await using app = await startTestApp();
     assert.equal((await post(app, '/pillars', '{}', { 'x-deny': 'forbidden' })).status, 403);
     const records = await readRecords(bus);
     assert.deepEqual(
@@ -126,27 +126,30 @@ describe('a request', () => {
   });
 
   test('is recorded with its user agent, whether sent as UTF-8 or Latin-1', async () => {
-    await using app = await started();
-    for (const sent of [Buffer.from('Grüße/1 – ✓'), Buffer.from('Grüße/1', 'latin1')]) {
-      await post(app, '/pillars', '{"name":"n","value":1}', { 'user-agent': sent.toString('latin1') });
+    await using app = await startTestApp();
+    for (const headerBytes of [Buffer.from('Grüße/1 – ✓'), Buffer.from('Grüße/1', 'latin1')]) {
+      await post(app, '/pillars', '{"name":"n","value":1}', { 'user-agent': headerBytes.toString('latin1') });
     }
     const agents = (await readRecords(bus)).map(({ userAgent }) => userAgent);
     assert.deepEqual(agents, ['Grüße/1 – ✓', 'Grüße/1 – ✓', 'Grüße/1', 'Grüße/1']);
   });
 
   test('whose handler throws is recorded as complete, with the status from the error handler', async () => {
-    await using app = await started();
-    const answer = await fetch(new URL('/pillars/7', app.url), { method: 'DELETE' });
-    assert.equal(answer.status, 500);
-    const [, end] = await readRecords(bus);
-    assert.deepEqual([end?.stage, end?.responseStatus?.code, end?.verb], ['ResponseComplete', 500, 'delete']);
-    assert.deepEqual([end?.objectRef?.name, end?.objectRef?.uid], ['7', '7']);
+    await using app = await startTestApp();
+    const response = await fetch(new URL('/pillars/7', app.url), { method: 'DELETE' });
+    assert.equal(response.status, 500);
+    const [, finalRecord] = await readRecords(bus);
+    assert.deepEqual(
+      [finalRecord?.stage, finalRecord?.responseStatus?.code, finalRecord?.verb],
+      ['ResponseComplete', 500, 'delete'],
+    );
+    assert.deepEqual([finalRecord?.objectRef?.name, finalRecord?.objectRef?.uid], ['7', '7']);
   });
 
   test('whose error handler also throws is recorded as a Panic', async () => {
-    await using app = await started();
-    const answer = await fetch(new URL('/pillars/7', app.url), { method: 'PUT' });
-    assert.equal(answer.status, 500);
+    await using app = await startTestApp();
+    const response = await fetch(new URL('/pillars/7', app.url), { method: 'PUT' });
+    assert.equal(response.status, 500);
     const records = await readRecords(bus);
     assert.deepEqual(
       records.map(({ stage, responseStatus }) => [stage, responseStatus?.code]),
@@ -158,7 +161,7 @@ describe('a request', () => {
   });
 
   test('for a non-resource URL has no object', async () => {
-    await using app = await started({ mode: 'blocking' });
+    await using app = await startTestApp({ mode: 'blocking' });
     assert.equal((await fetch(new URL('/nowhere/at/all?x=1', app.url))).status, 404);
     const records = await readRecords(bus);
     assert.deepEqual(
@@ -171,9 +174,9 @@ describe('a request', () => {
   });
 
   test('that the policy or the service excludes is not recorded', async () => {
-    await using app = await started({ mode: 'blocking', policy: policyOf('- level: None') });
+    await using app = await startTestApp({ mode: 'blocking', policy: policyOf('- level: None') });
     assert.equal((await fetch(new URL('/pillars/1', app.url))).status, 200);
-    await using limited = await started();
+    await using limited = await startTestApp();
     assert.equal((await post(limited, '/pillars', '{}', { 'x-deny': 'rate_limited' })).status, 429);
     assert.equal((await readRecords(bus)).length, 0);
   });
@@ -187,13 +190,13 @@ describe('a request', () => {
       );
     await write('- level: Metadata');
     await using policy = openPolicySource({ file, strict: true, watch: recordingWatch().watch });
-    await using app = await started({ mode: 'blocking', policy });
-    const turns = ['- level: None', '- level: Metadata\n  omitStages: [Panic]'];
+    await using app = await startTestApp({ mode: 'blocking', policy });
+    const policies = ['- level: None', '- level: Metadata\n  omitStages: [Panic]'];
     for (let i = 0; i < 40; i += 1) {
-      const answers = Array.from({ length: 4 }, () => fetch(new URL('/pillars/1', app.url)));
-      await write(turns[i % 2] as string);
+      const responses = Array.from({ length: 4 }, () => fetch(new URL('/pillars/1', app.url)));
+      await write(policies[i % 2] as string);
       policy.reload();
-      for (const answer of answers) assert.equal((await answer).status, 200);
+      for (const response of responses) assert.equal((await response).status, 200);
     }
     const byId = Map.groupBy(await readRecords(bus), ({ auditID }) => auditID);
     assert.ok(byId.size > 0 && byId.size < 160, `${byId.size}`);
@@ -201,33 +204,35 @@ describe('a request', () => {
   });
 
   test('that is long-running gets ResponseStarted when it begins and ResponseComplete when it ends', async () => {
-    await using app = await started({ mode: 'blocking' });
-    const answer = await fetch(new URL('/events', app.url));
+    await using app = await startTestApp({ mode: 'blocking' });
+    const response = await fetch(new URL('/events', app.url));
     assert.deepEqual(
       (await readRecords(bus)).map(({ stage }) => stage),
       ['RequestReceived', 'ResponseStarted'],
     );
     stream.current.end('done');
-    assert.equal(await answer.text(), 'begun, done');
-    const ended = async () => (await readRecords(bus)).find(({ stage }) => stage === 'ResponseComplete');
-    const end = await waitFor('the end', ended);
-    assert.deepEqual({ ...end.responseStatus }, { code: 200 });
+    assert.equal(await response.text(), 'begun, done');
+    const findFinalRecord = async () =>
+      (await readRecords(bus)).find(({ stage }) => stage === 'ResponseComplete');
+    const finalRecord = await waitFor('the end', findFinalRecord);
+    assert.deepEqual({ ...finalRecord.responseStatus }, { code: 200 });
   });
 
   test('that is long-running is also completed when the client disconnects', async () => {
-    await using app = await started({ mode: 'batch' });
+    await using app = await startTestApp({ mode: 'batch' });
     const abort = new AbortController();
     await fetch(new URL('/events', app.url), { signal: abort.signal });
     abort.abort();
-    const ended = async () => (await readRecords(bus)).find(({ stage }) => stage === 'ResponseComplete');
-    const end = await waitFor('the end', ended);
-    assert.equal(end.responseStatus?.message, 'the connection was closed early');
+    const findFinalRecord = async () =>
+      (await readRecords(bus)).find(({ stage }) => stage === 'ResponseComplete');
+    const finalRecord = await waitFor('the end', findFinalRecord);
+    assert.equal(finalRecord.responseStatus?.message, 'the connection was closed early');
   });
 });
 
 describe('Audit-ID', () => {
   test('can be reused by every request without losing records', async () => {
-    await using app = await started({ mode: 'blocking-strict' });
+    await using app = await startTestApp({ mode: 'blocking-strict' });
     await Promise.all(
       Array.from({ length: 40 }, () =>
         fetch(new URL('/pillars/1', app.url), { headers: { 'audit-id': 'same' } }),
@@ -239,30 +244,30 @@ describe('Audit-ID', () => {
   });
 
   test('is replaced if it is malformed', async () => {
-    await using app = await started();
-    for (const bad of ['a b', 'x'.repeat(65), 'ü', '', `col_0123456789abcdef_${'S'.repeat(43)}`]) {
-      const answer = await fetch(new URL('/pillars/1', app.url), { headers: { 'audit-id': bad } });
-      assert.match(answer.headers.get('audit-id') ?? '', /^[\w-]{1,64}$/u);
-      assert.notEqual(answer.headers.get('audit-id'), bad);
+    await using app = await startTestApp();
+    for (const invalidId of ['a b', 'x'.repeat(65), 'ü', '', `col_0123456789abcdef_${'S'.repeat(43)}`]) {
+      const response = await fetch(new URL('/pillars/1', app.url), { headers: { 'audit-id': invalidId } });
+      assert.match(response.headers.get('audit-id') ?? '', /^[\w-]{1,64}$/u);
+      assert.notEqual(response.headers.get('audit-id'), invalidId);
     }
   });
 });
 
 describe('the source address of a request', () => {
   const forwarded = { 'x-forwarded-for': '9.9.9.9, 10.1.1.1, not-an-ip, 203.0.113.7, 10.0.0.2' };
-  const ipsOf = async (app: TestApp) => {
+  const fetchSourceIPs = async (app: TestApp) => {
     await fetch(new URL('/pillars/1', app.url), { headers: forwarded });
     return (await readRecords(bus)).at(-1)?.sourceIPs;
   };
 
   test('is the peer address, whatever an untrusted client puts in X-Forwarded-For', async () => {
-    await using app = await started({ mode: 'blocking' });
-    assert.deepEqual(await ipsOf(app), ['127.0.0.1']);
+    await using app = await startTestApp({ mode: 'blocking' });
+    assert.deepEqual(await fetchSourceIPs(app), ['127.0.0.1']);
   });
 
   test('is the client that a trusted proxy names, followed by the proxies in between', async () => {
-    await using app = await started({ mode: 'blocking', trustProxy: '127.0.0.1,10.0.0.0/8' });
-    assert.deepEqual(await ipsOf(app), ['203.0.113.7', '10.0.0.2', '127.0.0.1']);
+    await using app = await startTestApp({ mode: 'blocking', trustProxy: '127.0.0.1,10.0.0.0/8' });
+    assert.deepEqual(await fetchSourceIPs(app), ['203.0.113.7', '10.0.0.2', '127.0.0.1']);
   });
 });
 
@@ -275,7 +280,7 @@ describe('bodies', () => {
       ['Request', [true, false]],
       ['RequestResponse', [true, true]],
     ] as const) {
-      await using app = await started({ policy: policyOf(`- level: ${level}`) });
+      await using app = await startTestApp({ policy: policyOf(`- level: ${level}`) });
       await post(app, '/pillars', '{"name":"n","value":1.0}');
       const [received, complete] = (await readRecords(bus)).slice(-2);
       assert.equal(received?.requestObject, undefined);
@@ -289,16 +294,16 @@ describe('bodies', () => {
   });
 
   test('without a schema are omitted, and the record says so', async () => {
-    await using app = await started({ policy: policyOf('- level: RequestResponse') });
+    await using app = await startTestApp({ policy: policyOf('- level: RequestResponse') });
     await post(app, '/pillars/import', '{"value":"unknown"}');
     await fetch(new URL('/pillars/1', app.url));
     // The record of a read is stored after the response is sent.
-    const ends = await waitFor('both ends', async () => {
-      const found = (await readRecords(bus)).filter(({ stage }) => stage === 'ResponseComplete');
-      return found.length >= 2 ? found : undefined;
+    const finalRecords = await waitFor('both ends', async () => {
+      const records = (await readRecords(bus)).filter(({ stage }) => stage === 'ResponseComplete');
+      return records.length >= 2 ? records : undefined;
     });
     assert.deepEqual(
-      ends.map(({ annotations }) => ({ ...annotations })),
+      finalRecords.map(({ annotations }) => ({ ...annotations })),
       [
         {
           'colonnade/request-body': 'omitted: no schema',
@@ -310,7 +315,7 @@ describe('bodies', () => {
   });
 
   test('never contain a secret, at any level', async () => {
-    await using app = await started({ policy: policyOf('- level: RequestResponse') });
+    await using app = await startTestApp({ policy: policyOf('- level: RequestResponse') });
     await post(app, '/pillars', secret, { 'x-answer': secret });
     await post(app, '/pillars/1/reveal', '{"name":"n","value":1}');
     await post(app, '/pillars', secret.replace('}', ',"oops":1}'));
@@ -332,20 +337,20 @@ describe('bodies', () => {
 
 describe('hostile input', () => {
   test('a 10 MB user agent, and line breaks and U+2028 in every string', async () => {
-    await using app = await started();
-    const nasty = 'a\u2028b\u0085c"\\';
+    await using app = await startTestApp();
+    const specialChars = 'a\u2028b\u0085c"\\';
     const url = new URL(app.url);
     const status = await new Promise<number | undefined>((resolve, reject) => {
-      const sent = httpRequest(
+      const request = httpRequest(
         { port: url.port, host: url.hostname, method: 'POST', path: '/pillars?%0A%E2%80%A8' },
         (response) => {
           response.resume().on('end', () => resolve(response.statusCode));
         },
       ).on('error', reject);
-      sent.setHeader('content-type', 'application/json');
-      sent.setHeader('user-agent', `${'u'.repeat(10_000_000)}`);
-      sent.setHeader('x-user', Buffer.from(nasty).toString('latin1'));
-      sent.end(JSON.stringify({ name: nasty, value: `\n${nasty}` }));
+      request.setHeader('content-type', 'application/json');
+      request.setHeader('user-agent', `${'u'.repeat(10_000_000)}`);
+      request.setHeader('x-user', Buffer.from(specialChars).toString('latin1'));
+      request.end(JSON.stringify({ name: specialChars, value: `\n${specialChars}` }));
     });
     assert.equal(status, 200);
     const records = await readRecords(bus);
@@ -354,13 +359,13 @@ describe('hostile input', () => {
   });
 
   test('bodies too large for a record are left out of it, and the record says so', async () => {
-    await using app = await started({ policy: policyOf('- level: RequestResponse') });
+    await using app = await startTestApp({ policy: policyOf('- level: RequestResponse') });
     const large = `{"name":"n","value":"${'x'.repeat(5_000_000)}"}`;
-    for (const [body, answer] of [
+    for (const [body, responseBody] of [
       [large, '{"name":"n","value":1}'],
       ['{"name":"n","value":1}', 'large'],
     ] as const) {
-      const { status } = await post(app, '/pillars', body, { 'x-answer': answer });
+      const { status } = await post(app, '/pillars', body, { 'x-answer': responseBody });
       assert.equal(status, 200);
       const complete = (await readRecords(bus)).at(-1);
       assert.equal(complete?.annotations?.['audit.k8s.io/truncated'], 'true');

@@ -32,7 +32,7 @@ export type Told = { what: keyof AuditWatch; fields: object };
 
 /** Returns a watch that records every call. */
 export function recordingWatch(): { watch: AuditWatch; told: Told[] } {
-  const told: Told[] = [];
+  const calls: Told[] = [];
   const names = [
     'stored',
     'storedInBatch',
@@ -43,13 +43,13 @@ export function recordingWatch(): { watch: AuditWatch; told: Told[] } {
     'policyLoaded',
     'policyRefused',
   ];
-  const watch = Object.fromEntries(
-    names.map((what) => [
-      what,
-      (fields: object) => void told.push({ what: what as keyof AuditWatch, fields }),
+  const telemetry = Object.fromEntries(
+    names.map((method) => [
+      method,
+      (fields: object) => void calls.push({ what: method as keyof AuditWatch, fields }),
     ]),
   );
-  return { watch: watch as unknown as AuditWatch, told };
+  return { watch: telemetry as unknown as AuditWatch, told: calls };
 }
 
 /** Returns every stored record, in stream order. */
@@ -58,26 +58,26 @@ export async function readRecords(bus: RealBus): Promise<AuditEvent[]> {
 }
 
 export async function readMessages(bus: RealBus): Promise<Uint8Array[]> {
-  const witness = await bus.witness();
-  const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+  const connection = await bus.witness();
+  const info = await connection.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
-  const found: Uint8Array[] = [];
+  const messages: Uint8Array[] = [];
   // A record that arrives before the new stream has its consumer is discarded, so the first may not be number 1.
   for (let seq = Math.max(1, first_seq); seq <= last_seq; seq += 1) {
-    const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`, JSON.stringify({ seq }));
-    const { message } = answer.json<{ message?: { data: string } }>();
-    if (message === undefined) throw new Error(`record ${seq} cannot be read: ${answer.string()}`);
-    found.push(Buffer.from(message.data, 'base64'));
+    const reply = await connection.request(`$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`, JSON.stringify({ seq }));
+    const { message } = reply.json<{ message?: { data: string } }>();
+    if (message === undefined) throw new Error(`record ${seq} cannot be read: ${reply.string()}`);
+    messages.push(Buffer.from(message.data, 'base64'));
   }
-  await witness.close();
-  return found;
+  await connection.close();
+  return messages;
 }
 
 /** Deletes the stream, so that the server is reachable but stores nothing. */
 export async function removeStream(bus: RealBus): Promise<void> {
-  const witness = await bus.witness();
-  await witness.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
-  await witness.close();
+  const connection = await bus.witness();
+  await connection.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
+  await connection.close();
 }
 
 export async function restoreStream(bus: RealBus): Promise<void> {
@@ -140,8 +140,8 @@ export async function startApp(options: TestAppOptions): Promise<TestApp> {
   app.setErrorHandler(
     plugin.errorHandler((error: Error, request, reply) => {
       if (error.message === 'past the error handler') throw new Error('the error handler fails as well');
-      const known = error instanceof ColonnadeError ? error : new ColonnadeError('internal', 'a fault');
-      return reply.send(writeProblem(reply, known, request.id));
+      const apiError = error instanceof ColonnadeError ? error : new ColonnadeError('internal', 'a fault');
+      return reply.send(writeProblem(reply, apiError, request.id));
     }),
   );
   options.addRoutes(app);

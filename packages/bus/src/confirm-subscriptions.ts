@@ -6,7 +6,7 @@ import { fromNatsError } from './wire-error.ts';
  * @throws ColonnadeError `bus_unavailable` if the connection drops, so that a starting service tries again
  */
 export function confirmSubscriptions(connection: NatsConnection): Promise<void> {
-  return connection.flush().catch((thrown: unknown) => {
-    throw fromNatsError(thrown, 'subscribing');
+  return connection.flush().catch((error: unknown) => {
+    throw fromNatsError(error, 'subscribing');
   });
 }

@@ -43,8 +43,8 @@ export async function connectService(
   try {
     await bus.checkRequirements();
     return bus;
-  } catch (thrown) {
+  } catch (error) {
     await bus[Symbol.asyncDispose]();
-    throw thrown;
+    throw error;
   }
 }

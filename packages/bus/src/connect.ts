@@ -35,16 +35,16 @@ export type BusOptions = {
   onClosed?: (error: ColonnadeError) => void;
 };
 
-const LIMIT_MS = 20_000;
+const CONNECT_TIMEOUT_MS = 20_000;
 /** The connection timeout in a cluster. It is short so that the client quickly moves on from an unresponsive server. */
-const CLUSTER_LIMIT_MS = 5000;
+const CLUSTER_CONNECT_TIMEOUT_MS = 5000;
 /**
  * The ping interval for a single local server. It is long because such a server can only be slow, not unreachable, and
  * reconnecting would lose the messages in flight.
  */
 const LOCAL_PING_MS = 10_000;
 /** With credentials of about this length, a login exceeds the default `max_control_line` of 4096 bytes. */
-const LONG_CREDENTIALS = 3800;
+const LONG_CREDENTIALS_CHARS = 3800;
 
 /**
  * Opens a connection that reconnects indefinitely and uses the user's own inbox prefix.
@@ -52,11 +52,11 @@ const LONG_CREDENTIALS = 3800;
  * client certificate is invalid
  */
 export async function openConnection(options: BusOptions): Promise<NatsConnection> {
-  const servers = options.servers.split(',').map((s) => s.trim());
-  const { limitMs: timeout = servers.length > 1 ? CLUSTER_LIMIT_MS : LIMIT_MS } = options;
+  const servers = options.servers.split(',').map((server) => server.trim());
+  const { limitMs: timeout = servers.length > 1 ? CLUSTER_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS } = options;
   const isLocal = servers.length === 1 && servers.every(isOnThisHost);
   const authenticator = authenticateWith(options.nkeySeed);
-  const tls = tlsOf(servers, options);
+  const tls = buildTlsOptions(servers, options);
   let hasSentLogin = false;
   try {
     return await connect({
@@ -82,64 +82,65 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       noAsyncTraces: true,
       ...tls,
     });
-  } catch (thrown) {
+  } catch (error) {
     const hints =
-      thrown instanceof errors.TimeoutError ? explainSilence(options, hasSentLogin && 'tls' in tls) : [];
-    const message = [describeConnectError(thrown, options, timeout), ...hints].join('. ');
+      error instanceof errors.TimeoutError ? listTimeoutHints(options, hasSentLogin && 'tls' in tls) : [];
+    const message = [describeConnectError(error, options, timeout), ...hints].join('. ');
     throw new ColonnadeError('bus_unavailable', message, {
-      cause: thrown,
+      cause: error,
     });
   }
 }
 
 /** Distinguishes a hung server, a rejected login and an unreachable server, because each needs a different fix. */
-function describeConnectError(thrown: unknown, options: BusOptions, limitMs: number): string {
-  const { servers, user, caSetting = `${prefixOf(user)}_CA_FILE` } = options;
-  if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
-  const message = thrown instanceof Error ? thrown.message : String(thrown);
+function describeConnectError(error: unknown, options: BusOptions, timeoutMs: number): string {
+  const { servers, user, caSetting = `${getSettingPrefix(user)}_CA_FILE` } = options;
+  if (error instanceof errors.TimeoutError)
+    return `NATS at ${servers} does not answer within ${timeoutMs} ms`;
+  const message = error instanceof Error ? error.message : String(error);
   if (/alert (?:certificate|bad certificate|unknown ca)/u.test(message))
-    return `NATS at ${servers} requires a valid client certificate from a CA that it trusts: check ${certificateSettings(user)}`;
+    return `NATS at ${servers} requires a valid client certificate from a CA that it trusts: check ${describeCertificateSettings(user)}`;
   // Node.js adds advice about its own flags after a semicolon.
   if (/unable to (?:verify|get)|self.signed/u.test(message))
     return `NATS at ${servers} cannot be reached: ${message.split(';')[0]}. Its certificate must come from a trusted CA, such as one in ${caSetting}`;
   const isRefused =
-    thrown instanceof errors.AuthorizationError || thrown instanceof errors.UserAuthenticationExpiredError;
+    error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError;
   return isRefused
     ? `NATS at ${servers} does not accept user ${user}: ${message}`
     : `NATS at ${servers} cannot be reached: ${message}`;
 }
 
 /** Lists the likely causes of a timeout. If the server hangs up during the login, the client discards its reason. */
-function explainSilence({ user, nkeySeed }: BusOptions, isAfterTlsHandshake: boolean): string[] {
-  const certificate = `If it requires a client certificate, check ${certificateSettings(user)}`;
-  const length = `The JWT of ${user} may be too long for it: set max_control_line to 16384 on every server`;
+function listTimeoutHints({ user, nkeySeed }: BusOptions, isAfterTlsHandshake: boolean): string[] {
+  const certificateHint = `If it requires a client certificate, check ${describeCertificateSettings(user)}`;
+  const lengthHint = `The JWT of ${user} may be too long for it: set max_control_line to 16384 on every server`;
   return [
-    ...(isAfterTlsHandshake ? [certificate] : []),
-    ...(nkeySeed.length >= LONG_CREDENTIALS ? [length] : []),
+    ...(isAfterTlsHandshake ? [certificateHint] : []),
+    ...(nkeySeed.length >= LONG_CREDENTIALS_CHARS ? [lengthHint] : []),
   ];
 }
 
 /** These options reject a server without TLS, so that an attacker cannot downgrade the connection. */
-function tlsOf(servers: readonly string[], options: BusOptions) {
+function buildTlsOptions(servers: readonly string[], options: BusOptions) {
   const { caFile, logger } = options;
-  const certificate = clientCertificateOf(options);
+  const certificate = resolveClientCertificate(options);
   if (caFile === undefined && certificate === undefined && servers.every(isOnThisHost)) return {};
   return { tls: withIdentityCheck({ ...(caFile !== undefined && { caFile }), ...certificate }, logger) };
 }
 
 /** @throws ColonnadeError `misconfigured` */
-function clientCertificateOf({ certFile, keyFile, user }: BusOptions): TlsOptions | undefined {
+function resolveClientCertificate({ certFile, keyFile, user }: BusOptions): TlsOptions | undefined {
   if (certFile === undefined && keyFile === undefined) return undefined;
   if (certFile === undefined || keyFile === undefined)
-    throw new ColonnadeError('misconfigured', `set both ${certificateSettings(user)}, or neither`);
+    throw new ColonnadeError('misconfigured', `set both ${describeCertificateSettings(user)}, or neither`);
   checkKeyPair(certFile, keyFile);
   return { certFile, keyFile };
 }
 
-const prefixOf = (user: BusUser): string => (user === 'operator' ? 'COLONNADE_NATS' : 'NATS');
+const getSettingPrefix = (user: BusUser): string => (user === 'operator' ? 'COLONNADE_NATS' : 'NATS');
 
-function certificateSettings(user: BusUser): string {
-  return `${prefixOf(user)}_CERT_FILE and ${prefixOf(user)}_KEY_FILE`;
+function describeCertificateSettings(user: BusUser): string {
+  return `${getSettingPrefix(user)}_CERT_FILE and ${getSettingPrefix(user)}_KEY_FILE`;
 }
 
 function isOnThisHost(server: string): boolean {
@@ -159,13 +160,13 @@ export function watchConnection(
   { logger, onClosed }: Pick<BusOptions, 'logger' | 'onClosed'>,
 ): ConnectionWatch {
   let connected = true;
-  let endExpected = false;
+  let isCloseExpected = false;
   void connection.closed().then((cause) => {
-    if (endExpected) return;
-    const why = cause instanceof Error ? cause.message : 'no reason given';
+    if (isCloseExpected) return;
+    const reason = cause instanceof Error ? cause.message : 'no reason given';
     const error = new ColonnadeError(
       'bus_unavailable',
-      `the connection to NATS is closed, and will not reconnect: ${why}`,
+      `the connection to NATS is closed, and will not reconnect: ${reason}`,
       {
         cause,
       },
@@ -189,7 +190,7 @@ export function watchConnection(
   return {
     isConnected: () => connected && !connection.isClosed(),
     expectEnd() {
-      endExpected = true;
+      isCloseExpected = true;
     },
   };
 }

@@ -23,8 +23,8 @@ export type WindowOptions = Pick<LaneOptions, 'atOnce'> &
     spacingMs(): number;
   };
 
-const PULL = { maxBytes: 8 * LIMITS.natsPayloadBytes, waitMs: 5000, fillMs: 0 };
-const INHERIT_PULL_MS = 250;
+const PULL_DEFAULTS = { maxBytes: 8 * LIMITS.natsPayloadBytes, waitMs: 5000, fillMs: 0 };
+const ORPHAN_PULL_MS = 250;
 
 /**
  * Reads a consumer with explicit acknowledgements through a sliding window: each message that is done makes room for
@@ -52,8 +52,11 @@ export async function consumeWindow(
     try {
       const maxMessages = await window.untilRoom(consumer.maxAckPending);
       if (batch.length === 0)
-        batch.push(...(await reader.pull({ ...PULL, maxMessages, spacingMs: options.spacingMs() }, signal)));
-      if (isFirst && batch.length > 0) await inherit(connection, consumer, reader, batch, signal);
+        batch.push(
+          ...(await reader.pull({ ...PULL_DEFAULTS, maxMessages, spacingMs: options.spacingMs() }, signal)),
+        );
+      if (isFirst && batch.length > 0)
+        await collectOrphanedMessages(connection, consumer, reader, batch, signal);
       if (batch.length === 0) continue;
       const tasks = await options.plan(batch.sort((a, b) => a.seq - b.seq));
       for (const [index, delivery] of batch.splice(0).entries()) window.add(delivery, tasks[index] ?? {});
@@ -70,18 +73,18 @@ export async function consumeWindow(
  * Adds the messages that a crashed reader held to the first batch. The server redelivers them only after `ackWaitMs`,
  * so newer messages would otherwise overtake them.
  */
-async function inherit(
+async function collectOrphanedMessages(
   connection: NatsConnection,
   consumer: ConsumerDefinition,
   reader: PullReader,
   batch: Delivery[],
   signal: AbortSignal,
 ): Promise<void> {
-  const untilMs = performance.now() + 2 * consumer.ackWaitMs;
-  while (!signal.aborted && performance.now() < untilMs) {
+  const deadlineMs = performance.now() + 2 * consumer.ackWaitMs;
+  while (!signal.aborted && performance.now() < deadlineMs) {
     const { num_ack_pending: pending } = await readConsumerInfo(connection, consumer);
     if (pending <= new Set(batch.map(({ seq }) => seq)).size) return;
-    const pull = { ...PULL, maxMessages: consumer.maxAckPending, waitMs: INHERIT_PULL_MS };
+    const pull = { ...PULL_DEFAULTS, maxMessages: consumer.maxAckPending, waitMs: ORPHAN_PULL_MS };
     batch.push(...(await reader.pull(pull, signal)));
   }
 }
@@ -92,8 +95,8 @@ function createWindow(
   lanes: Lanes,
   { onFailure, onDone }: { onFailure(error: unknown, attempt: number): number; onDone(): void },
 ) {
-  const open = new Set<string>();
-  let noteRoom = (): void => {};
+  const inFlight = new Set<string>();
+  let notifyCapacity = (): void => {};
   const handle = async (delivery: Delivery, { ordered, finish }: MessageTask): Promise<void> => {
     if (ordered !== undefined && !(await lanes.run(ordered.lane, ordered.run))) return;
     try {
@@ -108,23 +111,23 @@ function createWindow(
     add(delivery: Delivery, task: MessageTask): void {
       // After a stall, the server redelivers messages that are still here. A recreated stream reuses their numbers.
       const key = `${delivery.seq} ${delivery.storedAtNs}`;
-      if (open.has(key)) return void reader.release([delivery]);
-      open.add(key);
+      if (inFlight.has(key)) return void reader.release([delivery]);
+      inFlight.add(key);
       void handle(delivery, task)
         .catch((error: unknown) => onFailure(error, delivery.tries))
         .finally(() => {
-          open.delete(key);
-          noteRoom();
+          inFlight.delete(key);
+          notifyCapacity();
         });
     },
     /** Waits until fewer than `size` messages are open, and returns the difference. */
     async untilRoom(size: number): Promise<number> {
-      while (open.size >= size) {
-        const room = Promise.withResolvers<void>();
-        noteRoom = room.resolve;
-        await room.promise;
+      while (inFlight.size >= size) {
+        const capacityFreed = Promise.withResolvers<void>();
+        notifyCapacity = capacityFreed.resolve;
+        await capacityFreed.promise;
       }
-      return size - open.size;
+      return size - inFlight.size;
     },
   };
 }

@@ -71,36 +71,38 @@ export async function consume(
 ): Promise<void> {
   await using reader = openPullReader(connection, consumer);
   let failures = 0;
-  const alert = async (thrown: unknown, tookMs?: number) => {
+  const reportAndBackOff = async (error: unknown, tookMs?: number) => {
     failures += 1;
-    flow?.failed(thrown, BACKOFF.maxMs, tookMs);
-    options.onFailure(toColonnadeError(thrown), failures);
+    flow?.failed(error, BACKOFF.maxMs, tookMs);
+    options.onFailure(toColonnadeError(error), failures);
     await pause(backoffMs(failures, BACKOFF), signal);
   };
   let next = prefetch(reader, options, signal);
-  let confirmed: Promise<unknown> = Promise.resolve();
+  let confirmation: Promise<unknown> = Promise.resolve();
   while (!signal.aborted) {
     const fetched = await next;
     next = prefetch(reader, options, signal);
     if ('error' in fetched) {
-      await alert(fetched.error);
+      await reportAndBackOff(fetched.error);
       continue;
     }
     const { batch } = fetched;
-    const beganMs = performance.now();
+    const startMs = performance.now();
     batch.sort((a, b) => a.seq - b.seq);
     const { done, error } = await handleBatch(reader, consumer, options, batch, failures, signal);
     // This runs for an empty batch too, or a missing confirmation would go unnoticed.
-    const unconfirmed = await confirmed;
-    confirmed = acknowledge(reader, consumer, options.confirm, done).catch((thrown: unknown) => thrown);
-    const fault = error ?? unconfirmed;
-    if (fault !== undefined) await alert(fault, performance.now() - beganMs);
+    const confirmationError = await confirmation;
+    confirmation = acknowledge(reader, consumer, options.confirm, done).catch(
+      (ackError: unknown) => ackError,
+    );
+    const failure = error ?? confirmationError;
+    if (failure !== undefined) await reportAndBackOff(failure, performance.now() - startMs);
     else if (batch.length > 0) {
       failures = 0;
       if (done.length > 0) flow?.recovered();
     }
   }
-  await confirmed;
+  await confirmation;
   await next;
 }
 
@@ -134,7 +136,7 @@ async function handleBatch(
   let firstError: unknown;
   for (const [i, delivery] of batch.entries()) {
     // A cumulative acknowledgement would also cover an earlier message that must be redelivered.
-    const verdict: Verdict = blocked ?? (await settlePoison(verdicts[i] ?? missing()));
+    const verdict: Verdict = blocked ?? (await settlePoison(verdicts[i] ?? buildMissingVerdict()));
     if (verdict.kind === 'done') {
       done.push(delivery);
     } else if (verdict.kind === 'poison') {
@@ -163,7 +165,7 @@ async function settlePoison(verdict: Verdict): Promise<Verdict> {
   }
 }
 
-function missing(): Verdict {
+function buildMissingVerdict(): Verdict {
   return {
     kind: 'retry',
     error: new ColonnadeError('internal', 'a handler neither acknowledged nor refused a message'),
@@ -197,11 +199,11 @@ export async function consumerState(
   let infos: readonly [ConsumerInfo, StreamInfo];
   try {
     infos = await Promise.all([manager.consumers.info(stream, durable), manager.streams.info(stream)]);
-  } catch (thrown) {
-    if (isNotFound(thrown)) {
+  } catch (error) {
+    if (isNotFound(error)) {
       throw new ColonnadeError('not_found', `${stream} has no consumer ${durable}; provision it first`);
     }
-    throw fromNatsError(thrown, `${stream} ${durable}`);
+    throw fromNatsError(error, `${stream} ${durable}`);
   }
   const [consumer, { created, state, config }] = infos;
   return {
@@ -234,7 +236,7 @@ export async function readConsumerInfo(
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 3000 });
     return await manager.consumers.info(stream, durable);
-  } catch (thrown) {
-    throw fromNatsError(thrown, `${stream} ${durable}`);
+  } catch (error) {
+    throw fromNatsError(error, `${stream} ${durable}`);
   }
 }

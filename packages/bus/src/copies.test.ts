@@ -21,8 +21,8 @@ test('during an election, a follower does not blame the followers that it has no
 });
 
 test('a server that NATS cannot name gets the recorded name that no other server has', () => {
-  const lost = { name: 'Server name unknown at this time (peerID: x)', offline: true };
-  const info = { cluster: { leader: 'a', replicas: [{ name: 'c', current: true }, lost] } } as StreamInfo;
+  const lostPeer = { name: 'Server name unknown at this time (peerID: x)', offline: true };
+  const info = { cluster: { leader: 'a', replicas: [{ name: 'c', current: true }, lostPeer] } } as StreamInfo;
   assert.deepEqual(findUnreachable(info, ['a', 'b', 'c']), ['b']);
-  assert.deepEqual(findUnreachable(info, ['a', 'b', 'c', 'd']), [lost.name]);
+  assert.deepEqual(findUnreachable(info, ['a', 'b', 'c', 'd']), [lostPeer.name]);
 });

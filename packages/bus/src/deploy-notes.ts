@@ -8,11 +8,11 @@ import { undefinedIfNotFound } from './not-found.ts';
 import { requireOwnStream } from './ownership.ts';
 import { fromNatsError } from './wire-error.ts';
 
-const BACKUP = 'colonnade.last-backup';
-const CERTIFICATES = 'colonnade.certificates';
-const PLACEMENT = 'colonnade.placement';
-const MINIMUMS = 'colonnade.minimums';
-const SERVERS = 'colonnade.nats-servers';
+const BACKUP_KEY = 'colonnade.last-backup';
+const CERTIFICATES_KEY = 'colonnade.certificates';
+const PLACEMENT_KEY = 'colonnade.placement';
+const MINIMUMS_KEY = 'colonnade.minimums';
+const SERVERS_KEY = 'colonnade.nats-servers';
 const NEVER = 'never';
 
 const zMinimums = z.record(z.string(), int({ min: 0 }));
@@ -51,13 +51,15 @@ export async function writeDeployNotes(
 ): Promise<void> {
   const { streams } = await jetstreamManager(connection, { checkAPI: false });
   const { metadata = {} } = requireOwnStream(await streams.info(AUDIT_ANCHOR_STREAM)).config;
-  const moments = [metadata[BACKUP], backupAt].filter((moment) => moment !== undefined && moment !== NEVER);
+  const backupTimes = [metadata[BACKUP_KEY], backupAt].filter(
+    (backupTime) => backupTime !== undefined && backupTime !== NEVER,
+  );
   const notes = {
-    [BACKUP]: moments.sort().at(-1) ?? NEVER,
-    ...(certificates && { [CERTIFICATES]: encodeOrdered(zVitals.shape.certificates, certificates) }),
-    ...(placement && { [PLACEMENT]: encodeOrdered(zPlacement, placement) }),
-    ...(minimums && { [MINIMUMS]: encodeOrdered(zMinimums, minimums) }),
-    ...(servers && { [SERVERS]: servers.join(' ') }),
+    [BACKUP_KEY]: backupTimes.sort().at(-1) ?? NEVER,
+    ...(certificates && { [CERTIFICATES_KEY]: encodeOrdered(zVitals.shape.certificates, certificates) }),
+    ...(placement && { [PLACEMENT_KEY]: encodeOrdered(zPlacement, placement) }),
+    ...(minimums && { [MINIMUMS_KEY]: encodeOrdered(zMinimums, minimums) }),
+    ...(servers && { [SERVERS_KEY]: servers.join(' ') }),
   };
   if (Object.entries(notes).every(([key, text]) => metadata[key] === text)) return;
   await streams.update(AUDIT_ANCHOR_STREAM, { metadata: { ...metadata, ...notes } });
@@ -77,24 +79,24 @@ export async function readDeployNotes(connection: NatsConnection): Promise<{
   const info = await streams
     .info(AUDIT_ANCHOR_STREAM)
     .catch(undefinedIfNotFound)
-    .catch((thrown) => Promise.reject(fromNatsError(thrown, AUDIT_ANCHOR_STREAM)));
+    .catch((error) => Promise.reject(fromNatsError(error, AUDIT_ANCHOR_STREAM)));
   const {
-    [BACKUP]: moment,
-    [CERTIFICATES]: listed = '[]',
-    [PLACEMENT]: placed = '[]',
-    [MINIMUMS]: counts = '{}',
+    [BACKUP_KEY]: backupTime,
+    [CERTIFICATES_KEY]: certificatesJson = '[]',
+    [PLACEMENT_KEY]: placementJson = '[]',
+    [MINIMUMS_KEY]: minimumsJson = '{}',
   } = info?.config.metadata ?? {};
   const lists = {
-    certificates: decode(zVitals.shape.certificates, listed),
-    placement: decode(zPlacement, placed),
-    minimums: decode(zMinimums, counts),
+    certificates: decode(zVitals.shape.certificates, certificatesJson),
+    placement: decode(zPlacement, placementJson),
+    minimums: decode(zMinimums, minimumsJson),
   };
-  if (info === undefined || moment === undefined) return { lastBackup: undefined, ...lists };
-  const exists = moment !== NEVER;
-  return { lastBackup: { exists, sinceMs: Date.parse(exists ? moment : info.created) }, ...lists };
+  if (info === undefined || backupTime === undefined) return { lastBackup: undefined, ...lists };
+  const exists = backupTime !== NEVER;
+  return { lastBackup: { exists, sinceMs: Date.parse(exists ? backupTime : info.created) }, ...lists };
 }
 
 /** Finds the recorded names of the NATS servers among streams that have already been read. */
 export function findServerNames(streams: readonly StreamInfo[]): string[] {
-  return streams.flatMap(({ config }) => config.metadata?.[SERVERS]?.split(' ') ?? []);
+  return streams.flatMap(({ config }) => config.metadata?.[SERVERS_KEY]?.split(' ') ?? []);
 }

@@ -11,37 +11,37 @@ const HANDOVER_MS = 5000;
  * Forget an outage after this long without a request, because another hook-runner may have started and stopped in the
  * meantime.
  */
-const FORGET_MS = 60_000;
+const OUTAGE_RESET_MS = 60_000;
 /** The part of the time budget that is reserved for the caller to report that no standby took over. */
 const RESERVE_MS = 1000;
-const AGAIN_MS = 100;
+const RETRY_DELAY_MS = 100;
 
 /**
  * Only the leading hook-runner answers requests. The returned function retries a request that found no responder, in
  * case a standby is taking over. After five seconds without a responder, requests fail immediately so that an outage
  * does not hold up other work.
  */
-export function createHandoverWait(): <T>(ask: () => Promise<T>, call: Call) => Promise<T> {
+export function createHandoverWait(): <T>(send: () => Promise<T>, call: Call) => Promise<T> {
   let firstMissMs = 0;
   let lastMissMs = Number.NEGATIVE_INFINITY;
-  const noteMiss = (): void => {
-    if (performance.now() - lastMissMs > FORGET_MS) firstMissMs = performance.now();
+  const recordMiss = (): void => {
+    if (performance.now() - lastMissMs > OUTAGE_RESET_MS) firstMissMs = performance.now();
     lastMissMs = performance.now();
   };
-  return async (ask, call) => {
+  return async (send, call) => {
     for (;;) {
       let isMissed = false;
       try {
-        return await ask();
-      } catch (thrown) {
-        isMissed = isNoResponders((thrown as Error).cause);
-        if (!isMissed) throw thrown;
-        noteMiss();
-        if (lastMissMs - firstMissMs > HANDOVER_MS || remainingMs(call) <= RESERVE_MS) throw thrown;
+        return await send();
+      } catch (error) {
+        isMissed = isNoResponders((error as Error).cause);
+        if (!isMissed) throw error;
+        recordMiss();
+        if (lastMissMs - firstMissMs > HANDOVER_MS || remainingMs(call) <= RESERVE_MS) throw error;
       } finally {
         if (!isMissed) lastMissMs = Number.NEGATIVE_INFINITY;
       }
-      await sleep(AGAIN_MS);
+      await sleep(RETRY_DELAY_MS);
     }
   };
 }

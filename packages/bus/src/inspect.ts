@@ -120,22 +120,22 @@ export type Inspector = AsyncDisposable & {
 
 /** A service that takes longer than this to answer is not listed. */
 const WAIT_MS = 1000;
-const CONNECT_MS = 5000;
-const READ_AT_ONCE = 64;
+const CONNECT_TIMEOUT_MS = 5000;
+const READ_CONCURRENCY = 64;
 const NS_PER_MS = 1e6;
 /**
  * The maximum number of times to check the consumers within WAIT_MS. One check is not enough, because a reader appears
  * to be absent between pulls.
  */
-const LOOKS = 10;
-const LOOK_AGAIN_MS = 80;
+const MAX_POLLS = 10;
+const POLL_INTERVAL_MS = 80;
 
 /**
  * Connects as `operator`. Someone is waiting for the result, so `limitMs` defaults to just five seconds.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function connectInspector(options: Omit<BusOptions, 'user'>): Promise<Inspector> {
-  const { limitMs = CONNECT_MS } = options;
+  const { limitMs = CONNECT_TIMEOUT_MS } = options;
   const connection = await openConnection({ ...options, limitMs, user: 'operator' });
   return {
     services: (waitMs) => listServices(connection, waitMs),
@@ -160,19 +160,19 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
 export async function survey(connection: NatsConnection) {
-  const faults: ColonnadeError[] = [];
-  const orElse = <T>(answer: Promise<T>, nothing: NoInfer<T>) =>
-    answer.catch((thrown: unknown) => {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      faults.push(thrown);
-      return nothing;
+  const errors: ColonnadeError[] = [];
+  const withFallback = <T>(promise: Promise<T>, fallback: NoInfer<T>) =>
+    promise.catch((error: unknown) => {
+      if (!(error instanceof ColonnadeError)) throw error;
+      errors.push(error);
+      return fallback;
     });
   const [services, first, before, consumers, notes] = await Promise.all([
     listServices(connection),
-    timeVitals(connection),
-    orElse(listStreams(connection), []),
-    orElse(listConsumers(connection), []),
-    orElse(readDeployNotes(connection), {
+    collectTimedVitals(connection),
+    withFallback(listStreams(connection), []),
+    withFallback(listConsumers(connection), []),
+    withFallback(readDeployNotes(connection), {
       lastBackup: undefined,
       certificates: [],
       placement: [],
@@ -180,75 +180,75 @@ export async function survey(connection: NatsConnection) {
     }),
   ]);
   // Vitals take longer than a ping, so give a busy process a second chance. Standbys answer no pings.
-  const active = first.vitals.filter((one) => one.hook_runner?.role !== 'standby');
-  const second = active.length < services.length ? await timeVitals(connection) : first;
-  const heard = second.vitals.length > first.vitals.length ? second : first;
-  const after = faults.length > 0 ? [] : await orElse(listStreams(connection), []);
-  const [fault] = faults;
+  const active = first.vitals.filter((report) => report.hook_runner?.role !== 'standby');
+  const second = active.length < services.length ? await collectTimedVitals(connection) : first;
+  const bestVitals = second.vitals.length > first.vitals.length ? second : first;
+  const after = errors.length > 0 ? [] : await withFallback(listStreams(connection), []);
+  const [firstError] = errors;
   // Not even the caller's own service answered, so the connection is at fault.
-  if (fault !== undefined && services.length === 0) throw fault;
+  if (firstError !== undefined && services.length === 0) throw firstError;
   // A new leader has not heard from its peers yet, so a copy only counts as lost if it is still unreachable a second
   // later.
-  const wasBehind = (name: string) => before.find((one) => one.name === name)?.behind ?? [];
-  const streams = after.map((one) => ({
-    ...one,
-    behind: one.behind.filter((server) => wasBehind(one.name).includes(server)),
+  const listPreviouslyBehind = (name: string) => before.find((stream) => stream.name === name)?.behind ?? [];
+  const streams = after.map((stream) => ({
+    ...stream,
+    behind: stream.behind.filter((server) => listPreviouslyBehind(stream.name).includes(server)),
   }));
-  return { services, ...heard, streams, consumers, notes, storageFault: fault?.message };
+  return { services, ...bestVitals, streams, consumers, notes, storageFault: firstError?.message };
 }
 
 export type Survey = Awaited<ReturnType<typeof survey>>;
 
-async function timeVitals(connection: NatsConnection) {
-  const beganMs = performance.now();
+async function collectTimedVitals(connection: NatsConnection) {
+  const startMs = performance.now();
   const vitals = await collectVitals(connection, WAIT_MS);
-  return { vitals, vitalsWindowMs: performance.now() - beganMs };
+  return { vitals, vitalsWindowMs: performance.now() - startMs };
 }
 
 export async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {
-  const began = performance.now();
+  const startMs = performance.now();
   const client = new Svcm(connection).client({ strategy: 'timer', maxWait: waitMs });
-  const heard = new Map<string, number>();
+  const rttById = new Map<string, number>();
   const listen = async () => {
-    for await (const { id } of await client.ping()) heard.set(id, performance.now() - began);
+    for await (const { id } of await client.ping()) rttById.set(id, performance.now() - startMs);
   };
   const [, infos, stats] = await Promise.all([
     listen(),
     collect(client.info()),
     collect(client.stats()),
-  ]).catch((thrown: unknown) => {
-    if (isNoResponders(thrown)) return [undefined, [], []] as const;
-    throw fromNatsError(thrown, 'services');
+  ]).catch((error: unknown) => {
+    if (isNoResponders(error)) return [undefined, [], []] as const;
+    throw fromNatsError(error, 'services');
   });
-  const infoOf = new Map(infos.map((info) => [info.id, info]));
+  const infoById = new Map(infos.map((info) => [info.id, info]));
   return stats
     .map(({ id, name, version, started, endpoints = [] }) => ({
       name,
       id,
       version,
       started,
-      description: infoOf.get(id)?.description ?? '',
-      abilities: abilitiesIn(infoOf.get(id)?.metadata),
-      rttMs: heard.get(id) ?? waitMs,
-      requests: endpoints.reduce((sum, one) => sum + one.num_requests, 0),
-      endpoints: endpoints.map((one) => ({
-        name: one.name,
-        subject: one.subject,
-        requests: one.num_requests,
-        averageMs: one.average_processing_time / NS_PER_MS,
+      description: infoById.get(id)?.description ?? '',
+      abilities: abilitiesIn(infoById.get(id)?.metadata),
+      rttMs: rttById.get(id) ?? waitMs,
+      requests: endpoints.reduce((sum, endpoint) => sum + endpoint.num_requests, 0),
+      endpoints: endpoints.map((endpoint) => ({
+        name: endpoint.name,
+        subject: endpoint.subject,
+        requests: endpoint.num_requests,
+        averageMs: endpoint.average_processing_time / NS_PER_MS,
       })),
     }))
     .sort((a, b) => (`${a.name} ${a.started}` < `${b.name} ${b.started}` ? -1 : 1));
 }
 
-async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
-  return await Array.fromAsync(await answers);
+async function collect<T>(replies: Promise<QueuedIterator<T>>): Promise<T[]> {
+  return await Array.fromAsync(await replies);
 }
 
-async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Promise<StreamFill[]> {
+async function listStreams(connection: NatsConnection, timeout = CONNECT_TIMEOUT_MS): Promise<StreamFill[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
-  const asked = POSSIBLE_STREAMS.map((name) => manager.streams.info(name).catch(ignoreNotFound(name)));
-  const infos = (await Promise.all(asked)).flatMap((info) =>
+  const requests = POSSIBLE_STREAMS.map((name) => manager.streams.info(name).catch(ignoreNotFound(name)));
+  const infos = (await Promise.all(requests)).flatMap((info) =>
     info && isOwnStream(info.config) ? [info] : [],
   );
   const servers = findServerNames(infos);
@@ -270,38 +270,41 @@ async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Pr
   });
 }
 
-async function listConsumers(connection: NatsConnection, timeout = CONNECT_MS): Promise<ConsumerLag[]> {
-  const seen = new Map<string, ConsumerLag>();
-  for (let look = 1; ; look++) {
-    for (const one of await lookAtConsumers(connection, timeout)) {
-      const key = `${one.stream}/${one.name}`;
-      if (!seen.get(key)?.readers) seen.set(key, one);
+async function listConsumers(
+  connection: NatsConnection,
+  timeout = CONNECT_TIMEOUT_MS,
+): Promise<ConsumerLag[]> {
+  const lagByKey = new Map<string, ConsumerLag>();
+  for (let poll = 1; ; poll++) {
+    for (const consumer of await readConsumerLags(connection, timeout)) {
+      const key = `${consumer.stream}/${consumer.name}`;
+      if (!lagByKey.get(key)?.readers) lagByKey.set(key, consumer);
     }
-    const found = [...seen.values()];
-    if (look === LOOKS || found.every(({ readers }) => readers > 0)) return found;
-    await sleep(LOOK_AGAIN_MS);
+    const consumers = [...lagByKey.values()];
+    if (poll === MAX_POLLS || consumers.every(({ readers }) => readers > 0)) return consumers;
+    await sleep(POLL_INTERVAL_MS);
   }
 }
 
-async function lookAtConsumers(connection: NatsConnection, timeout: number): Promise<ConsumerLag[]> {
+async function readConsumerLags(connection: NatsConnection, timeout: number): Promise<ConsumerLag[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
-  const found = POSSIBLE_CONSUMERS.map(async ({ stream, durable: name }): Promise<ConsumerLag[]> => {
+  const requests = POSSIBLE_CONSUMERS.map(async ({ stream, durable: name }): Promise<ConsumerLag[]> => {
     const info = await manager.consumers
       .info(stream, name)
-      .catch((thrown) => (isNotPermitted(thrown) ? undefined : ignoreNotFound(name)(thrown)));
+      .catch((error) => (isNotPermitted(error) ? undefined : ignoreNotFound(name)(error)));
     if (info === undefined) return [];
     const { num_pending: pending, num_ack_pending: unacknowledged, num_waiting: readers } = info;
     const [redelivered, handledSeq] = [info.num_redelivered, info.ack_floor.stream_seq];
     return [{ stream, name, pending, unacknowledged, readers, redelivered, handledSeq }];
   });
-  return (await Promise.all(found)).flat();
+  return (await Promise.all(requests)).flat();
 }
 
 /** Turns "not found" into undefined, and rethrows any other failure. */
-function ignoreNotFound(what: string): (thrown: unknown) => undefined {
-  return (thrown) => {
-    if (isNotFound(thrown)) return undefined;
-    throw fromNatsError(thrown, what);
+function ignoreNotFound(label: string): (error: unknown) => undefined {
+  return (error) => {
+    if (isNotFound(error)) return undefined;
+    throw fromNatsError(error, label);
   };
 }
 
@@ -330,8 +333,8 @@ async function* readStream(connection: NatsConnection, stream: string): AsyncGen
   const info = await manager.streams.info(stream).catch(ignoreNotFound(stream));
   if (info === undefined) return;
   const { first_seq: first, last_seq: last } = requireOwnStream(info).state;
-  for (let from = Math.max(first, 1); from <= last; from += READ_AT_ONCE) {
-    const until = Math.min(last, from + READ_AT_ONCE - 1);
+  for (let from = Math.max(first, 1); from <= last; from += READ_CONCURRENCY) {
+    const until = Math.min(last, from + READ_CONCURRENCY - 1);
     const seqs = Array.from({ length: until - from + 1 }, (_, i) => from + i);
     const messages = await Promise.all(
       seqs.map((seq) => manager.direct.getMessage(stream, { seq }).catch(ignoreNotFound(stream))),

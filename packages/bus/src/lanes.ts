@@ -28,7 +28,7 @@ export function createLanes({ atOnce, onFailure }: LaneOptions, signal: AbortSig
     entry.settle(hasRun);
   };
   const attempt = async (entry: Entry): Promise<void> => {
-    const beganMs = performance.now();
+    const startMs = performance.now();
     busy.add(entry.lane);
     running += 1;
     const failure = await entry.work().catch((error: unknown) => ({ error }));
@@ -37,7 +37,7 @@ export function createLanes({ atOnce, onFailure }: LaneOptions, signal: AbortSig
     else if (!signal.aborted) {
       entry.attempt += 1;
       advance();
-      await pause(onFailure(failure.error, entry.attempt, performance.now() - beganMs), signal);
+      await pause(onFailure(failure.error, entry.attempt, performance.now() - startMs), signal);
     }
     busy.delete(entry.lane);
     advance();

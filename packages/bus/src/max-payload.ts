@@ -1,7 +1,7 @@
 import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
 import { errors, type NatsConnection } from '@nats-io/transport-node';
 
-const OVER = "is over NATS's max_payload";
+const OVER_LIMIT_PHRASE = "is over NATS's max_payload";
 
 export const raiseMaxPayload = (bytes: number): string =>
   `set max_payload to at least ${bytes} on every server, and on the account if it has its own limit`;
@@ -12,19 +12,22 @@ export const raiseMaxPayload = (bytes: number): string =>
  */
 export function explainMaxPayload(
   { info }: NatsConnection,
-  thrown: unknown,
-  what: string,
+  error: unknown,
+  label: string,
   code: ErrorCode,
 ): ColonnadeError | undefined {
-  const isOver = [thrown, (thrown as Error | undefined)?.cause].some(
-    (one) => one instanceof errors.InvalidArgumentError && one.message.includes('max_payload'),
+  const isOver = [error, (error as Error | undefined)?.cause].some(
+    (candidate) =>
+      candidate instanceof errors.InvalidArgumentError && candidate.message.includes('max_payload'),
   );
   if (!isOver || info === undefined || info.max_payload >= LIMITS.natsPayloadBytes) return undefined;
   const fix = raiseMaxPayload(LIMITS.natsPayloadBytes);
-  return new ColonnadeError(code, `${what} ${OVER} of ${info.max_payload} bytes: ${fix}`, { cause: thrown });
+  return new ColonnadeError(code, `${label} ${OVER_LIMIT_PHRASE} of ${info.max_payload} bytes: ${fix}`, {
+    cause: error,
+  });
 }
 
 /** Recognizes an error from `explainMaxPayload` by its message, because it may come from another service. */
 export function isOverMaxPayload({ message }: ColonnadeError): boolean {
-  return message.includes(OVER);
+  return message.includes(OVER_LIMIT_PHRASE);
 }

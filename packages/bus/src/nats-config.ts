@@ -36,12 +36,12 @@ export type NatsConfigOptions = {
  * cannot be used.
  */
 export function renderNatsConfig(options: NatsConfigOptions): string {
-  const usual = BUS_USERS.map((name) => ({
+  const standardUsers = BUS_USERS.map((name) => ({
     name,
     publicKey: options.publicKeys[name],
     rights: busRights(name),
   }));
-  const users = [...usual, ...(options.moreUsers ?? [])].map(renderUser).join('\n');
+  const users = [...standardUsers, ...(options.moreUsers ?? [])].map(renderUser).join('\n');
   return `# Generated from packages/contracts/src/bus/permissions.ts.
 ${options.include === undefined ? '' : `include ${quote(options.include)}\n`}host: ${quote(options.host)}
 port: ${options.port}
@@ -68,10 +68,9 @@ ${renderSystemAccount(options.systemUser)}}
  * creds` writes.
  */
 export function renderProductionNatsConfig(): string {
-  const publicKeys = Object.fromEntries(BUS_USERS.map((user) => [user, `$${variableOf(user)}`])) as Record<
-    BusUser,
-    string
-  >;
+  const publicKeys = Object.fromEntries(
+    BUS_USERS.map((user) => [user, `$${toNkeyVariable(user)}`]),
+  ) as Record<BusUser, string>;
   const gib = 1024 ** 3;
   const config = renderNatsConfig({
     include: NKEYS_FILE,
@@ -88,7 +87,7 @@ export function renderProductionNatsConfig(): string {
 
 /** Renders `nkeys.conf`. Every user needs a key, because the server rejects a configuration that lacks one. */
 export function publicKeysText(publicKeys: Readonly<Partial<Record<BusUser, string>>>): string {
-  const lines = Object.entries(publicKeys).map(([user, key]) => `${variableOf(user)}: ${key}\n`);
+  const lines = Object.entries(publicKeys).map(([user, key]) => `${toNkeyVariable(user)}: ${key}\n`);
   return `# Public keys of the NATS users, written by "colonnade bus creds".\n${lines.join('')}`;
 }
 
@@ -99,7 +98,7 @@ export function withoutRights(config: string): string {
 
 const NKEYS_FILE = 'nkeys.conf';
 
-function variableOf(user: string): string {
+function toNkeyVariable(user: string): string {
   return `NATS_NKEY_${user.toUpperCase().replaceAll('-', '_')}`;
 }
 
@@ -118,14 +117,15 @@ function renderSystemAccount(user: NatsUser | undefined): string {
 }
 
 function renderUser({ name, publicKey, rights }: NatsUser): string {
-  const list = (subjects: readonly string[]) => subjects.map((s) => `\n            ${quote(s)}`).join('');
+  const renderList = (subjects: readonly string[]) =>
+    subjects.map((subject) => `\n            ${quote(subject)}`).join('');
   return `      # ${name}
       {
         nkey: ${publicKey}
         permissions {
-          publish { allow: [${list(rights.publish)}
+          publish { allow: [${renderList(rights.publish)}
           ] }
-          subscribe { allow: [${list(rights.subscribe)}
+          subscribe { allow: [${renderList(rights.subscribe)}
           ] }
         }
       }`;

@@ -30,10 +30,10 @@ export function createUserNkey(): UserNkey {
 
 /** @throws ColonnadeError `misconfigured` if this is not a user's nkey seed; the error never includes the seed */
 export function readUserNkey(seed: string): UserNkey {
-  return { seed, publicKey: openUserSeed(seed).publicKey };
+  return { seed, publicKey: deriveUserKeys(seed).publicKey };
 }
 
-function openUserSeed(seed: string): ReturnType<typeof openSeed> {
+function deriveUserKeys(seed: string): ReturnType<typeof openSeed> {
   try {
     const keys = openSeed(seed);
     if (keys.publicKey.startsWith('U')) return keys;
@@ -53,7 +53,7 @@ function openUserSeed(seed: string): ReturnType<typeof openSeed> {
  */
 export function authenticateWith(credentials: string): Authenticator {
   const { seed, jwt } = readCredentials(credentials);
-  const { privateKey, publicKey } = openUserSeed(seed);
+  const { privateKey, publicKey } = deriveUserKeys(seed);
   return (nonce) => ({
     ...(jwt !== undefined && { jwt }),
     nkey: publicKey,

@@ -5,11 +5,11 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { createOwnerCheck } from './ownership.ts';
 
 test('a reader can stop while its stream has no leader to say who owns it', async () => {
-  const silent = { options: {}, request: () => new Promise(() => {}) } as unknown as NatsConnection;
+  const silentConnection = { options: {}, request: () => new Promise(() => {}) } as unknown as NatsConnection;
   const stop = new AbortController();
-  const checked = createOwnerCheck(silent, 'AUDIT')(stop.signal).then(() => 'stopped');
-  const look = () => Promise.race([checked, nextTurn('waiting')]);
-  assert.equal(await look(), 'waiting');
+  const checked = createOwnerCheck(silentConnection, 'AUDIT')(stop.signal).then(() => 'stopped');
+  const peekState = () => Promise.race([checked, nextTurn('waiting')]);
+  assert.equal(await peekState(), 'waiting');
   stop.abort();
-  assert.equal(await look(), 'stopped');
+  assert.equal(await peekState(), 'stopped');
 });

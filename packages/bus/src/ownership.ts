@@ -14,8 +14,8 @@ export const USE_OWN_ACCOUNT = 'give Colonnade a NATS account of its own';
  * cannot be turned off. So a stream is still recognized after someone has added a subject to it.
  */
 export function isOwnStream({ name, subjects = [], deny_delete }: StreamConfig): boolean {
-  const own = subjects.filter((subject) => subjectsOf(name).includes(subject));
-  return own.length > 0 && (own.length === subjects.length || deny_delete);
+  const ownSubjects = subjects.filter((subject) => subjectsOf(name).includes(subject));
+  return ownSubjects.length > 0 && (ownSubjects.length === subjects.length || deny_delete);
 }
 
 export function describeForeign({ name, subjects = [] }: StreamConfig): string {
@@ -38,7 +38,7 @@ export function createOwnerCheck(
   stream: string,
 ): (signal: AbortSignal) => Promise<void> {
   let isSettled = false;
-  const ask = async () => {
+  const checkOwner = async () => {
     try {
       const { streams } = await jetstreamManager(connection, { checkAPI: false });
       requireOwnStream(await streams.info(stream));
@@ -56,6 +56,6 @@ export function createOwnerCheck(
     // A stream without a leader doesn't answer, which must not hold up a shutdown.
     const stopped = Promise.withResolvers<void>();
     using _ = addAbortListener(signal, () => stopped.resolve());
-    await Promise.race([ask(), stopped.promise]);
+    await Promise.race([checkOwner(), stopped.promise]);
   };
 }

@@ -17,11 +17,11 @@ export function openPeerChannel(
   connection: NatsConnection,
   { user, logger, isConnected }: { user: string; logger: BusLogger; isConnected(): boolean },
 ): PeerChannel {
-  let subscribeAgain = (): void => {};
+  let resubscribe = (): void => {};
   return {
     send(recipient, message) {
       if (!isConnected() || connection.isDraining()) return;
-      subscribeAgain();
+      resubscribe();
       connection.publish(peerSubject(user, recipient), encodeOrdered(zPeerMessage, message));
     },
     listen(id, receive) {
@@ -34,20 +34,20 @@ export function openPeerChannel(
         }
       };
       const subscribe = () =>
-        [ALL_PEERS, id].map((to) => connection.subscribe(peerSubject('*', to), { callback }));
+        [ALL_PEERS, id].map((recipient) => connection.subscribe(peerSubject('*', recipient), { callback }));
       const unsubscribe = (): void => {
-        for (const one of subscriptions) one.unsubscribe();
+        for (const subscription of subscriptions) subscription.unsubscribe();
       };
       let subscriptions = subscribe();
       // A refusal closes a subscription, but the server may have loaded a newer configuration since.
-      subscribeAgain = () => {
-        if (!subscriptions.some((one) => one.isClosed())) return;
+      resubscribe = () => {
+        if (!subscriptions.some((subscription) => subscription.isClosed())) return;
         unsubscribe();
         subscriptions = subscribe();
       };
       return {
         [Symbol.dispose]() {
-          subscribeAgain = () => {};
+          resubscribe = () => {};
           unsubscribe();
         },
       };

@@ -82,32 +82,36 @@ export async function planStreams(
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const { present, foreign } = await readStreams(manager).catch(explainNoAccess);
   const streams = wantedStreams(settings, present, supportsBatches(connection));
-  const steps = streams.map((wanted) => stepForStream(wanted, present, settings));
+  const steps = streams.map((desired) => planStreamStep(desired, present, settings));
   const consumers: ConsumerDefinition[] = [];
   const newConsumers: ConsumerDefinition[] = [];
   for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
-    const there = present.has(consumer.stream) ? await infoOf(manager, consumer) : undefined;
-    const isWanted = !consumer.optional || (settings.auditWebhook ?? there !== undefined);
-    if (isWanted) consumers.push(consumer);
-    if (isWanted && there === undefined) newConsumers.push(consumer);
-    if (isWanted) steps.push(stepForConsumer(consumer, there));
-    else if (there !== undefined) steps.push(stepForRemoval(connection, consumer, there));
+    const existing = present.has(consumer.stream) ? await findConsumerInfo(manager, consumer) : undefined;
+    const isDesired = !consumer.optional || (settings.auditWebhook ?? existing !== undefined);
+    if (isDesired) consumers.push(consumer);
+    if (isDesired && existing === undefined) newConsumers.push(consumer);
+    if (isDesired) steps.push(planConsumerStep(consumer, existing));
+    else if (existing !== undefined) steps.push(planRemovalStep(connection, consumer, existing));
   }
   // Restoring a cluster's backup on a single host also restores this consumer. Nothing reads it there, so AUDIT would
   // fill up.
-  if (settings.auditCopy === false && present.has(AUDIT_STREAM) && (await infoOf(manager, auditCopyConsumer)))
+  if (
+    settings.auditCopy === false &&
+    present.has(AUDIT_STREAM) &&
+    (await findConsumerInfo(manager, auditCopyConsumer))
+  )
     steps.push(REMOVE_AUDIT_COPY);
-  steps.push(stepForInterest(present.get(AUDIT_STREAM)));
+  steps.push(planInterestRetentionStep(present.get(AUDIT_STREAM)));
   const changes = steps.flatMap((step) => step.changes);
   const isNew = !present.has(EVENTS_STREAM) && !present.has(SERVICE_EVENTS_STREAM);
-  const demand = { streams, consumers, present, newConsumers, foreign };
-  if (changes.length > 0) await checkForProvisioning(connection, demand, logger);
+  const requirements = { streams, consumers, present, newConsumers, foreign };
+  if (changes.length > 0) await checkForProvisioning(connection, requirements, logger);
   return {
     changes,
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
         await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
-          explainNoAccess(explainLimit(cause, demand)),
+          explainNoAccess(explainLimit(cause, requirements)),
         );
       if (settings.hasDefaultEventSizes && isNew) await enlargeServiceEvents(manager, logger);
     },
@@ -120,10 +124,10 @@ async function enlargeServiceEvents(manager: JetStreamManager, logger: BusLogger
     await retryWhileLeaderless(() =>
       manager.streams.update(SERVICE_EVENTS_STREAM, { max_bytes: 2 * 1024 ** 3 }),
     );
-  } catch (thrown) {
-    if (!(thrown instanceof JetStreamApiError)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof JetStreamApiError)) throw error;
     logger.warn(
-      { why: thrown.message },
+      { why: error.message },
       `NATS refused 2048 MiB for ${SERVICE_EVENTS_STREAM}, so it has a quarter of the size of ${EVENTS_STREAM}. To choose its size, set SERVICE_EVENTS_MAX_MIB`,
     );
   }
@@ -141,22 +145,23 @@ async function readStreams(
   return { present, foreign };
 }
 
-function infoOf(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {
+function findConsumerInfo(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {
   return retryWhileLeaderless(() => manager.consumers.info(stream, durable))
     .catch(undefinedIfNotFound)
     .catch(explainNoAccess);
 }
 
-function stepForStream(wanted: WantedStream, present: PresentStreams, settings: StreamSettings): Step {
-  const { name } = wanted;
-  const there = present.get(name);
-  if (there === undefined) {
+function planStreamStep(desired: WantedStream, present: PresentStreams, settings: StreamSettings): Step {
+  const { name } = desired;
+  const existing = present.get(name);
+  if (existing === undefined) {
     return {
       changes: [{ text: `${name}: new` }],
-      run: (manager) => manager.streams.add({ retention: RetentionPolicy.Limits, ...wanted } as StreamConfig),
+      run: (manager) =>
+        manager.streams.add({ retention: RetentionPolicy.Limits, ...desired } as StreamConfig),
     };
   }
-  const changes = differences(name, there, wanted).map(({ field, text, isLess }): StreamChange => {
+  const changes = listDifferences(name, existing, desired).map(({ field, text, isLess }): StreamChange => {
     if (!isLess) return { text };
     if (field === 'num_replicas') return { text, removedBy: 'replicas' };
     if (field !== 'max_bytes') return { text };
@@ -164,38 +169,42 @@ function stepForStream(wanted: WantedStream, present: PresentStreams, settings: 
       return { text, removedBy: 'maxServiceEventsBytes' };
     return { text, removedBy: name.startsWith(AUDIT_STREAM) ? 'maxAuditBytes' : 'maxEventsBytes' };
   });
-  return { changes, run: (manager) => manager.streams.update(name, wanted) };
+  return { changes, run: (manager) => manager.streams.update(name, desired) };
 }
 
-function stepForConsumer(consumer: ConsumerDefinition, there: ConsumerInfo | undefined): Step {
+function planConsumerStep(consumer: ConsumerDefinition, existing: ConsumerInfo | undefined): Step {
   const { stream, durable } = consumer;
-  const wanted = wantedConsumer(consumer);
-  if (there === undefined) {
+  const desired = wantedConsumer(consumer);
+  if (existing === undefined) {
     return {
       changes: [{ text: `${stream} ${durable}: new` }],
-      run: (manager) => manager.consumers.add(stream, wanted),
+      run: (manager) => manager.consumers.add(stream, desired),
     };
   }
   return {
-    changes: differences(`${stream} ${durable}`, there.config, wanted),
-    run: (manager) => manager.consumers.update(stream, durable, wanted),
+    changes: listDifferences(`${stream} ${durable}`, existing.config, desired),
+    run: (manager) => manager.consumers.update(stream, durable, desired),
   };
 }
 
 /** The server allows switching retention between limits and interest, although the client's type does not. */
-function stepForInterest(there: StreamConfig | undefined): Step {
+function planInterestRetentionStep(existing: StreamConfig | undefined): Step {
   const config: Partial<StreamConfig> = { retention: RetentionPolicy.Interest };
   return {
     changes:
-      there?.retention === RetentionPolicy.Interest
+      existing?.retention === RetentionPolicy.Interest
         ? []
         : [{ text: `${AUDIT_STREAM}: drops a record once every reader has it` }],
     run: (manager) => manager.streams.update(AUDIT_STREAM, config),
   };
 }
 
-function stepForRemoval(connection: NatsConnection, consumer: ConsumerDefinition, there: ConsumerInfo): Step {
-  const waiting = there.num_pending + there.num_ack_pending;
+function planRemovalStep(
+  connection: NatsConnection,
+  consumer: ConsumerDefinition,
+  existing: ConsumerInfo,
+): Step {
+  const waiting = existing.num_pending + existing.num_ack_pending;
   const text = `${consumer.stream} ${consumer.durable}: removed; ${quantity(waiting, 'message waits', 'messages wait')} for it`;
   return {
     changes: [{ text, removedBy: 'auditWebhook' }],
@@ -207,13 +216,13 @@ function stepForRemoval(connection: NatsConnection, consumer: ConsumerDefinition
 
 type Difference = { field: string; text: string; isLess: boolean };
 
-/** Lists the fields of `wanted` that differ from the current values. The server omits fields that are 0 or false. */
-function differences(name: string, there: object, wanted: object): readonly Difference[] {
-  const now = new Map<string, unknown>(Object.entries(there));
-  return Object.entries(wanted).flatMap(([field, next]: [string, unknown]) => {
-    const last = now.get(field);
-    if (isDeepStrictEqual(last || undefined, next || undefined)) return [];
-    const text = `${name}: ${field} ${JSON.stringify(last)} -> ${JSON.stringify(next)}`;
-    return [{ field, text, isLess: Number(next) < Number(last) }];
+/** Lists the fields of `desired` that differ from the current values. The server omits fields that are 0 or false. */
+function listDifferences(name: string, existing: object, desired: object): readonly Difference[] {
+  const currentValues = new Map<string, unknown>(Object.entries(existing));
+  return Object.entries(desired).flatMap(([field, next]: [string, unknown]) => {
+    const current = currentValues.get(field);
+    if (isDeepStrictEqual(current || undefined, next || undefined)) return [];
+    const text = `${name}: ${field} ${JSON.stringify(current)} -> ${JSON.stringify(next)}`;
+    return [{ field, text, isLess: Number(next) < Number(current) }];
   });
 }

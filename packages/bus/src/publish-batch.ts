@@ -12,7 +12,7 @@ export type BatchedMessage = {
  * Smaller sets are published one by one, because the server creates a file for each batch, which costs more than
  * syncing a few messages.
  */
-const SMALLEST_BATCH = 16;
+const MIN_BATCH_SIZE = 16;
 
 /**
  * Whether the server is nats-server 2.15 or later, where atomic batches pay off. Earlier versions sync each message
@@ -45,21 +45,21 @@ export async function appendBatch(
   messages: readonly BatchedMessage[],
   timeoutMs: number,
 ): Promise<{ seq: number } | undefined> {
-  if (messages.length < SMALLEST_BATCH || !supportsBatches(connection)) return undefined;
-  const batch = randomUUID();
-  for (const [at, { subject, msgId, payload, headers: own = {} }] of messages.entries()) {
-    const head = headers();
-    for (const [name, value] of Object.entries(own)) head.append(name, value);
-    if (msgId !== undefined) head.append('Nats-Msg-Id', msgId);
-    head.append('Nats-Batch-Id', batch);
-    head.append('Nats-Batch-Sequence', String(at + 1));
-    if (at + 1 < messages.length) {
-      connection.publish(subject, payload, { headers: head });
+  if (messages.length < MIN_BATCH_SIZE || !supportsBatches(connection)) return undefined;
+  const batchId = randomUUID();
+  for (const [index, { subject, msgId, payload, headers: extraHeaders = {} }] of messages.entries()) {
+    const messageHeaders = headers();
+    for (const [name, value] of Object.entries(extraHeaders)) messageHeaders.append(name, value);
+    if (msgId !== undefined) messageHeaders.append('Nats-Msg-Id', msgId);
+    messageHeaders.append('Nats-Batch-Id', batchId);
+    messageHeaders.append('Nats-Batch-Sequence', String(index + 1));
+    if (index + 1 < messages.length) {
+      connection.publish(subject, payload, { headers: messageHeaders });
       continue;
     }
-    head.append('Nats-Batch-Commit', '1');
-    const answer = await connection.request(subject, payload, { headers: head, timeout: timeoutMs });
-    const ack = answer.json<{ count?: number; seq: number }>();
+    messageHeaders.append('Nats-Batch-Commit', '1');
+    const reply = await connection.request(subject, payload, { headers: messageHeaders, timeout: timeoutMs });
+    const ack = reply.json<{ count?: number; seq: number }>();
     if (ack.count === messages.length) return ack;
   }
   return undefined;

@@ -11,19 +11,19 @@ const noLeader = new Error('jetstream is not enabled', {
   cause: new errors.RequestError('no responders', { cause: new errors.NoRespondersError('S') }),
 });
 
-function answering(...answers: (PubAck | Error)[]) {
-  const tries: number[] = [];
+function createFakePublisher(...replies: (PubAck | Error)[]) {
+  const attempts: number[] = [];
   const publish = async (timeoutMs: number) => {
-    tries.push(timeoutMs);
-    const answer = answers.length > 1 ? answers.shift() : answers[0];
-    if (answer instanceof Error) throw answer;
-    return answer as PubAck;
+    attempts.push(timeoutMs);
+    const reply = replies.length > 1 ? replies.shift() : replies[0];
+    if (reply instanceof Error) throw reply;
+    return reply as PubAck;
   };
-  return { tries, publish };
+  return { tries: attempts, publish };
 }
 
 test('retries within the budget while the stream is temporarily unavailable', async () => {
-  const { tries, publish } = answering(noLeader, inFlight, STORED);
+  const { tries, publish } = createFakePublisher(noLeader, inFlight, STORED);
   const { ack, isRepeated } = await publishUntilAnswered(publish, 60_000, { hasId: false });
   assert.deepEqual([ack, isRepeated], [STORED, false]);
   assert.equal(tries.length, 3);
@@ -31,23 +31,29 @@ test('retries within the budget while the stream is temporarily unavailable', as
 });
 
 test('gives up on a rejection or when the budget runs out', async () => {
-  const refused = answering(Object.assign(new Error('full'), { code: 10077 }));
+  const refused = createFakePublisher(Object.assign(new Error('full'), { code: 10077 }));
   await assert.rejects(publishUntilAnswered(refused.publish, 5000, { hasId: true }), /full/u);
   assert.equal(refused.tries.length, 1);
-  await assert.rejects(publishUntilAnswered(answering(noLeader).publish, 150, { hasId: true }), noLeader);
+  await assert.rejects(
+    publishUntilAnswered(createFakePublisher(noLeader).publish, 150, { hasId: true }),
+    noLeader,
+  );
 });
 
 test('retries after a lost acknowledgement only if the message has an ID', async () => {
-  const lost = new errors.TimeoutError();
-  const { tries, publish } = answering(lost, STORED);
+  const timeoutError = new errors.TimeoutError();
+  const { tries, publish } = createFakePublisher(timeoutError, STORED);
   assert.equal((await publishUntilAnswered(publish, 5000, { hasId: true })).isRepeated, true);
   assert.ok((tries[0] ?? 0) <= 2000);
-  await assert.rejects(publishUntilAnswered(answering(lost).publish, 5000, { hasId: false }), lost);
+  await assert.rejects(
+    publishUntilAnswered(createFakePublisher(timeoutError).publish, 5000, { hasId: false }),
+    timeoutError,
+  );
 });
 
 test('leaves time for a second attempt within a short budget, even if the first is still being replicated', async () => {
   const sameId = Object.assign(new Error('duplicate message id is in process'), { code: 10158 });
-  const { tries, publish } = answering(new errors.TimeoutError(), sameId, STORED);
+  const { tries, publish } = createFakePublisher(new errors.TimeoutError(), sameId, STORED);
   assert.equal((await publishUntilAnswered(publish, 1900, { hasId: true })).ack, STORED);
   assert.equal(tries[0], 950);
 });

@@ -3,12 +3,12 @@ import { retryWithin } from './retry.ts';
 import { isNoResponders, isTimeout } from './wire-error.ts';
 
 /** The server's error codes when another message with the same ID or subject is still being replicated. */
-const IN_FLIGHT: readonly unknown[] = [10158, 10164];
+const IN_FLIGHT_CODES: readonly unknown[] = [10158, 10164];
 
 /** After this long, assume that the server failed and the acknowledgement will never arrive. */
-const LOST_MS = 2000;
+const ACK_TIMEOUT_MS = 2000;
 /** A short budget, such as Salt's, is split in two, but an attempt gets at least this long. */
-const SHORTEST_MS = 750;
+const MIN_ATTEMPT_MS = 750;
 
 export type Answered = {
   ack: PubAck;
@@ -28,20 +28,22 @@ export async function publishUntilAnswered(
   budgetMs: number,
   options: { hasId: boolean },
 ): Promise<Answered> {
-  const longestMs = options.hasId
-    ? Math.min(LOST_MS, Math.max(SHORTEST_MS, Math.floor(budgetMs / 2)))
+  const attemptTimeoutMs = options.hasId
+    ? Math.min(ACK_TIMEOUT_MS, Math.max(MIN_ATTEMPT_MS, Math.floor(budgetMs / 2)))
     : budgetMs;
-  let isRepeated = false;
-  const isTransient = (thrown: unknown) => {
-    const isLost = options.hasId && isTimeout(thrown);
-    isRepeated ||= isLost;
-    return isLost || isRetryable(thrown);
+  let wasResent = false;
+  const isTransient = (error: unknown) => {
+    const isLost = options.hasId && isTimeout(error);
+    wasResent ||= isLost;
+    return isLost || isRetryable(error);
   };
-  const ack = await retryWithin(budgetMs, isTransient, (leftMs) => publish(Math.min(leftMs, longestMs)));
-  return { ack, isRepeated };
+  const ack = await retryWithin(budgetMs, isTransient, (remainingMs) =>
+    publish(Math.min(remainingMs, attemptTimeoutMs)),
+  );
+  return { ack, isRepeated: wasResent };
 }
 
-function isRetryable(thrown: unknown): boolean {
-  const { code, cause } = thrown as { code?: unknown; cause?: unknown };
-  return IN_FLIGHT.includes(code) || isNoResponders(cause);
+function isRetryable(error: unknown): boolean {
+  const { code, cause } = error as { code?: unknown; cause?: unknown };
+  return IN_FLIGHT_CODES.includes(code) || isNoResponders(cause);
 }

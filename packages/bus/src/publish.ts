@@ -36,12 +36,12 @@ export async function publishDurable(
       `a message to ${message.subject} is over ${LIMITS.natsPayloadBytes} bytes`,
     );
   }
-  const head = tracedHeaders();
-  for (const [name, value] of Object.entries(message.headers ?? {})) head.set(name, value);
-  const { ack, isRepeated } = await publishWithin(stream, message, head, remainingMs(call)).catch(
-    (thrown) => {
+  const messageHeaders = tracedHeaders();
+  for (const [name, value] of Object.entries(message.headers ?? {})) messageHeaders.set(name, value);
+  const { ack, isRepeated } = await publishWithin(stream, message, messageHeaders, remainingMs(call)).catch(
+    (error) => {
       throw (
-        explainMaxPayload(connection, thrown, `a message to ${message.subject}`, 'bus_unavailable') ?? thrown
+        explainMaxPayload(connection, error, `a message to ${message.subject}`, 'bus_unavailable') ?? error
       );
     },
   );
@@ -57,23 +57,23 @@ export async function publishDurable(
 async function publishWithin(
   stream: JetStreamClient,
   message: DurableMessage,
-  head: MsgHdrs,
+  messageHeaders: MsgHdrs,
   budgetMs: number,
 ): Promise<Answered> {
   if (budgetMs < 1)
     throw new ColonnadeError('bus_unavailable', `${message.subject}: the request ran out of time`);
   try {
-    const options = { msgID: message.msgId, headers: head };
+    const options = { msgID: message.msgId, headers: messageHeaders };
     return await publishUntilAnswered(
       (timeout) => stream.publish(message.subject, message.payload, { ...options, timeout }),
       budgetMs,
       { hasId: true },
     );
-  } catch (thrown) {
-    const error = fromNatsError(thrown, message.subject);
+  } catch (error) {
+    const busError = fromNatsError(error, message.subject);
     // The caller does not need to know whether the stream was full, missing or rejected the message.
     throw new ColonnadeError('bus_unavailable', `${message.subject}: not stored by the stream`, {
-      cause: error.cause ?? error,
+      cause: busError.cause ?? busError,
     });
   }
 }

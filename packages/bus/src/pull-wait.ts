@@ -10,10 +10,10 @@ export type PullResult<T> = { messages: T[]; end: PullEnd };
  * Describes a failed pull. The server responds with 503 both when the consumer is missing and while it is starting.
  * Only the provisioner can create a consumer.
  */
-function describePullError(what: string, code: number, description: string): string {
-  const said = `${what} cannot be read: ${code} ${description}`.trim();
-  if (code !== 503 && !/deleted/iu.test(description)) return said;
-  return `${said}; if JetStream is running, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
+function describePullError(consumerName: string, code: number, description: string): string {
+  const message = `${consumerName} cannot be read: ${code} ${description}`.trim();
+  if (code !== 503 && !/deleted/iu.test(description)) return message;
+  return `${message}; if JetStream is running, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
 }
 
 /** A pull request in progress. */

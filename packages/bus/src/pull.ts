@@ -61,53 +61,53 @@ export type PullReader = AsyncDisposable & {
   release(deliveries: readonly Delivery[]): void;
 };
 
-const ANSWER_MS = 5000;
+const REPLY_TIMEOUT_MS = 5000;
 /** A restarted server forgets pending pulls, so repeat the pull at least this often. */
-const LONGEST_PULL_MS = 5000;
+const MAX_PULL_MS = 5000;
 /**
  * The pause after the first message. Its publisher is still responding to its own caller at that point, so waiting
  * avoids competing with it for the CPU.
  */
-const PUBLISHER_MS = 3;
-const WORKING = Buffer.from('+WPI');
+const PUBLISHER_GRACE_MS = 3;
+const IN_PROGRESS = Buffer.from('+WPI');
 const NAK = Buffer.from('-NAK');
 
-type Held = Delivery & { readonly reply: string };
+type HeldDelivery = Delivery & { readonly reply: string };
 
 /**
  * Opens a reader that reports held messages to the server as in progress. Disposing of it returns them for redelivery.
  */
 export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
-  const held = new Set<Held>();
-  const requests = openRequests(connection, consumer, held);
+  const heldDeliveries = new Set<HeldDelivery>();
+  const requester = openPullRequester(connection, consumer, heldDeliveries);
   const checkOwner = createOwnerCheck(connection, consumer.stream);
   // No `logFailure`: publishing fails only on a closed connection, which the next pull reports.
   const heartbeat = startJob({
     everyMs: consumer.ackWaitMs / 3,
     waitsFirst: true,
     run() {
-      for (const { reply } of held) connection.publish(reply, WORKING);
+      for (const { reply } of heldDeliveries) connection.publish(reply, IN_PROGRESS);
     },
   });
   const release = (deliveries: readonly Delivery[]) => {
-    for (const one of deliveries) held.delete(one as Held);
+    for (const delivery of deliveries) heldDeliveries.delete(delivery as HeldDelivery);
   };
   return {
     async pull(options, signal) {
       if (connection.isClosed()) throw new ColonnadeError('bus_unavailable', 'the bus is closed');
       await checkOwner(signal);
-      return pullBatch(requests, options, signal);
+      return pullBatch(requester, options, signal);
     },
     release,
     answer(deliveries, body) {
-      for (const one of deliveries) connection.publish((one as Held).reply, body);
+      for (const delivery of deliveries) connection.publish((delivery as HeldDelivery).reply, body);
       release(deliveries);
     },
     async answerAndWait(delivery, body) {
       try {
-        await connection.request((delivery as Held).reply, body, { timeout: ANSWER_MS });
-      } catch (thrown) {
-        throw fromNatsError(thrown, `${consumer.stream} ${consumer.durable}`);
+        await connection.request((delivery as HeldDelivery).reply, body, { timeout: REPLY_TIMEOUT_MS });
+      } catch (error) {
+        throw fromNatsError(error, `${consumer.stream} ${consumer.durable}`);
       } finally {
         release([delivery]);
       }
@@ -115,62 +115,77 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
     async [Symbol.asyncDispose]() {
       await heartbeat.stop();
       // The last pull may still be open on the server, and would receive the messages that are being returned.
-      await requests.close();
+      await requester.close();
       if (connection.isClosed()) return;
-      for (const { reply } of held) connection.publish(reply, NAK);
+      for (const { reply } of heldDeliveries) connection.publish(reply, NAK);
       await connection.flush().catch(() => {});
     },
   };
 }
 
-type Requests = {
+type PullRequester = {
   /** Sends one pull request. A wait of 0 takes what is already available and ignores the signal. */
-  ask(room: number, maxBytes: number, waitMs: number, signal: AbortSignal): Promise<PullResult<Held>>;
+  ask(
+    maxMessages: number,
+    maxBytes: number,
+    waitMs: number,
+    signal: AbortSignal,
+  ): Promise<PullResult<HeldDelivery>>;
   /** Returns the messages that arrived after their request was abandoned. */
-  takeLate(): Held[];
+  takeLate(): HeldDelivery[];
   /** Resolves once the server has stopped sending. Messages that were in flight are held. */
   close(): Promise<void>;
 };
 
-function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, held: Set<Held>): Requests {
+function openPullRequester(
+  connection: NatsConnection,
+  consumer: ConsumerDefinition,
+  heldDeliveries: Set<HeldDelivery>,
+): PullRequester {
   const inbox = createInbox(inboxPrefix(consumer.user));
-  const what = `${consumer.stream} ${consumer.durable}`;
-  let wait: PullWait<Held> | undefined;
-  let late: Held[] = [];
-  let turn = 0;
+  const consumerName = `${consumer.stream} ${consumer.durable}`;
+  let pendingPull: PullWait<HeldDelivery> | undefined;
+  let lateDeliveries: HeldDelivery[] = [];
+  let requestNumber = 0;
   const subscription = connection.subscribe(`${inbox}.*`, {
     callback: (error, message) => {
-      if (error !== null) return wait?.fail(fromNatsError(error, what));
-      if (message.subject.startsWith(inbox)) return wait?.status(message);
+      if (error !== null) return pendingPull?.fail(fromNatsError(error, consumerName));
+      if (message.subject.startsWith(inbox)) return pendingPull?.status(message);
       const delivery = readDelivery(message);
-      held.add(delivery);
-      if (wait === undefined) late.push(delivery);
-      else wait.take(delivery);
+      heldDeliveries.add(delivery);
+      if (pendingPull === undefined) lateDeliveries.push(delivery);
+      else pendingPull.take(delivery);
     },
   });
   const statuses = connection.status();
   void (async () => {
     // After a reconnect, the server no longer knows about the request.
-    for await (const { type } of statuses) if (type === 'reconnect') wait?.giveUp();
+    for await (const { type } of statuses) if (type === 'reconnect') pendingPull?.giveUp();
   })();
   return {
-    async ask(room, maxBytes, waitMs, signal) {
-      turn += 1;
-      const token = `${inbox}.${turn}`;
-      wait = createPullWait<Held>({ token, room, waitMs, what, signal: waitMs === 0 ? undefined : signal });
-      const times = waitMs === 0 ? { no_wait: true } : { expires: nanos(waitMs) };
-      const options = JSON.stringify({ batch: room, max_bytes: maxBytes, ...times });
+    async ask(maxMessages, maxBytes, waitMs, signal) {
+      requestNumber += 1;
+      const replySubject = `${inbox}.${requestNumber}`;
+      pendingPull = createPullWait<HeldDelivery>({
+        token: replySubject,
+        room: maxMessages,
+        waitMs,
+        what: consumerName,
+        signal: waitMs === 0 ? undefined : signal,
+      });
+      const waitOptions = waitMs === 0 ? { no_wait: true } : { expires: nanos(waitMs) };
+      const options = JSON.stringify({ batch: maxMessages, max_bytes: maxBytes, ...waitOptions });
       try {
-        connection.publish(nextSubject(consumer), options, { reply: token });
-        return await wait.ended;
+        connection.publish(getPullSubject(consumer), options, { reply: replySubject });
+        return await pendingPull.ended;
       } finally {
-        wait = undefined;
+        pendingPull = undefined;
       }
     },
     takeLate() {
-      const taken = late;
-      late = [];
-      return taken;
+      const deliveries = lateDeliveries;
+      lateDeliveries = [];
+      return deliveries;
     },
     async close() {
       (statuses as AsyncIterable<unknown> & { stop?: () => void }).stop?.();
@@ -183,36 +198,44 @@ function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, 
  * Takes whatever is available, or waits for a first message. Then keeps filling the batch until it is full or time runs
  * out.
  */
-async function pullBatch(requests: Requests, options: PullOptions, signal: AbortSignal): Promise<Delivery[]> {
-  const spacedMs = performance.now() + (options.spacingMs ?? 0);
-  const taken = requests.takeLate();
-  if (signal.aborted) return taken;
-  const bytesLeft = () => options.maxBytes - taken.reduce((sum, { payload }) => sum + payload.length, 0);
-  const more = async (room: number, waitMs: number) => {
-    const { messages, end } = await requests.ask(room, bytesLeft(), waitMs, signal);
-    taken.push(...messages);
+async function pullBatch(
+  requester: PullRequester,
+  options: PullOptions,
+  signal: AbortSignal,
+): Promise<Delivery[]> {
+  const spacingDeadlineMs = performance.now() + (options.spacingMs ?? 0);
+  const deliveries = requester.takeLate();
+  if (signal.aborted) return deliveries;
+  const bytesLeft = () => options.maxBytes - deliveries.reduce((sum, { payload }) => sum + payload.length, 0);
+  const pullMore = async (maxMessages: number, waitMs: number) => {
+    const { messages, end } = await requester.ask(maxMessages, bytesLeft(), waitMs, signal);
+    deliveries.push(...messages);
     return end;
   };
-  const waitUntil = async (untilMs: number, room: () => number) => {
-    for (let left = untilMs - performance.now(); left >= 1; left = untilMs - performance.now()) {
-      if (room() <= 0 || signal.aborted) return;
-      const waitMs = Math.floor(Math.min(left, LONGEST_PULL_MS));
-      if ((await more(room(), waitMs)) === 'bytes') return;
+  const pullUntil = async (deadlineMs: number, getLimit: () => number) => {
+    for (
+      let remainingMs = deadlineMs - performance.now();
+      remainingMs >= 1;
+      remainingMs = deadlineMs - performance.now()
+    ) {
+      if (getLimit() <= 0 || signal.aborted) return;
+      const waitMs = Math.floor(Math.min(remainingMs, MAX_PULL_MS));
+      if ((await pullMore(getLimit(), waitMs)) === 'bytes') return;
     }
   };
-  const room = () => options.maxMessages - taken.length;
-  if (room() > 0) await more(room(), 0);
-  const wasIdle = taken.length === 0;
-  await waitUntil(performance.now() + options.waitMs, () => (taken.length === 0 ? 1 : 0));
-  if (taken.length === 0) return taken;
-  const fillMs = Math.max(options.fillMs, spacedMs - performance.now());
-  const filledMs = performance.now() + fillMs;
-  if (wasIdle && room() > 0 && fillMs > 2 * PUBLISHER_MS) await delay(PUBLISHER_MS);
-  await waitUntil(filledMs, room);
-  return taken;
+  const countFreeSlots = () => options.maxMessages - deliveries.length;
+  if (countFreeSlots() > 0) await pullMore(countFreeSlots(), 0);
+  const wasIdle = deliveries.length === 0;
+  await pullUntil(performance.now() + options.waitMs, () => (deliveries.length === 0 ? 1 : 0));
+  if (deliveries.length === 0) return deliveries;
+  const fillMs = Math.max(options.fillMs, spacingDeadlineMs - performance.now());
+  const fillDeadlineMs = performance.now() + fillMs;
+  if (wasIdle && countFreeSlots() > 0 && fillMs > 2 * PUBLISHER_GRACE_MS) await delay(PUBLISHER_GRACE_MS);
+  await pullUntil(fillDeadlineMs, countFreeSlots);
+  return deliveries;
 }
 
-function nextSubject({ stream, durable }: ConsumerDefinition): string {
+function getPullSubject({ stream, durable }: ConsumerDefinition): string {
   return `$JS.API.CONSUMER.MSG.NEXT.${stream}.${durable}`;
 }
 
@@ -220,7 +243,7 @@ function nextSubject({ stream, durable }: ConsumerDefinition): string {
  * JetStream encodes a message's metadata in its reply subject (ADR-15): `$JS.ACK`, optionally domain and account,
  * stream, consumer, tries, stream sequence, consumer sequence, time, pending.
  */
-function readDelivery(message: Msg): Held {
+function readDelivery(message: Msg): HeldDelivery {
   const reply = message.reply ?? '';
   const tokens = reply.split('.');
   const first = tokens.length >= 11 ? 6 : 4;
@@ -232,7 +255,7 @@ function readDelivery(message: Msg): Held {
 }
 
 /** A class, so that the header getters are not recreated for every message. */
-class HeldMessage implements Held {
+class HeldMessage implements HeldDelivery {
   readonly #message: Msg;
   readonly reply: string;
   readonly seq: number;
@@ -241,12 +264,12 @@ class HeldMessage implements Held {
   readonly subject: string;
   readonly payload: Uint8Array;
 
-  constructor(message: Msg, reply: string, told: Pick<Held, 'seq' | 'storedAtNs' | 'tries'>) {
+  constructor(message: Msg, reply: string, metadata: Pick<HeldDelivery, 'seq' | 'storedAtNs' | 'tries'>) {
     this.#message = message;
     this.reply = reply;
-    this.seq = told.seq;
-    this.storedAtNs = told.storedAtNs;
-    this.tries = told.tries;
+    this.seq = metadata.seq;
+    this.storedAtNs = metadata.storedAtNs;
+    this.tries = metadata.tries;
     this.subject = message.subject;
     this.payload = message.data;
   }

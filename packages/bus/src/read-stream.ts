@@ -48,11 +48,11 @@ export async function readStream(
   const request = JSON.stringify({ ...start, batch: limit, max_bytes: PAGE_BYTES, next_by_subj: subject });
   const page: StoredMessage[] = [];
   try {
-    const answers = await connection.requestMany(`$JS.API.DIRECT.GET.${stream}`, request, {
+    const replies = await connection.requestMany(`$JS.API.DIRECT.GET.${stream}`, request, {
       strategy: 'sentinel',
       maxWait: WAIT_MS,
     });
-    for await (const { headers, data: payload } of answers) {
+    for await (const { headers, data: payload } of replies) {
       if (headers?.code === END_OF_PAGE || headers?.code === NO_MESSAGE) return page;
       if (headers === undefined || headers.code !== 0) break;
       page.push({
@@ -63,8 +63,8 @@ export async function readStream(
         headers,
       });
     }
-  } catch (thrown) {
-    throw fromNatsError(thrown, stream);
+  } catch (error) {
+    throw fromNatsError(error, stream);
   }
   if (page.length > 0) return page;
   throw new ColonnadeError(
@@ -79,8 +79,8 @@ export async function readStreamEnds(connection: NatsConnection, stream: string)
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
     const info = requireOwnStream(await manager.streams.info(stream));
     return { ...endsOf(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
-  } catch (thrown) {
-    throw fromNatsError(thrown, stream);
+  } catch (error) {
+    throw fromNatsError(error, stream);
   }
 }
 

@@ -7,13 +7,13 @@ const RETRY_MS = 5000;
 /**
  * Subscribes to a subject that the server's configuration may not permit yet, and keeps trying until it does. The micro
  * library stops a whole service when one of its subscriptions ends, so it gets a stand-in that outlives each refusal.
- * @param refused contains the subject for as long as the server refuses it
+ * @param refusedSubjects contains the subject for as long as the server refuses it
  */
 export function subscribeOncePermitted(
   connection: NatsConnection,
   subject: string,
   options: SubscriptionOptions,
-  refused: Set<string>,
+  refusedSubjects: Set<string>,
 ): Pick<Subscription, 'closed' | 'drain'> {
   const ended = Promise.withResolvers<void>();
   let timer: NodeJS.Timeout | undefined;
@@ -25,7 +25,7 @@ export function subscribeOncePermitted(
       ...options,
       callback(error, message) {
         if (!isNotPermitted(error)) return options.callback?.(error, message);
-        refused.add(subject);
+        refusedSubjects.add(subject);
         // A retry fails only once the connection is closed or draining. Another refusal comes back to this callback.
         if (!isDrained) timer = setTimeout(() => retry().catch(() => undefined), RETRY_MS).unref();
       },
@@ -42,7 +42,7 @@ export function subscribeOncePermitted(
         () => false,
       );
     while (!attempt.isClosed() && !(await isFlushed())) await pause(RETRY_MS, undefined, { ref: false });
-    if (!attempt.isClosed()) refused.delete(subject);
+    if (!attempt.isClosed()) refusedSubjects.delete(subject);
   }
 
   return {

@@ -13,7 +13,7 @@ import { publishDurable } from './publish.ts';
 import { retryWithin } from './retry.ts';
 
 /** An inclusive range of stream sequence numbers, and the number of undelivered records in it. */
-type Waiting = { from: number; to: number; count: number };
+type UndeliveredRange = { from: number; to: number; count: number };
 
 const BUDGET_MS = 5000;
 
@@ -30,19 +30,19 @@ export async function removeWebhookReader(
   const { stream, durable } = auditWebhookConsumer;
   const consumer = await manager.consumers.info(stream, durable);
   const { created, state } = await manager.streams.info(stream);
-  const record = (gap: Waiting) => storeGap(connection, String(created), gap);
+  const record = (gap: UndeliveredRange) => storeGap(connection, String(created), gap);
   const from = consumer.ack_floor.stream_seq + 1;
   const first = { from, to: state.last_seq, count: consumer.num_pending + consumer.num_ack_pending };
   const isRecorded = first.count === 0 || (await record(first).then(() => true, falseIfFull));
   await manager.consumers.delete(stream, durable);
   const { state: after } = await manager.streams.info(stream);
-  if (!isRecorded) return untilThereIsRoom(() => record({ ...first, to: after.last_seq }));
+  if (!isRecorded) return retryWhileFull(() => record({ ...first, to: after.last_seq }));
   // Count the records that arrived between the two reads, excluding the first gap record.
   const count = after.last_seq - first.to - (first.count === 0 ? 0 : 1);
   if (count > 0) await record({ from: first.to + 1, to: after.last_seq, count });
 }
 
-async function storeGap(connection: NatsConnection, created: string, gap: Waiting): Promise<void> {
+async function storeGap(connection: NatsConnection, created: string, gap: UndeliveredRange): Promise<void> {
   const time = new Date().toISOString().replace('Z', '000Z');
   const event = gapEvent({ backend: 'webhook', reason: 'reader_removed', ...gap }, created, time);
   await publishDurable(
@@ -59,19 +59,19 @@ async function storeGap(connection: NatsConnection, created: string, gap: Waitin
 }
 
 /** Returns false if the stream is full. Rethrows any other error, which leaves the consumer in place. */
-function falseIfFull(thrown: unknown): false {
-  if (thrown instanceof ColonnadeError && thrown.cause instanceof JetStreamApiError) return false;
+function falseIfFull(error: unknown): false {
+  if (error instanceof ColonnadeError && error.cause instanceof JetStreamApiError) return false;
   throw new ColonnadeError(
     'bus_unavailable',
     "the webhook's reader was not removed, because the gap record cannot be stored: load this release's infra/nats/colonnade.conf into nats-server, then try again",
-    { cause: thrown },
+    { cause: error },
   );
 }
 
 /**
  * Retries while the stream is full, because the server needs a moment to delete messages that no longer have a reader.
  */
-async function untilThereIsRoom(store: () => Promise<void>): Promise<void> {
+async function retryWhileFull(store: () => Promise<void>): Promise<void> {
   await retryWithin(BUDGET_MS, () => true, store).catch((cause: unknown) => {
     const text = "the webhook's reader was removed, but the gap record for it could not be stored";
     throw new ColonnadeError('bus_unavailable', text, { cause });

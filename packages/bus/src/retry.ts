@@ -10,8 +10,8 @@ const PAUSE = { firstMs: 100, jitter: [1, 2.5] } as const;
  */
 export function retryWithin<T>(
   budgetMs: number,
-  isTransient: (thrown: unknown) => boolean,
-  request: (leftMs: number) => Promise<T>,
+  isTransient: (error: unknown) => boolean,
+  request: (remainingMs: number) => Promise<T>,
 ): Promise<T> {
   return retry({ limitMs: budgetMs, pause: PAUSE, isTransient }, request);
 }

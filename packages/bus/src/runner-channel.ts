@@ -16,17 +16,22 @@ export function openRunnerChannel(
   address: string,
   receive: (text: string) => void,
 ): RunnerChannel {
-  const refused = new Set<string>();
+  const refusedSubjects = new Set<string>();
   const callback = (error: Error | null, message: Msg): void => {
     if (error === null) receive(message.string());
   };
-  const subscription = subscribeOncePermitted(connection, hookRunnerSubject(address), { callback }, refused);
+  const subscription = subscribeOncePermitted(
+    connection,
+    hookRunnerSubject(address),
+    { callback },
+    refusedSubjects,
+  );
   return {
     send(to, text) {
       const isOpen = isConnected() && !connection.isDraining() && !connection.isClosed();
-      if (isOpen && refused.size === 0) connection.publish(hookRunnerSubject(to), text);
+      if (isOpen && refusedSubjects.size === 0) connection.publish(hookRunnerSubject(to), text);
     },
-    isRefused: () => refused.size > 0,
+    isRefused: () => refusedSubjects.size > 0,
     // Draining fails only without a connection, which ends the subscription too.
     [Symbol.dispose]: () => void subscription.drain().catch(() => undefined),
   };

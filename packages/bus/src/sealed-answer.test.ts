@@ -2,21 +2,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createAnswerKeys } from './sealed-answer.ts';
 
-const answer = Buffer.from('{"value":"secret"}');
+const reply = Buffer.from('{"value":"secret"}');
 
 test('only the requesting process can decrypt an answer', () => {
-  const [asker, server, thief] = [createAnswerKeys(), createAnswerKeys(), createAnswerKeys()];
-  const sealed = server.seal(asker.publicKey, 'subject', answer);
+  const [requester, server, thief] = [createAnswerKeys(), createAnswerKeys(), createAnswerKeys()];
+  const sealed = server.seal(requester.publicKey, 'subject', reply);
   assert.ok(!Buffer.from(sealed).includes('secret'));
-  assert.deepEqual(asker.open(server.publicKey, 'subject', sealed), answer);
+  assert.deepEqual(requester.open(server.publicKey, 'subject', sealed), reply);
   assert.throws(() => thief.open(server.publicKey, 'subject', sealed), { code: 'internal' });
-  assert.throws(() => asker.open(server.publicKey, 'another', sealed), { code: 'internal' });
-  assert.throws(() => asker.open(thief.publicKey, 'subject', sealed), { code: 'internal' });
+  assert.throws(() => requester.open(server.publicKey, 'another', sealed), { code: 'internal' });
+  assert.throws(() => requester.open(thief.publicKey, 'subject', sealed), { code: 'internal' });
   for (let i = 0; i < sealed.length; i += 1) {
-    const bent = Uint8Array.from(sealed, (byte, at) => (at === i ? byte ^ 1 : byte));
-    assert.throws(() => asker.open(server.publicKey, 'subject', bent), { code: 'internal' }, `byte ${i}`);
+    const tampered = Uint8Array.from(sealed, (byte, index) => (index === i ? byte ^ 1 : byte));
+    assert.throws(
+      () => requester.open(server.publicKey, 'subject', tampered),
+      { code: 'internal' },
+      `byte ${i}`,
+    );
   }
-  assert.throws(() => asker.open(server.publicKey, 'subject', sealed.subarray(0, 20)), { code: 'internal' });
+  assert.throws(() => requester.open(server.publicKey, 'subject', sealed.subarray(0, 20)), {
+    code: 'internal',
+  });
 });
 
 test('rejects an invalid key', () => {
@@ -28,6 +34,6 @@ test('rejects an invalid key', () => {
     `${server.publicKey}=`,
     Buffer.alloc(32).toString('base64url'),
   ]) {
-    assert.throws(() => server.seal(key, 'subject', answer), { code: 'bad_request' }, key);
+    assert.throws(() => server.seal(key, 'subject', reply), { code: 'bad_request' }, key);
   }
 });

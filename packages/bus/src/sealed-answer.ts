@@ -24,7 +24,7 @@ export type AnswerKeys = {
    * @throws ColonnadeError `bad_request`
    */
   check(peerKey: string): void;
-  seal(peerKey: string, subject: string, answer: Uint8Array): Uint8Array;
+  seal(peerKey: string, subject: string, reply: Uint8Array): Uint8Array;
   /** @throws ColonnadeError `internal` if the answer was not encrypted for this process */
   open(peerKey: string, subject: string, sealed: Uint8Array): Uint8Array;
 };
@@ -37,31 +37,33 @@ const MAX_PEERS = 1024;
 const SPKI_PREFIX = Buffer.from('302a300506032b656e032100', 'hex');
 
 export function createAnswerKeys(): AnswerKeys {
-  const own = generateKeyPairSync('x25519');
-  const ownBytes = own.publicKey.export({ type: 'spki', format: 'der' }).subarray(SPKI_PREFIX.length);
-  const shared = new Map<string, KeyObject>();
-  const agree = (peerKey: string): KeyObject => {
-    const known = shared.get(peerKey);
-    if (known !== undefined) return known;
-    const key = deriveKey(own.privateKey, ownBytes, peerKey);
+  const keyPair = generateKeyPairSync('x25519');
+  const ownBytes = keyPair.publicKey.export({ type: 'spki', format: 'der' }).subarray(SPKI_PREFIX.length);
+  const sharedKeys = new Map<string, KeyObject>();
+  const getSharedKey = (peerKey: string): KeyObject => {
+    const cachedKey = sharedKeys.get(peerKey);
+    if (cachedKey !== undefined) return cachedKey;
+    const key = deriveKey(keyPair.privateKey, ownBytes, peerKey);
     // Legitimate peers are few. The limit guards against an attacker who makes up keys.
-    if (shared.size >= MAX_PEERS) shared.clear();
-    shared.set(peerKey, key);
+    if (sharedKeys.size >= MAX_PEERS) sharedKeys.clear();
+    sharedKeys.set(peerKey, key);
     return key;
   };
   return {
     publicKey: ownBytes.toString('base64url'),
-    check: (peerKey) => void agree(peerKey),
-    seal(peerKey, subject, answer) {
+    check: (peerKey) => void getSharedKey(peerKey),
+    seal(peerKey, subject, reply) {
       const nonce = randomBytes(NONCE_BYTES);
-      const cipher = createCipheriv(ALGORITHM, agree(peerKey), nonce, { authTagLength: TAG_BYTES });
+      const cipher = createCipheriv(ALGORITHM, getSharedKey(peerKey), nonce, { authTagLength: TAG_BYTES });
       cipher.setAAD(Buffer.from(subject));
-      return Buffer.concat([nonce, cipher.update(answer), cipher.final(), cipher.getAuthTag()]);
+      return Buffer.concat([nonce, cipher.update(reply), cipher.final(), cipher.getAuthTag()]);
     },
     open(peerKey, subject, sealed) {
       try {
         const nonce = sealed.subarray(0, NONCE_BYTES);
-        const decipher = createDecipheriv(ALGORITHM, agree(peerKey), nonce, { authTagLength: TAG_BYTES });
+        const decipher = createDecipheriv(ALGORITHM, getSharedKey(peerKey), nonce, {
+          authTagLength: TAG_BYTES,
+        });
         decipher.setAAD(Buffer.from(subject));
         decipher.setAuthTag(sealed.subarray(sealed.length - TAG_BYTES));
         const body = sealed.subarray(NONCE_BYTES, sealed.length - TAG_BYTES);

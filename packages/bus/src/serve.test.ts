@@ -6,8 +6,8 @@ import { serve } from './serve.ts';
 
 test('a service may try again if its connection drops while it subscribes', async (t) => {
   await using nats = await natsForTests({ configText: '' });
-  await using opened = new AsyncDisposableStack();
-  const connection = opened.adopt(await connect({ servers: nats.url }), (one) => one.close());
+  await using stack = new AsyncDisposableStack();
+  const connection = stack.adopt(await connect({ servers: nats.url }), (client) => client.close());
   const flush = connection.flush.bind(connection);
   t.mock.method(connection, 'flush', () => Promise.all([flush(), connection.reconnect()]));
   const service = { name: 'pillar-merger', version: '1.0.0', description: '' } as const;

@@ -3,10 +3,10 @@
  * connection. The others are shuffled to spread the load.
  */
 export function orderServers(servers: readonly string[], ownHost: string): string[] {
-  const rankOf = (server: string) =>
+  const computeRank = (server: string) =>
     parseServer(server)?.hostname.toLowerCase() === ownHost.toLowerCase() ? -1 : Math.random();
   return servers
-    .map((server) => ({ server, rank: rankOf(server) }))
+    .map((server) => ({ server, rank: computeRank(server) }))
     .sort((a, b) => a.rank - b.rank)
     .map(({ server }) => server);
 }

@@ -20,45 +20,51 @@ export type SharedFilesStream = {
 
 const STORE_FAILED = 10077;
 /** A cluster returns 10164 while another write to the subject is in progress. */
-const RACED: readonly unknown[] = [JetStreamApiCodes.StreamWrongLastSequence, 10164];
+const CONFLICT_CODES: readonly unknown[] = [JetStreamApiCodes.StreamWrongLastSequence, 10164];
 
 export function openSharedFiles(connection: NatsConnection): SharedFilesStream {
-  const streams = async () => (await jetstreamManager(connection, { checkAPI: false })).streams;
-  const subjectOf = (key: string) => `${SHARED_FILES_PREFIX}.${key}`;
+  const getStreamApi = async () => (await jetstreamManager(connection, { checkAPI: false })).streams;
+  const toSubject = (key: string) => `${SHARED_FILES_PREFIX}.${key}`;
   return {
     async get(key) {
-      const query = { last_by_subj: subjectOf(key) };
-      return (await (await streams()).getMessage(SHARED_FILES_STREAM, query).catch(refuse)) ?? undefined;
+      const query = { last_by_subj: toSubject(key) };
+      return (
+        (await (await getStreamApi()).getMessage(SHARED_FILES_STREAM, query).catch(throwStreamError)) ??
+        undefined
+      );
     },
     put(key, data, expiresAtMs, lastSeq) {
       const ttl = `${Math.max(1, Math.ceil((expiresAtMs - Date.now()) / 1000))}s`;
       const expect = lastSeq === undefined ? {} : { lastSubjectSequence: lastSeq };
       return jetstream(connection)
-        .publish(subjectOf(key), data, { ttl, expect })
+        .publish(toSubject(key), data, { ttl, expect })
         .then(
           () => true,
-          (thrown) => {
-            if (RACED.includes(thrown.code)) return false;
+          (error) => {
+            if (CONFLICT_CODES.includes(error.code)) return false;
             throw (
-              explainMaxPayload(connection, thrown, 'a part of the file', 'bus_unavailable') ?? refuse(thrown)
+              explainMaxPayload(connection, error, 'a part of the file', 'bus_unavailable') ??
+              throwStreamError(error)
             );
           },
         );
     },
     async list(key) {
-      const filter = { subjects_filter: subjectOf(`${key}.*`) };
-      const { state } = await (await streams()).info(SHARED_FILES_STREAM, filter).catch(refuse);
+      const filter = { subjects_filter: toSubject(`${key}.*`) };
+      const { state } = await (await getStreamApi())
+        .info(SHARED_FILES_STREAM, filter)
+        .catch(throwStreamError);
       return Object.keys(state.subjects ?? {}).map((subject) => subject.slice(subject.lastIndexOf('.') + 1));
     },
   };
 }
 
-function refuse(cause: { code?: unknown }): never {
+function throwStreamError(cause: { code?: unknown }): never {
   if (cause.code !== JetStreamApiCodes.StreamNotFound && cause.code !== STORE_FAILED)
     throw new ColonnadeError('bus_unavailable', `the stream ${SHARED_FILES_STREAM} does not answer`, {
       cause,
     });
-  const why =
+  const reason =
     'there is no space for shared files: set or raise SHARED_FILES_MAX_MIB, then provision the streams again';
-  throw new ColonnadeError('conflict', why, { cause });
+  throw new ColonnadeError('conflict', reason, { cause });
 }

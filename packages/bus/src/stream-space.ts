@@ -17,8 +17,8 @@ export async function readStreamSpace(connection: NatsConnection, stream: string
     const info = requireOwnStream(await manager.streams.info(stream, { subjects_filter: '>' }));
     const { bytes, subjects = {} } = info.state;
     return { ...endsOf(info), bytes, maxBytes: info.config.max_bytes, subjects };
-  } catch (thrown) {
-    throw fromNatsError(thrown, stream);
+  } catch (error) {
+    throw fromNatsError(error, stream);
   }
 }
 
@@ -36,8 +36,8 @@ export async function trimStream(
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
     requireOwnStream(await manager.streams.info(stream));
     await manager.streams.purge(stream, { seq: untilSeq + 1, ...(subject && { filter: subject }) });
-  } catch (thrown) {
-    if (!isNotPermitted(thrown)) throw fromNatsError(thrown, stream);
+  } catch (error) {
+    if (!isNotPermitted(error)) throw fromNatsError(error, stream);
     throw new ColonnadeError(
       'forbidden',
       `NATS does not allow making room in ${stream}: load the configuration of this release into nats-server`,
@@ -46,7 +46,7 @@ export async function trimStream(
 }
 
 /** Whether `publishDurable` failed because the stream is full. */
-export function isStreamFull(thrown: unknown): boolean {
-  const { cause } = thrown as Error;
+export function isStreamFull(error: unknown): boolean {
+  const { cause } = error as Error;
   return cause instanceof Error && /maximum bytes exceeded/u.test(cause.message);
 }

@@ -1,7 +1,7 @@
 import type { Fitness } from '@colonnade/service-kit/fitness';
 import type { Subscription } from '@nats-io/transport-node';
 
-type Joined = Pick<Subscription, 'closed' | 'drain'>;
+type DrainableSubscription = Pick<Subscription, 'closed' | 'drain'>;
 export type Standing = Pick<Fitness, 'standsDown' | 'nextChange'>;
 
 /**
@@ -9,13 +9,13 @@ export type Standing = Pick<Fitness, 'standsDown' | 'nextChange'>;
  * their way. The micro library stops a whole service when a subscription ends, so it gets a stand-in.
  */
 export function subscribeWhileFit(
-  subscribe: () => Joined,
+  subscribe: () => DrainableSubscription,
   fitness: Standing | undefined,
   isOpen: () => boolean,
-): Joined {
+): DrainableSubscription {
   if (fitness === undefined) return subscribe();
   const ended = Promise.withResolvers<void>();
-  let current: Joined | undefined;
+  let current: DrainableSubscription | undefined;
   let leaving: Promise<unknown> = Promise.resolve();
   let isDrained = false;
   const leave = (): void => {
@@ -23,13 +23,13 @@ export function subscribeWhileFit(
     leaving = Promise.allSettled([leaving, current?.drain()]);
     current = undefined;
   };
-  const follow = (): void => {
+  const syncSubscription = (): void => {
     if (isDrained || !isOpen()) return;
     if (fitness.standsDown()) leave();
     else current = subscribe();
-    fitness.nextChange().addEventListener('abort', follow);
+    fitness.nextChange().addEventListener('abort', syncSubscription);
   };
-  follow();
+  syncSubscription();
   return {
     closed: ended.promise,
     async drain() {

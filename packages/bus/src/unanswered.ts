@@ -6,31 +6,36 @@ import { streamOf } from './streams.ts';
 import { isTimeout } from './wire-error.ts';
 
 /** Timeouts shorter than this are ignored, because the call may simply have been near the end of its time budget. */
-const SILENT_MS = 1000;
+const MIN_TIMEOUT_MS = 1000;
 
 /** Tracks the streams that leave this connection's messages unacknowledged. */
 export function watchAnswers(connection: NatsConnection) {
-  const silent = new Map<string | undefined, { sentAtMs: number; session: string }>();
-  const session = () => `${connection.info?.server_id} ${connection.info?.client_id}`;
+  const unacknowledged = new Map<string | undefined, { sentAtMs: number; session: string }>();
+  const getSessionId = () => `${connection.info?.server_id} ${connection.info?.client_id}`;
   return {
-    async watch<T>(subject: string, storing: Promise<T>): Promise<T> {
+    async watch<T>(subject: string, pendingWrite: Promise<T>): Promise<T> {
       const sentAtMs = Date.now();
-      const beganMs = performance.now();
-      const sentIn = connection.info;
+      const startMs = performance.now();
+      const serverInfo = connection.info;
       try {
-        const stored = await storing;
-        if (silent.size > 0) silent.delete(streamOf(subject));
+        const stored = await pendingWrite;
+        if (unacknowledged.size > 0) unacknowledged.delete(streamOf(subject));
         return stored;
-      } catch (thrown) {
-        if (isTimeout(thrown) && performance.now() - beganMs >= SILENT_MS)
-          silent.set(streamOf(subject), { sentAtMs, session: `${sentIn?.server_id} ${sentIn?.client_id}` });
-        throw thrown;
+      } catch (error) {
+        if (isTimeout(error) && performance.now() - startMs >= MIN_TIMEOUT_MS)
+          unacknowledged.set(streamOf(subject), {
+            sentAtMs,
+            session: `${serverInfo?.server_id} ${serverInfo?.client_id}`,
+          });
+        throw error;
       }
     },
     /** A message that was lost with an earlier connection does not count. */
     list: (): Vitals['unanswered'] =>
-      [...silent].flatMap(([stream, one]) =>
-        stream !== undefined && one.session === session() ? { stream, sent_at_ms: one.sentAtMs } : [],
+      [...unacknowledged].flatMap(([stream, entry]) =>
+        stream !== undefined && entry.session === getSessionId()
+          ? { stream, sent_at_ms: entry.sentAtMs }
+          : [],
       ),
   };
 }
@@ -43,7 +48,7 @@ export function findUnstored(
   streams: readonly { name: string; copies: number; lastAtMs: number }[],
   vitals: readonly Pick<Vitals, 'unanswered'>[],
 ): string[] {
-  const unanswered = vitals.flatMap((one) => one.unanswered);
+  const unanswered = vitals.flatMap((report) => report.unanswered);
   return streams
     .filter(
       ({ name, copies, lastAtMs }) =>

@@ -14,6 +14,6 @@ export function retryWhileLeaderless<T>(request: () => Promise<T>, budgetMs = 30
   return retryWithin(budgetMs, isLeaderless, request);
 }
 
-function isLeaderless(thrown: unknown): boolean {
-  return isTimeout(thrown) || (thrown instanceof JetStreamApiError && thrown.code === NO_LEADER);
+function isLeaderless(error: unknown): boolean {
+  return isTimeout(error) || (error instanceof JetStreamApiError && error.code === NO_LEADER);
 }

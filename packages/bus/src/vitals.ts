@@ -18,14 +18,20 @@ export function answerVitals(
   read: () => Promise<OwnVitals & Partial<Pick<Vitals, 'unanswered' | 'host'>>>,
   logger: BusLogger,
 ): Subscription {
-  const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
+  const defaults = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
   return connection.subscribe(VITALS_SUBJECT, {
     callback(error, message) {
       if (error) return;
       read()
-        .then((own) =>
+        .then((ownVitals) =>
           message.respond(
-            encodeOrdered(zVitals, { service, host: hostname(), ...nothing, ...own, clock_ms: Date.now() }),
+            encodeOrdered(zVitals, {
+              service,
+              host: hostname(),
+              ...defaults,
+              ...ownVitals,
+              clock_ms: Date.now(),
+            }),
           ),
         )
         .catch((err) => logger.warn({ err }, 'the vitals could not be sent'));
@@ -36,10 +42,10 @@ export function answerVitals(
 /** The vitals of every process that answers in time. @throws ColonnadeError `bus_unavailable` */
 export async function collectVitals(connection: NatsConnection, waitMs: number): Promise<Vitals[]> {
   try {
-    const answers = await connection.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: waitMs });
-    return await Array.fromAsync(answers, ({ data }) => decode(zVitals, data));
-  } catch (thrown) {
-    if (isNoResponders(thrown) || isNotPermitted(thrown)) return [];
-    throw fromNatsError(thrown, 'services');
+    const replies = await connection.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: waitMs });
+    return await Array.fromAsync(replies, ({ data }) => decode(zVitals, data));
+  } catch (error) {
+    if (isNoResponders(error) || isNotPermitted(error)) return [];
+    throw fromNatsError(error, 'services');
   }
 }

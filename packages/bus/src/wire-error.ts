@@ -18,7 +18,7 @@ const HEADER_ERROR = 'Nats-Service-Error';
 /** The reason and details, as percent-encoded JSON. Releases before 0.4.0 reject extra fields in the body. */
 const HEADER_REASON = 'Colonnade-Error-Reason';
 
-const CLIENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
+const CLIENT_ERROR_CODES: ReadonlySet<ErrorCode> = new Set([
   'bad_request',
   'unprocessable',
   'unauthorized',
@@ -38,7 +38,7 @@ const CLIENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
 
 /** The micro protocol's numeric code: 400 for client errors and 500 for server errors. */
 export function microCode(code: ErrorCode): number {
-  return CLIENT_FAULTS.has(code) ? 400 : 500;
+  return CLIENT_ERROR_CODES.has(code) ? 400 : 500;
 }
 
 export function errorBody(error: ColonnadeError): Uint8Array {
@@ -72,10 +72,10 @@ export function readWireError(headers: MsgHdrs | undefined, data: Uint8Array): C
 }
 
 /** Whether NATS found no subscriber. No process has seen the message then, so sending it again is safe. */
-export function isNoResponders(thrown: unknown): boolean {
+export function isNoResponders(error: unknown): boolean {
   return (
-    thrown instanceof errors.NoRespondersError ||
-    (thrown instanceof errors.RequestError && thrown.isNoResponders())
+    error instanceof errors.NoRespondersError ||
+    (error instanceof errors.RequestError && error.isNoResponders())
   );
 }
 
@@ -83,34 +83,34 @@ export function isNoResponders(thrown: unknown): boolean {
  * Whether the request was denied by the server's permissions, which can happen with a configuration from an earlier
  * release.
  */
-export function isNotPermitted(thrown: unknown): boolean {
-  return [thrown, (thrown as Error | undefined)?.cause].some(
-    (one) => one instanceof errors.PermissionViolationError,
+export function isNotPermitted(error: unknown): boolean {
+  return [error, (error as Error | undefined)?.cause].some(
+    (candidate) => candidate instanceof errors.PermissionViolationError,
   );
 }
 
 /** Whether the request timed out. The message may still have arrived. */
-export function isTimeout(thrown: unknown): boolean {
+export function isTimeout(error: unknown): boolean {
   return (
-    thrown instanceof errors.TimeoutError ||
-    (thrown instanceof Error && thrown.cause instanceof errors.TimeoutError)
+    error instanceof errors.TimeoutError ||
+    (error instanceof Error && error.cause instanceof errors.TimeoutError)
   );
 }
 
 /** Converts a NATS client error to a ColonnadeError. Anything unrecognized becomes `bus_unavailable`. */
-export function fromNatsError(thrown: unknown, what: string): ColonnadeError {
-  if (thrown instanceof ColonnadeError) return thrown;
-  if (isNoResponders(thrown)) {
+export function fromNatsError(error: unknown, label: string): ColonnadeError {
+  if (error instanceof ColonnadeError) return error;
+  if (isNoResponders(error)) {
     return new ColonnadeError(
       'unavailable',
-      `${what}: no service answers; check that it runs and reaches NATS`,
-      { cause: thrown },
+      `${label}: no service answers; check that it runs and reaches NATS`,
+      { cause: error },
     );
   }
-  if (isTimeout(thrown)) {
-    return new ColonnadeError('unavailable', `${what}: no answer within the time budget`, { cause: thrown });
+  if (isTimeout(error)) {
+    return new ColonnadeError('unavailable', `${label}: no answer within the time budget`, { cause: error });
   }
-  return new ColonnadeError('bus_unavailable', `${what}: the bus could not deliver the message`, {
-    cause: thrown,
+  return new ColonnadeError('bus_unavailable', `${label}: the bus could not deliver the message`, {
+    cause: error,
   });
 }

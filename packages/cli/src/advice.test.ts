@@ -8,9 +8,9 @@ import { refusal, usageError } from './errors.ts';
 
 const COMMANDS = await loadCommands();
 
-const hasCommand = (words: string) => COMMANDS.some(({ path }) => path.join(' ') === words);
+const hasCommand = (commandName: string) => COMMANDS.some(({ path }) => path.join(' ') === commandName);
 /** Replaces the message, to prove that the advice depends only on the reason. */
-const ofApi = (command: string, code: ErrorCode, message = '') =>
+const getApiAdvice = (command: string, code: ErrorCode, message = '') =>
   adviceFor(new ColonnadeError(code, 'reworded', inferReason(message)), {
     command,
     isFromApi: true,
@@ -18,36 +18,42 @@ const ofApi = (command: string, code: ErrorCode, message = '') =>
   });
 
 test('gives advice only when it applies to the error', () => {
-  assert.equal(ofApi('generation run', 'conflict'), undefined);
-  assert.match(ofApi('minion delete', 'conflict', 'the minion has pillars') ?? '', /pillar list --minion/u);
-  assert.equal(ofApi('pillar set', 'misconfigured'), undefined);
-  assert.equal(ofApi('pillar get', 'not_found', 'there is no such version'), undefined);
-  assert.match(ofApi('pillar get', 'not_found', 'no such collection') ?? '', /collection list$/u);
-  assert.match(ofApi('import', 'secret_immutable') ?? '', /--replace-secrets/u);
-  assert.doesNotMatch(ofApi('subscription set', 'bus_unavailable') ?? '', /nkey/u);
+  assert.equal(getApiAdvice('generation run', 'conflict'), undefined);
   assert.match(
-    ofApi('pillar reveal', 'forbidden', 'this needs an API token of your own') ?? '',
+    getApiAdvice('minion delete', 'conflict', 'the minion has pillars') ?? '',
+    /pillar list --minion/u,
+  );
+  assert.equal(getApiAdvice('pillar set', 'misconfigured'), undefined);
+  assert.equal(getApiAdvice('pillar get', 'not_found', 'there is no such version'), undefined);
+  assert.match(getApiAdvice('pillar get', 'not_found', 'no such collection') ?? '', /collection list$/u);
+  assert.match(getApiAdvice('import', 'secret_immutable') ?? '', /--replace-secrets/u);
+  assert.doesNotMatch(getApiAdvice('subscription set', 'bus_unavailable') ?? '', /nkey/u);
+  assert.match(
+    getApiAdvice('pillar reveal', 'forbidden', 'this needs an API token of your own') ?? '',
     /token create/u,
   );
   assert.match(
-    ofApi('minion set', 'unprocessable', 'collections.0: no such collection') ?? '',
+    getApiAdvice('minion set', 'unprocessable', 'collections.0: no such collection') ?? '',
     /collection list$/u,
   );
-  const here = { command: 'pillar get', isFromApi: false, hasCommand };
-  assert.equal(adviceFor(usageError('give a target'), here), 'see colonnade pillar get --help');
-  assert.equal(adviceFor(refusal('not confirmed'), here), undefined);
+  const localContext = { command: 'pillar get', isFromApi: false, hasCommand };
+  assert.equal(adviceFor(usageError('give a target'), localContext), 'see colonnade pillar get --help');
+  assert.equal(adviceFor(refusal('not confirmed'), localContext), undefined);
 });
 
 test('advice for event errors blames neither roles nor NATS', () => {
-  assert.equal(ofApi('events publish', 'forbidden', 'type: the service may not publish it.'), undefined);
+  assert.equal(
+    getApiAdvice('events publish', 'forbidden', 'type: the service may not publish it.'),
+    undefined,
+  );
   assert.doesNotMatch(
-    ofApi('events receive', 'bus_unavailable', 'the exchange does not answer') ?? '',
+    getApiAdvice('events receive', 'bus_unavailable', 'the exchange does not answer') ?? '',
     /NATS/u,
   );
 });
 
 test("a forbidden minion environment is not blamed on the caller's role", () => {
-  const advice = ofApi(
+  const advice = getApiAdvice(
     'explain',
     'forbidden',
     'GET /explain: 403 the pillarenv is not meant for this minion',
@@ -64,6 +70,7 @@ test('a token for inventories is not sent to whoami, which it cannot run', () =>
 });
 
 test('every command mentioned in advice exists', () => {
-  const advice = ERROR_CODES.map((code) => ofApi('pillar set', code)).join('.');
-  for (const [, words = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu)) assert.ok(hasCommand(words), words);
+  const advice = ERROR_CODES.map((code) => getApiAdvice('pillar set', code)).join('.');
+  for (const [, commandName = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu))
+    assert.ok(hasCommand(commandName), commandName);
 });

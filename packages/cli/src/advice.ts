@@ -11,23 +11,23 @@ export type ErrorContext = {
   isFromApi: boolean;
   /** Whether the command takes `--propose`. */
   canPropose?: boolean;
-  hasCommand(words: string): boolean;
+  hasCommand(commandName: string): boolean;
 };
 
 /**
  * Undefined if no single piece of advice fits every error of this kind, in which case the message has to explain the
  * problem.
  */
-type Advice = string | undefined | ((error: ColonnadeError, where: ErrorContext) => string | undefined);
+type Advice = string | undefined | ((error: ColonnadeError, context: ErrorContext) => string | undefined);
 
-const ofApi =
+const ifFromApi =
   (advice: string, otherwise?: string): Advice =>
   (_, { isFromApi }) =>
     isFromApi ? advice : otherwise;
-const help = ({ command }: ErrorContext) => `see ${`colonnade ${command}`.trim()} --help`;
-const isOfSignIn = (error: ColonnadeError) =>
+const suggestHelp = ({ command }: ErrorContext) => `see ${`colonnade ${command}`.trim()} --help`;
+const isSignInError = (error: ColonnadeError) =>
   error instanceof RefusedRequest && error.path.startsWith('/sign-in');
-const seeList: Advice = (error, { hasCommand }) => {
+const suggestListCommand: Advice = (error, { hasCommand }) => {
   const kind = detailsOf(error, 'missing')?.kind;
   return hasCommand(`${kind} list`) ? `list them with: colonnade ${kind} list` : undefined;
 };
@@ -38,82 +38,83 @@ const SEE_HEALTH =
 const SEE_ENVS =
   'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
 const PROPOSE = 'propose the change instead, with --propose and --reason';
-const REPEAT = 'run the same command again in a moment';
+const RETRY = 'run the same command again in a moment';
 
-const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
-  bad_request: seeList,
-  unprocessable: seeList,
+const ADVICE_BY_CODE: Readonly<Record<ErrorCode, Advice>> = {
+  bad_request: suggestListCommand,
+  unprocessable: suggestListCommand,
   value_invalid: undefined,
-  too_large: ofApi('see the limits: colonnade limits'),
+  too_large: ifFromApi('see the limits: colonnade limits'),
   method_not_allowed:
     'check that the address points to pillar-api, and that pillar-api is not older than this CLI',
   unsupported_media_type: undefined,
   unauthorized: (error, { isFromApi }) =>
-    isFromApi && !isOfSignIn(error)
+    isFromApi && !isSignInError(error)
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
   forbidden(error, { isFromApi, command }) {
     // Don't suggest another role, because being an approver does not depend on roles.
     if (command.startsWith('proposal ')) return undefined;
-    if (!isFromApi || isOfSignIn(error)) return undefined;
+    if (!isFromApi || isSignInError(error)) return undefined;
     if (error.field === 'emergency') return PROPOSE;
     return error.reason === 'needs_api_token'
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
   },
-  not_found: seeList,
+  not_found: suggestListCommand,
   unknown_minion: '"colonnade minion list" shows all minions',
   unknown_master: '"colonnade master list" shows all masters',
-  already_exists: ofApi('change the existing one, or choose another name'),
+  already_exists: ifFromApi('change the existing one, or choose another name'),
   conflict: undefined,
   precondition_required: undefined,
   precondition_failed: 'it has changed since it was read: review it, then run the command again',
   idempotency_mismatch: undefined,
   duplicate: undefined,
-  in_flight: REPEAT,
+  in_flight: RETRY,
   secret_immutable: ({ field }, { command }) =>
     ({
       import: 'to replace existing secrets, add --replace-secrets',
       'pillar set': field === '--hidden' ? undefined : 'to change a secret, use "colonnade pillar replace"',
     })[command],
-  overloaded: REPEAT,
+  overloaded: RETRY,
   rate_limited: 'wait a minute, then run the same command again',
-  expired: ofApi(
+  expired: ifFromApi(
     'check whether the change was made before you try again; "colonnade status" shows which services are running',
   ),
   key_not_configured: 'give crypto-kms a key in KMS_ROOT_KEY_FILE or PILLARS_KEK_FILE',
-  kid_unknown: ofApi('list the available keys: colonnade key list'),
+  kid_unknown: ifFromApi('list the available keys: colonnade key list'),
   decrypt_failed: undefined,
   kms_refused: undefined,
   kms_unavailable: SEE_STATUS,
   redis_unavailable: SEE_STATUS,
   audit_unavailable: 'NATS is down, or its AUDIT stream is full: see "colonnade status"',
-  bus_unavailable: ofApi(
+  bus_unavailable: ifFromApi(
     'NATS is down, or a stream is full: see "colonnade status"',
     'check that NATS is running, and that its address and the nkey of the "operator" user are correct',
   ),
   unavailable(error, { isFromApi }) {
-    if (isFromApi) return isOfSignIn(error) ? SEE_HEALTH : SEE_STATUS;
+    if (isFromApi) return isSignInError(error) ? SEE_HEALTH : SEE_STATUS;
     if (!(error instanceof NoAnswer)) return undefined;
     if (error.obstacle === 'proxy') return 'check HTTPS_PROXY, or add the host to NO_PROXY';
     return error.obstacle === 'certificate'
       ? 'specify the CA that signed its certificate in COLONNADE_CA_FILE, or with "login --ca-file"'
       : 'check that it is running and that the address is correct';
   },
-  misconfigured: (error, where) => (where.isFromApi || error instanceof Refusal ? undefined : help(where)),
-  internal: ofApi(SEE_LOG),
+  misconfigured: (error, context) =>
+    context.isFromApi || error instanceof Refusal ? undefined : suggestHelp(context),
+  internal: ifFromApi(SEE_LOG),
 };
 
 /** A reason listed here overrides the advice for its code. */
 const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
   in_use(error, { command, id = 'ID' }) {
-    const ways: Record<string, string> = {
+    const adviceByObstacle: Record<string, string> = {
       'minion delete: pillars': `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" lists them`,
       'collection delete: pillars': `delete or move them; "colonnade collection get ${id}" lists them`,
       'collection delete: members': `remove them; "colonnade minion list --collection ${id}" lists them`,
       'collection delete: children': 'delete or move them; "colonnade collection list" shows them',
     };
-    return ways[`${command}: ${detailsOf(error, 'in_use')?.obstacle}`];
+    return adviceByObstacle[`${command}: ${detailsOf(error, 'in_use')?.obstacle}`];
   },
   not_secret: (_, { command }) =>
     ({
@@ -123,7 +124,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
   // Such a token cannot run whoami either.
   only_inventories: 'use another token for this',
   held: (_, { canPropose }) => (canPropose ? PROPOSE : undefined),
-  raced: REPEAT,
+  raced: RETRY,
   outdated: undefined,
   foreign_pillarenv: SEE_ENVS,
   event_type_refused: undefined,
@@ -133,8 +134,9 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
 };
 
 /** Suggests a next step beyond what the error's message says, or returns undefined if there is none. */
-export function adviceFor(error: ColonnadeError, where: ErrorContext): string | undefined {
+export function adviceFor(error: ColonnadeError, context: ErrorContext): string | undefined {
   const { code, reason } = error;
-  const advice = reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE[code];
-  return typeof advice === 'function' ? advice(error, where) : advice;
+  const advice =
+    reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE_BY_CODE[code];
+  return typeof advice === 'function' ? advice(error, context) : advice;
 }

@@ -34,7 +34,7 @@ export const IF_MATCH_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 /** The record whose ETag an operation takes in If-Match. */
-type Tagged<Name extends OperationName> = Answer<
+type EtagRecord<Name extends OperationName> = Answer<
   Extract<OperationName, `GET ${NonNullable<OperationOf<Name>['ifMatch']>}`>
 >;
 
@@ -43,26 +43,26 @@ type ApiCommand<
   A extends Record<string, ArgumentSpec>,
   O extends Record<string, OptionSpec>,
   Name extends OperationName,
-  Given = { args: Arguments<A>; options: Options<O> },
+  Input = { args: Arguments<A>; options: Options<O> },
 > = Pick<Command, 'group' | 'summary' | 'details' | 'examples'> & {
   args?: A;
   options?: O;
   /** The API operation. The command's first arguments fill in its path parameters, in order. */
   calls: Name;
   /** Looks up the ID for the path when the first argument is not an ID. */
-  find?: (api: Api, given: Given) => Promise<string>;
+  find?: (api: Api, input: Input) => Promise<string>;
   /**
    * Builds the request body before anything is sent.
    * @throws ColonnadeError `misconfigured` for invalid options
    */
-  body?: (given: Given, out: Session['out']) => Body<Name> | Promise<Body<Name>>;
+  body?: (input: Input, out: Session['out']) => Body<Name> | Promise<Body<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
   asks?: (args: Arguments<A>, id: string, options: Options<O>) => string;
   /**
    * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
    * is none.
    */
-  effect?: (before: Partial<Tagged<Name>>, given: Given, body: Body<Name>) => SideEffect | undefined;
+  effect?: (before: Partial<EtagRecord<Name>>, input: Input, body: Body<Name>) => SideEffect | undefined;
   /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
   mayBeMissing?: true;
   /** The field name under which to show the ID when the response is empty. Default: `id`. */
@@ -77,17 +77,17 @@ type ApiCommand<
    * Builds the query string. By default, a list sends all its options and other commands send none.
    * @throws ColonnadeError `misconfigured`
    */
-  query?: (given: Given) => Query<Name>;
+  query?: (input: Input) => Query<Name>;
   /** Selects the response fields to show. Default: all of them. */
-  fields?: (answer: Answer<Name>) => readonly Field[];
+  fields?: (response: Answer<Name>) => readonly Field[];
   /** Replaces `fields` on a terminal. */
   describe?: Describe<Answer<Name>>;
   /** Replaces the default output. */
-  shows?: (session: Session, answer: Answer<Name>, given: Given, sent: Body<Name>) => Promise<void>;
+  shows?: (session: Session, response: Answer<Name>, input: Input, requestBody: Body<Name>) => Promise<void>;
 };
 
 /** The options that apiCommand adds. In a list command, all other options are filters. */
-type Implied = { yes?: boolean } & Record<'limit' | 'if-match' | 'save', string | undefined>;
+type ImpliedOptions = { yes?: boolean } & Record<'limit' | 'if-match' | 'save', string | undefined>;
 
 /**
  * Builds a command from the description of one request. Adds --limit, --if-match, --yes and --save where they apply.
@@ -107,11 +107,11 @@ export function apiCommand<
     fields,
     describe,
     shows,
-    ...texts
+    ...helpTexts
   } = rest;
   const ifMatch = ETAG_PATHS.get(calls);
   return {
-    ...texts,
+    ...helpTexts,
     calls,
     path: path.split(' '),
     args: args ?? {},
@@ -123,40 +123,42 @@ export function apiCommand<
       ...(effect === undefined ? {} : LOSS_OPTION),
       ...(makesToken === undefined ? {} : SAVE_OPTION),
     },
-    async run(session, untyped) {
-      const given = untyped as { args: Arguments<A>; options: Options<O> };
-      const { limit, 'if-match': etag, yes, save, ...filters } = untyped.options as Implied;
-      const sent = await body?.(given, session.out);
+    async run(session, untypedInput) {
+      const input = untypedInput as { args: Arguments<A>; options: Options<O> };
+      const { limit, 'if-match': etag, yes, save, ...filters } = untypedInput.options as ImpliedOptions;
+      const requestBody = await body?.(input, session.out);
       const api = session.api();
-      const ids = (find === undefined ? Object.values(untyped.args) : [await find(api, given)]) as string[];
-      const names = calls.match(/(?<=:)\w+/gu) ?? [];
-      const params = Object.fromEntries(names.map((name, at) => [name, ids[at]])) as Params<Name>;
-      const asked = query?.(given);
+      const ids = (
+        find === undefined ? Object.values(untypedInput.args) : [await find(api, input)]
+      ) as string[];
+      const paramNames = calls.match(/(?<=:)\w+/gu) ?? [];
+      const params = Object.fromEntries(paramNames.map((name, index) => [name, ids[index]])) as Params<Name>;
+      const requestQuery = query?.(input);
       if (columns !== undefined)
         return await showList(
           session,
           calls,
-          { params, query: asked ?? (filters as Query<Name>), limit },
+          { params, query: requestQuery ?? (filters as Query<Name>), limit },
           (session.isForPerson && columnsForPerson) || columns,
         );
-      const id = ids[names.length - 1] ?? '';
-      if (asks !== undefined) await confirm(asks(given.args, id, given.options), yes === true);
+      const id = ids[paramNames.length - 1] ?? '';
+      if (asks !== undefined) await confirm(asks(input.args, id, input.options), yes === true);
       const needsRecord = etag === undefined || effect !== undefined;
-      const before = needsRecord ? await readTagged(api, calls, params, mayBeMissing) : undefined;
+      const before = needsRecord ? await fetchEtagRecord(api, calls, params, mayBeMissing) : undefined;
       const headers = ifMatch === undefined && etag === undefined ? {} : conditionOn(etag ?? before?.etag);
-      const tell = () =>
-        confirmLoss(session.out, effect?.(before ?? {}, given, sent as Body<Name>), yes === true);
-      if (canAsk()) await tell();
+      const confirmSideEffect = () =>
+        confirmLoss(session.out, effect?.(before ?? {}, input, requestBody as Body<Name>), yes === true);
+      if (canAsk()) await confirmSideEffect();
       const call = async () => {
-        const answer = await api.call(calls, { params, query: asked, body: sent, headers });
+        const response = await api.call(calls, { params, query: requestQuery, body: requestBody, headers });
         // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
-        if (!canAsk()) await tell();
-        return (answer ?? { [idField]: id }) as Answer<Name> & ValueObject;
+        if (!canAsk()) await confirmSideEffect();
+        return (response ?? { [idField]: id }) as Answer<Name> & ValueObject;
       };
       if (makesToken) return await makeToken(session, save, call);
-      const answer = await call();
-      return await (shows?.(session, answer, given, sent as Body<Name>) ??
-        show(session, answer, fields ?? allFields, describe));
+      const response = await call();
+      return await (shows?.(session, response, input, requestBody as Body<Name>) ??
+        show(session, response, fields ?? allFields, describe));
     },
   };
 }
@@ -165,16 +167,16 @@ export function apiCommand<
  * Reads the record whose ETag an operation needs. Returns undefined if it needs none, or if an optional record is
  * missing.
  */
-async function readTagged<Name extends OperationName>(
+async function fetchEtagRecord<Name extends OperationName>(
   api: Api,
   name: Name,
   params: Params<Name>,
-  mayBeMissing = false,
-): Promise<(Tagged<Name> & { etag: string }) | undefined> {
+  allowMissing = false,
+): Promise<(EtagRecord<Name> & { etag: string }) | undefined> {
   const ifMatch = ETAG_PATHS.get(name);
   if (ifMatch === undefined) return undefined;
-  const record = await api[mayBeMissing ? 'tryCall' : 'call'](`GET ${ifMatch}` as OperationName, { params });
-  return record as (Tagged<Name> & { etag: string }) | undefined;
+  const record = await api[allowMissing ? 'tryCall' : 'call'](`GET ${ifMatch}` as OperationName, { params });
+  return record as (EtagRecord<Name> & { etag: string }) | undefined;
 }
 
 /** Returns the header that makes a write conditional on this ETag or, without an ETag, on the record not existing. */
@@ -190,12 +192,12 @@ export async function readModifyWrite<Name extends OperationName & `PUT ${string
   session: Session,
   name: Name,
   { params, etag }: { params: Params<Name>; etag?: string | undefined },
-  change: (before: Tagged<Name>) => Promise<Body<Name>>,
+  change: (before: EtagRecord<Name>) => Promise<Body<Name>>,
 ): Promise<void> {
   const api = session.api();
-  const before = await readTagged(api, name, params);
+  const before = await fetchEtagRecord(api, name, params);
   if (before === undefined) throw new Error(`${name} takes no If-Match`);
   const body = await change(before);
-  const answer = await api.call(name, { params, body, headers: conditionOn(etag ?? before.etag) });
-  await showWarned(session, answer as ValueObject);
+  const response = await api.call(name, { params, body, headers: conditionOn(etag ?? before.etag) });
+  await showWarned(session, response as ValueObject);
 }

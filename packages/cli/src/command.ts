@@ -68,33 +68,33 @@ export type Command = {
    * @returns the exit code, or nothing for 0
    * @throws ColonnadeError
    */
-  run(session: Session, given: Given): Promise<number> | Promise<void>;
+  run(session: Session, input: Given): Promise<number> | Promise<void>;
 };
 
 export function callsOf({ calls = [] }: Command): readonly OperationName[] {
   return [calls].flat();
 }
 
-type Definition<A extends Record<string, ArgumentSpec>, O extends Record<string, OptionSpec>> = Pick<
+type CommandDefinition<A extends Record<string, ArgumentSpec>, O extends Record<string, OptionSpec>> = Pick<
   Command,
   'group' | 'summary' | 'details' | 'examples' | 'calls'
 > & {
   path: string;
   args?: A;
   options?: O;
-  run(session: Session, given: { args: Arguments<A>; options: Options<O> }): Promise<number> | Promise<void>;
+  run(session: Session, input: { args: Arguments<A>; options: Options<O> }): Promise<number> | Promise<void>;
 };
 
 /** Defines a command whose `run` is typed with exactly the declared arguments and options. */
 export function defineCommand<
   const A extends Record<string, ArgumentSpec> = Record<never, never>,
   const O extends Record<string, OptionSpec> = Record<never, never>,
->({ path, args, options, run, ...rest }: Definition<A, O>): Command {
+>({ path, args, options, run, ...rest }: CommandDefinition<A, O>): Command {
   return {
     ...rest,
     path: path.split(' '),
     args: args ?? {},
     options: options ?? {},
-    run: (session, given) => run(session, given as never),
+    run: (session, input) => run(session, input as never),
   };
 }

@@ -11,15 +11,15 @@ import { completion } from './terminal/completion.ts';
  * than most requests
  */
 export async function loadCommands(firstWord = ''): Promise<readonly Command[]> {
-  const named = COMMAND_SOURCES.filter(([words]) => words.includes(firstWord));
-  const sources = named.length > 0 ? named : COMMAND_SOURCES;
-  const found = (await Promise.all(sources.map(([, load]) => load()))).flat();
-  return [...found.map(withForce).map(withReview).map(withReason), completion].sort((a, b) =>
-    compare(a.path, b.path),
+  const matchingSources = COMMAND_SOURCES.filter(([firstWords]) => firstWords.includes(firstWord));
+  const sources = matchingSources.length > 0 ? matchingSources : COMMAND_SOURCES;
+  const commands = (await Promise.all(sources.map(([, load]) => load()))).flat();
+  return [...commands.map(withForce).map(withReview).map(withReason), completion].sort((a, b) =>
+    comparePaths(a.path, b.path),
   );
 }
 
-function compare(a: readonly string[], b: readonly string[]): number {
+function comparePaths(a: readonly string[], b: readonly string[]): number {
   // Keep the `key` commands in the order in which they are typically used.
   if (a[0] === 'key' && b[0] === 'key') return 0;
   return a.join(' ') < b.join(' ') ? -1 : 1;

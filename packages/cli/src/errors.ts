@@ -31,7 +31,7 @@ export const EXIT_MEANING: Readonly<Record<keyof typeof EXIT, string>> = {
   brokenPipe: 'the program reading the output closed the pipe',
 };
 
-const OF_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
+const EXIT_BY_ERROR_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
   bad_request: 'refused',
   unprocessable: 'refused',
   method_not_allowed: 'unexpected',
@@ -67,8 +67,10 @@ const OF_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
   internal: 'unexpected',
 };
 
-export function exitCodeOf(thrown: unknown): number {
-  return thrown instanceof ColonnadeError ? EXIT[OF_CODE[thrown.code] ?? 'unexpected'] : EXIT.unexpected;
+export function exitCodeOf(error: unknown): number {
+  return error instanceof ColonnadeError
+    ? EXIT[EXIT_BY_ERROR_CODE[error.code] ?? 'unexpected']
+    : EXIT.unexpected;
 }
 
 /** An error in the command line or in a file that the CLI reads. Nothing was sent. */
@@ -93,8 +95,11 @@ export class NotFoundWithHint extends ColonnadeError {
 /**
  * Returns a `catch` handler for operations on a user-supplied file. The handler throws ColonnadeError `misconfigured`.
  */
-export function refuseFile(file: string, what = 'cannot be read'): (thrown: NodeJS.ErrnoException) => never {
+export function refuseFile(
+  file: string,
+  problem = 'cannot be read',
+): (error: NodeJS.ErrnoException) => never {
   return ({ code, message }) => {
-    throw refusal(`${file} ${what}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);
+    throw refusal(`${file} ${problem}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);
   };
 }

@@ -19,7 +19,7 @@ export async function withMasters(session: Session, { command, given }: Parsed):
     // MASTER/ID already names the master.
     if (typeof id !== 'string' || id.includes('/') || options[name] !== undefined) continue;
     options[name] = await findMaster(session.api(), id, name);
-    if (options[name] === undefined) throw await unlisted(session, id, `add --${name}`);
+    if (options[name] === undefined) throw await buildUnknownMinionError(session, id, `add --${name}`);
   }
   return { ...given, options };
 }
@@ -32,7 +32,7 @@ export async function findMaster(api: Api, id: string, option = 'master'): Promi
   const masters = await listMasters(api, id);
   if (masters.length < 2) return masters[0];
   throw usageError(
-    `several masters have ${id}: add ${masters.map((one) => `--${option} ${one}`).join(' or ')}`,
+    `several masters have ${id}: add ${masters.map((master) => `--${option} ${master}`).join(' or ')}`,
   );
 }
 
@@ -41,26 +41,26 @@ export async function findMaster(api: Api, id: string, option = 'master'): Promi
  * @throws ColonnadeError `misconfigured`
  */
 export async function resolveMinion(session: Session, text: string): Promise<NamedMinion> {
-  const [, named, id = ''] = /^(?:([^/]*)\/)?(.*)$/u.exec(text) ?? [];
-  if (named === '' || id === '') throw usageError(`--minion: "${text}" is neither ID nor MASTER/ID`);
-  const masters = named === undefined ? await listMasters(session.api(), id) : [named];
-  const [master, other] = masters;
-  if (master === undefined) throw await unlisted(session, id, `use --minion MASTER/${id}`);
-  if (other === undefined) return { master, minion_id: id };
+  const [, explicitMaster, id = ''] = /^(?:([^/]*)\/)?(.*)$/u.exec(text) ?? [];
+  if (explicitMaster === '' || id === '') throw usageError(`--minion: "${text}" is neither ID nor MASTER/ID`);
+  const masters = explicitMaster === undefined ? await listMasters(session.api(), id) : [explicitMaster];
+  const [master, otherMaster] = masters;
+  if (master === undefined) throw await buildUnknownMinionError(session, id, `use --minion MASTER/${id}`);
+  if (otherMaster === undefined) return { master, minion_id: id };
   throw usageError(
-    `several masters have ${id}: use ${masters.map((one) => `--minion ${one}/${id}`).join(' or ')}`,
+    `several masters have ${id}: use ${masters.map((candidate) => `--minion ${candidate}/${id}`).join(' or ')}`,
   );
 }
 
 /** Lists the masters that have a minion with this ID, as far as the caller's role can see. */
 export async function listMasters(api: Api, id: string): Promise<string[]> {
-  const found = await api.readAll('GET /minions', { search: id });
-  return found.filter((one) => one.id === id).map(({ master }) => master);
+  const minions = await api.readAll('GET /minions', { search: id });
+  return minions.filter((minion) => minion.id === id).map(({ master }) => master);
 }
 
-async function unlisted({ api }: Session, id: string, advice: string): Promise<Error> {
-  const near = closest(id, await namesOf(api, [], 'minion', { start: id.slice(0, 1) }));
-  const hint = near === undefined ? 'if' : `did you mean ${near}? If`;
+async function buildUnknownMinionError({ api }: Session, id: string, advice: string): Promise<Error> {
+  const suggestion = closest(id, await namesOf(api, [], 'minion', { start: id.slice(0, 1) }));
+  const hint = suggestion === undefined ? 'if' : `did you mean ${suggestion}? If`;
   return refusal(
     `no master has a minion ${id}; ${hint} it was deleted or your role cannot list it, ${advice}`,
   );

@@ -9,11 +9,13 @@ import type { Session } from './session.ts';
 const COMMANDS = await loadCommands();
 
 test('the commands that change pillars take --force', () => {
-  const forced = COMMANDS.filter(({ options }) => 'force' in options).map(({ path }) => path.join(' '));
+  const forceableCommands = COMMANDS.filter(({ options }) => 'force' in options).map(({ path }) =>
+    path.join(' '),
+  );
   for (const verb of 'create delete edit move purge rename replace restore seal set undo unseal'.split(' '))
-    assert.ok(forced.includes(`pillar ${verb}`), verb);
-  assert.ok(forced.includes('scope restore'));
-  assert.ok(!forced.includes('pillar get'));
+    assert.ok(forceableCommands.includes(`pillar ${verb}`), verb);
+  assert.ok(forceableCommands.includes('scope restore'));
+  assert.ok(!forceableCommands.includes('pillar get'));
 });
 
 test("--force applies to a command's writes, not its reads", async () => {

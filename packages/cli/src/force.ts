@@ -8,19 +8,19 @@ export function withForce(command: Command): Command {
     ...command,
     options: { ...command.options, force: { help: 'write even if it breaks references' } },
     run(session, { args, options: { force, ...options } }) {
-      const api = () => (force === true ? forcing(session.api()) : session.api());
+      const api = () => (force === true ? createForcingApi(session.api()) : session.api());
       return command.run({ ...session, api }, { args, options });
     },
   };
 }
 
-function forcing(api: Api): Api {
-  const forced = <R extends { query?: unknown } | undefined>(name: string, request: R): R =>
+function createForcingApi(api: Api): Api {
+  const addForceQuery = <R extends { query?: unknown } | undefined>(name: string, request: R): R =>
     FORCEABLE.has(name) ? { ...request, query: { ...Object(request?.query), force: 'true' } } : request;
   return {
     ...api,
-    call: (name, request) => api.call(name, forced(name, request)),
-    callWithJson: (name, request) => api.callWithJson(name, forced(name, request)),
-    tryCall: (name, request) => api.tryCall(name, forced(name, request)),
+    call: (name, request) => api.call(name, addForceQuery(name, request)),
+    callWithJson: (name, request) => api.callWithJson(name, addForceQuery(name, request)),
+    tryCall: (name, request) => api.tryCall(name, addForceQuery(name, request)),
   };
 }

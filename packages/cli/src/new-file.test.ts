@@ -7,7 +7,7 @@ import { writeNewFile } from './new-file.ts';
 
 const NOBODY = 65_534;
 
-async function* chunks(...parts: (string | Error)[]): AsyncGenerator<Uint8Array> {
+async function* streamChunks(...parts: (string | Error)[]): AsyncGenerator<Uint8Array> {
   for (const part of parts) {
     if (part instanceof Error) throw part;
     yield Buffer.from(part);
@@ -17,9 +17,9 @@ async function* chunks(...parts: (string | Error)[]): AsyncGenerator<Uint8Array>
 test('writes a complete private file, and leaves nothing behind if the content fails', async () => {
   await using dir = await tempDir('new-file');
   const file = path.join(dir.path, 'file');
-  await assert.rejects(writeNewFile(file, chunks('a', new Error('broken'))), /broken/u);
+  await assert.rejects(writeNewFile(file, streamChunks('a', new Error('broken'))), /broken/u);
   assert.deepEqual(await readdir(dir.path), []);
-  await writeNewFile(file, chunks('a', 'b'));
+  await writeNewFile(file, streamChunks('a', 'b'));
   assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['ab', 0o600]);
   assert.deepEqual(await readdir(dir.path), ['file']);
 });
@@ -29,7 +29,7 @@ for (const name of ['file', 'file.part']) {
     await using dir = await tempDir('new-file');
     await writeFile(path.join(dir.path, name), 'theirs');
     await assert.rejects(
-      writeNewFile(path.join(dir.path, 'file'), chunks('a')),
+      writeNewFile(path.join(dir.path, 'file'), streamChunks('a')),
       /file cannot be created: EEXIST/u,
     );
     assert.deepEqual(await readdir(dir.path), [name]);
@@ -39,17 +39,17 @@ for (const name of ['file', 'file.part']) {
 
 test('writes to a folder that is writable but not readable', async () => {
   await using dir = await tempDir('new-file');
-  const [before, isRoot] = [process.cwd(), process.geteuid?.() === 0];
+  const [originalCwd, isRoot] = [process.cwd(), process.geteuid?.() === 0];
   await chmod(dir.path, 0o333);
   // Write as another user, because root can read every folder. Use a relative path, because that user may not be able
   // to traverse the full one.
   process.chdir(dir.path);
   if (isRoot) process.seteuid?.(NOBODY);
   try {
-    await writeNewFile('file', chunks('a'));
+    await writeNewFile('file', streamChunks('a'));
   } finally {
     if (isRoot) process.seteuid?.(0);
-    process.chdir(before);
+    process.chdir(originalCwd);
     await chmod(dir.path, 0o700);
   }
   assert.equal(await readFile(path.join(dir.path, 'file'), 'utf8'), 'a');

@@ -2,7 +2,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { refuseFile } from './errors.ts';
 
-const PRIVATE = 0o600;
+const PRIVATE_MODE = 0o600;
 
 /**
  * Streams content into a new private file through `FILE.part`. A failure leaves neither file behind.
@@ -13,13 +13,13 @@ export async function writeNewFile(file: string, content: AsyncIterable<Uint8Arr
   const draft = `${file}.part`;
   // Reserve both names first, because `replaceFile` would overwrite existing files.
   const reserve = (name: string): Promise<void> =>
-    writeFile(name, '', { flag: 'wx', mode: PRIVATE }).catch(refuseFile(file, 'cannot be created'));
+    writeFile(name, '', { flag: 'wx', mode: PRIVATE_MODE }).catch(refuseFile(file, 'cannot be created'));
   await reserve(file);
   try {
     await reserve(draft);
-    await replaceFile(file, content, { mode: PRIVATE, draft });
-  } catch (thrown) {
+    await replaceFile(file, content, { mode: PRIVATE_MODE, draft });
+  } catch (error) {
     await rm(file, { force: true });
-    throw thrown;
+    throw error;
   }
 }

@@ -12,8 +12,8 @@ export const REVIEW_OPTIONS = {
 } as const;
 
 /** The commands that can give a pillar a new secret. */
-const WRITE_SECRETS: readonly string[] = ['pillar create', 'pillar replace', 'pillar set'];
-const FOR_GIT = {
+const SECRET_WRITING_COMMANDS: readonly string[] = ['pillar create', 'pillar replace', 'pillar set'];
+const FOR_GIT_OPTION = {
   'for-git': { help: 'propose a new secret for a pull request, without asking for approval' },
 };
 
@@ -23,7 +23,7 @@ const FOR_GIT = {
  */
 export function withReview(command: Command): Command {
   if (!callsOf(command).some((name) => REVIEWABLE.has(name))) return command;
-  const forGit = WRITE_SECRETS.includes(command.path.join(' ')) && FOR_GIT;
+  const forGit = SECRET_WRITING_COMMANDS.includes(command.path.join(' ')) && FOR_GIT_OPTION;
   return { ...command, options: { ...command.options, ...forGit, ...REVIEW_OPTIONS } };
 }
 
@@ -32,52 +32,54 @@ export function withReview(command: Command): Command {
  * @throws ColonnadeError `misconfigured`
  */
 export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode | undefined {
-  const way = (['for-git', 'propose', 'emergency'] as const).find((name) => options[name] === true);
-  if (way !== 'emergency' && options.emergency === true)
-    throw usageError(`use either --${way} or --emergency, not both`);
+  const mode = (['for-git', 'propose', 'emergency'] as const).find((name) => options[name] === true);
+  if (mode !== 'emergency' && options.emergency === true)
+    throw usageError(`use either --${mode} or --emergency, not both`);
   // `apply` takes its reason from the commit.
   const hasReason = String(options.reason ?? '').trim() !== '' || path.join(' ') === 'apply';
-  if (way !== undefined && !hasReason) throw usageError(`--${way} needs --reason`);
-  return way === 'for-git' ? 'git' : way;
+  if (mode !== undefined && !hasReason) throw usageError(`--${mode} needs --reason`);
+  return mode === 'for-git' ? 'git' : mode;
 }
 
 /**
- * @param lacking a permission that applying the proposal needs, and that its author doesn't have
+ * @param missingPermission a permission that applying the proposal needs, and that its author doesn't have
  * @returns the exit code
  */
 export async function tellProposed(
   { out, json }: Session,
   { proposal }: ProposalCreated,
-  lacking?: string,
+  missingPermission?: string,
 ): Promise<number> {
   const { id, protections, sealed, for_git: isForGit } = proposal;
   const state = isForGit ? 'holds the secret until the files are applied' : 'is pending';
   if (json) await out.json(proposal);
   else await out.line(escapeLine(`Nothing was written. Proposal ${id} ${state}.`));
-  if (!isForGit) tellNextStep(out, { id, protections }, lacking);
-  if (sealed !== undefined) tellSealed(out, sealed, isForGit ? 'Set' : 'Or set');
+  if (!isForGit) printNextStep(out, { id, protections }, missingPermission);
+  if (sealed !== undefined) printSealedLines(out, sealed, isForGit ? 'Set' : 'Or set');
   return EXIT.proposed;
 }
 
-function tellNextStep(
+function printNextStep(
   out: Session['out'],
   { id, protections }: Pick<ProposalView, 'id' | 'protections'>,
-  lacking: string | undefined,
+  missingPermission: string | undefined,
 ): void {
   const approve = `An approver of ${protections.join(' and of ')} runs: colonnade proposal approve ${id}`;
   const apply = `colonnade proposal apply ${id}`;
-  if (lacking === undefined)
+  if (missingPermission === undefined)
     out.note(
       protections.length === 0 ? `It needs no approval. To apply it, run: ${apply}` : `${approve} --apply`,
     );
   else {
     if (protections.length > 0) out.note(approve);
-    out.note(`${protections.length > 0 ? 'Then someone' : 'Someone'} with ${lacking} runs: ${apply}`);
+    out.note(
+      `${protections.length > 0 ? 'Then someone' : 'Someone'} with ${missingPermission} runs: ${apply}`,
+    );
   }
 }
 
 /** Prints the lines with which a repository's files can take the proposed secrets. */
-function tellSealed(
+function printSealedLines(
   out: Session['out'],
   { name, fields }: NonNullable<ProposalView['sealed']>,
   verb: string,
@@ -86,9 +88,9 @@ function tellSealed(
     const keys = parsePath(path);
     const key = keys.at(-1);
     const label = key === undefined ? name : String(readKey(key));
-    const shown = /^[\w.-]+$/u.test(label) ? label : JSON.stringify(label);
+    const yamlKey = /^[\w.-]+$/u.test(label) ? label : JSON.stringify(label);
     out.note(`${verb} ${showPath(keys, name)} through git, with this line in its file:`);
-    out.note(`  ${/^\d+$/u.test(shown) ? '' : `${shown}: `}!sealed ${id}`);
+    out.note(`  ${/^\d+$/u.test(yamlKey) ? '' : `${yamlKey}: `}!sealed ${id}`);
   }
 }
 

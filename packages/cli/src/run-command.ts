@@ -11,7 +11,7 @@ import { confirmationOf } from './terminal/confirmations.ts';
 import { kindOf, namesOf } from './terminal/names.ts';
 import { nextStepOf } from './terminal/next-steps.ts';
 
-const MISSING: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
+const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 
 /**
  * Runs a command, and adds a "did you mean" hint to errors about names that don't exist.
@@ -19,22 +19,22 @@ const MISSING: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_m
  */
 export async function runCommand(session: Session, parsed: Parsed): Promise<unknown> {
   try {
-    const given = await withMasters(session, parsed);
-    const confirmation = confirmationOf(parsed.command, given);
-    const nextStep = nextStepOf(parsed.command, given, session.chosen);
-    return await parsed.command.run({ ...session, confirmation, nextStep }, given);
-  } catch (thrown) {
-    if (thrown instanceof ProposalCreated) return await tellProposed(session, thrown);
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    const { code, field } = thrown;
-    const isOfCollection = code === 'unprocessable' && /collection|parent/u.test(field ?? '');
-    const isMissing = MISSING.includes(code) || isOfCollection;
+    const input = await withMasters(session, parsed);
+    const confirmation = confirmationOf(parsed.command, input);
+    const nextStep = nextStepOf(parsed.command, input, session.chosen);
+    return await parsed.command.run({ ...session, confirmation, nextStep }, input);
+  } catch (error) {
+    if (error instanceof ProposalCreated) return await tellProposed(session, error);
+    if (!(error instanceof ColonnadeError)) throw error;
+    const { code, field } = error;
+    const isCollectionError = code === 'unprocessable' && /collection|parent/u.test(field ?? '');
+    const isMissing = NOT_FOUND_CODES.includes(code) || isCollectionError;
     const hint =
-      isMissing && !(thrown instanceof NotFoundWithHint)
-        ? await hintFor(session, parsed, isOfCollection ? 'collection' : undefined)
+      isMissing && !(error instanceof NotFoundWithHint)
+        ? await findNameHint(session, parsed, isCollectionError ? 'collection' : undefined)
         : undefined;
-    if (hint !== undefined) thrown.message += `; ${hint}`;
-    throw thrown;
+    if (hint !== undefined) error.message += `; ${hint}`;
+    throw error;
   } finally {
     await tellEmergencies(session);
   }
@@ -42,28 +42,28 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
 
 /**
  * Returns undefined if every name exists or there is no close match.
- * @param only the kind of object that is missing, if the error says so
+ * @param missingKind the kind of object that is missing, if the error says so
  */
-async function hintFor(
+async function findNameHint(
   session: Session,
   { command, given }: Parsed,
-  only?: string,
+  missingKind?: string,
 ): Promise<string | undefined> {
   const commands = await loadCommands();
   const fields = { ...given.options, ...given.args };
   const master = typeof fields.master === 'string' ? fields.master : undefined;
   for (const [field, value] of Object.entries(fields)) {
     const kind = kindOf(command, field);
-    if (only !== undefined && kind !== only) continue;
-    const words = [value].flat().filter((one) => typeof one === 'string');
+    if (missingKind !== undefined && kind !== missingKind) continue;
+    const words = [value].flat().filter((entry) => typeof entry === 'string');
     for (const word of words.slice(0, 3)) {
       const find = (start: string) => namesOf(session.api, commands, kind, { start, master });
-      const longer = await find(word);
-      if (longer.includes(word)) continue;
+      const prefixMatches = await find(word);
+      if (prefixMatches.includes(word)) continue;
       const id = kind === 'collection' ? await findCollectionNamed(session, word) : undefined;
       if (id !== undefined) return `the collection named "${word}" has the ID ${id}`;
-      const near = closest(word, longer) ?? closest(word, await find(word.slice(0, 1)));
-      if (near !== undefined) return `did you mean ${near}?`;
+      const suggestion = closest(word, prefixMatches) ?? closest(word, await find(word.slice(0, 1)));
+      if (suggestion !== undefined) return `did you mean ${suggestion}?`;
     }
   }
   return undefined;
@@ -76,5 +76,5 @@ async function findCollectionNamed(session: Session, name: string): Promise<stri
     .api()
     .call('GET /collections', { query })
     .catch(() => undefined);
-  return page?.items.find((one) => one.name === name)?.id;
+  return page?.items.find((collection) => collection.name === name)?.id;
 }

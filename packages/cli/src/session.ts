@@ -27,9 +27,9 @@ export type Session = {
   /** The outcomes of the writes to pillars that have not been shown yet. Only a person gets any. */
   readonly outcomes: Value[];
   /** Describes this command's write, given the response. */
-  readonly confirmation?: ((answer: ValueObject) => string) | undefined;
+  readonly confirmation?: ((response: ValueObject) => string) | undefined;
   /** Suggests the command to run after this one's write, given the response. */
-  readonly nextStep?: (answer: ValueObject) => string | undefined;
+  readonly nextStep?: (response: ValueObject) => string | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
   /** Returns a copy of the session that uses this reason for writes, unless the user gave one. */
@@ -38,7 +38,7 @@ export type Session = {
    * Connects to NATS as the `operator` user.
    * @throws ColonnadeError `misconfigured` | `bus_unavailable`
    */
-  inspector(limitMs?: number): Promise<Inspector>;
+  inspector(timeoutMs?: number): Promise<Inspector>;
 };
 
 /**
@@ -61,28 +61,28 @@ export function createSession(
   emergencies: string[] = [],
   outcomes: Value[] = [],
 ): Session {
-  const chosen = { profile: options.profile, url: options.url };
+  const selection = { profile: options.profile, url: options.url };
   let api: Api | undefined;
   const out = createOutput({ csv: options.csv });
-  const isForPerson = out.isTerminal && !options.json && !options.csv;
+  const isHumanReadable = out.isTerminal && !options.json && !options.csv;
   return {
     out,
-    isForPerson,
+    isForPerson: isHumanReadable,
     outcomes,
     json: options.json,
     signal,
     env,
-    chosen,
+    chosen: selection,
     csv: options.csv ?? false,
     review: options.review,
     emergencies,
     api() {
       if (api !== undefined) return api;
-      const { url, token, caFile, otherUrls } = apiSettings(env, chosen);
+      const { url, token, caFile, otherUrls } = apiSettings(env, selection);
       trustAuthority(caFile);
       const { reason, review } = options;
       const onEmergency = (id: string) => emergencies.push(id);
-      const onOutcome = isForPerson ? (outcome: Value) => outcomes.push(outcome) : undefined;
+      const onOutcome = isHumanReadable ? (outcome: Value) => outcomes.push(outcome) : undefined;
       api = createApi(url, token, {
         signal,
         timeoutMs: TIMEOUT_MS,
@@ -97,8 +97,8 @@ export function createSession(
     },
     withReason: (reason) =>
       createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes),
-    async inspector(limitMs) {
-      const { url, ...credentials } = busSettings(env, chosen);
+    async inspector(timeoutMs) {
+      const { url, ...credentials } = busSettings(env, selection);
       const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);
       // Import lazily, because most commands don't need a NATS client.
       const { connectInspector } = await import('@colonnade/bus');
@@ -107,7 +107,7 @@ export function createSession(
         ...credentials,
         name: 'colonnade',
         logger: { info: () => {}, warn, error: () => {} },
-        ...(limitMs && { limitMs }),
+        ...(timeoutMs && { limitMs: timeoutMs }),
       });
     },
   };
@@ -121,8 +121,8 @@ export function trustAuthority(file: string | undefined): void {
   if (file === undefined) return;
   try {
     tls.setDefaultCACertificates([...tls.getCACertificates('default'), readFileSync(file, 'utf8')]);
-  } catch (thrown) {
-    const why = thrown instanceof Error ? thrown.message : String(thrown);
-    throw usageError(`the CA file ${file} cannot be used: ${why}`);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw usageError(`the CA file ${file} cannot be used: ${reason}`);
   }
 }

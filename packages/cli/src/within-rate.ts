@@ -6,8 +6,8 @@ import type { Session } from './session.ts';
 export async function withinRate<T>(session: Session, send: () => Promise<T>): Promise<T> {
   try {
     return await send();
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited') throw thrown;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.code !== 'rate_limited') throw error;
     await sleep(1000, undefined, { signal: session.signal });
     return await withinRate(session, send);
   }

@@ -13,55 +13,55 @@ import { type Cli, privateFile } from './support.ts';
 const HOSTS = ['a', 'b', 'c', 'd'].map((letter) => `edge-${letter}`);
 
 /** Needs the master `salt`. It enables reviews, so it must run last. */
-export function testAnswers(world: () => { cli: Cli; stack: TestStack }): void {
-  async function say(line: string, { code = 0, user = '' } = {}): Promise<string> {
-    const { env, dir } = world().cli;
+export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): void {
+  async function runOnTerminal(line: string, { code = 0, user = '' } = {}): Promise<string> {
+    const { env, dir } = getContext().cli;
     const token = user === '' ? {} : { COLONNADE_TOKEN_FILE: path.join(dir, user, 'token') };
-    const ended = await runAsOnTerminal(splitWords(line), { env: { ...env, ...token }, cwd: dir });
-    assert.equal(ended.code, code, ended.output);
-    return stripVTControlCharacters(ended.output);
+    const result = await runAsOnTerminal(splitWords(line), { env: { ...env, ...token }, cwd: dir });
+    assert.equal(result.code, code, result.output);
+    return stripVTControlCharacters(result.output);
   }
-  const pipe = async (line: string) => (await world().cli.pipe(splitWords(line))).stdout;
+  const pipe = async (line: string) => (await getContext().cli.pipe(splitWords(line))).stdout;
 
   before(async () => {
-    const write = writeEstate(world().stack.api);
+    const write = writeEstate(getContext().stack.api);
     await write.collection('edge');
-    await say('collection create cdn --parent edge');
+    await runOnTerminal('collection create cdn --parent edge');
     for (const id of HOSTS) await write.minion('salt', id, ['cdn']);
-    await say('token create scoped --scope editor:collections=edge --save scoped');
-    await say('token create editor --role editor --save editor');
+    await runOnTerminal('token create scoped --scope editor:collections=edge --save scoped');
+    await runOnTerminal('token create editor --role editor --save editor');
   });
 
   test('a write answers in one line, and a script still gets the record', async () => {
     assert.equal(
-      await say(`pillar create squid --collection edge --value '{"workers":16,"ttl":5}'`),
+      await runOnTerminal(`pillar create squid --collection edge --value '{"workers":16,"ttl":5}'`),
       'Created squid = {"workers": 16, "ttl": 5} in edge, for all 4 of cdn\n',
     );
     const set = 'pillar set squid --collection edge --field workers --value';
-    assert.equal(await say(`${set} 32`), 'squid:workers 16 -> 32 in edge, for all 4 of cdn\n');
-    assert.equal(await say(`${set} 32`), 'squid is unchanged in edge; no minion is affected\n');
+    assert.equal(await runOnTerminal(`${set} 32`), 'squid:workers 16 -> 32 in edge, for all 4 of cdn\n');
+    assert.equal(await runOnTerminal(`${set} 32`), 'squid is unchanged in edge; no minion is affected\n');
     assert.match(await pipe(`${set} 8`), /^pid +\S{36}\nname +squid\n[\s\S]*\netag +\S+\n$/u);
-    assert.doesNotMatch(await say(`${set} 16 --json`), /outcome/u);
+    assert.doesNotMatch(await runOnTerminal(`${set} 16 --json`), /outcome/u);
     assert.equal(
-      await say('pillar create tmp --collection cdn --value 1'),
+      await runOnTerminal('pillar create tmp --collection cdn --value 1'),
       'Created tmp = 1 in cdn, for 4 minions\n',
     );
     assert.equal(
-      await say('pillar delete tmp --collection cdn --yes'),
+      await runOnTerminal('pillar delete tmp --collection cdn --yes'),
       'Deleted tmp from cdn, for 4 minions\n',
     );
   });
 
   test('only a request that asks gets an outcome, which never repeats a value that became secret', async () => {
-    const { api } = world().stack;
+    const { api } = getContext().stack;
     const body = { tgt_type: 'root', name: 'quiet', value: { pin: 'hunter2' } };
-    const made = await api.call('POST', '/pillars', body);
-    assert.doesNotMatch(orderedText(made.value ?? null), /outcome/u);
+    const created = await api.call('POST', '/pillars', body);
+    assert.doesNotMatch(orderedText(created.value ?? null), /outcome/u);
     const sealed = await api.call(
       'PUT',
-      `${made.headers.get('location')}/outline`,
+      `${created.headers.get('location')}/outline`,
       { outline: { pin: { '!secret': 'hunter2' } } },
-      { 'if-match': made.headers.get('etag') ?? '', prefer: 'return=representation, outcome' },
+      { 'if-match': created.headers.get('etag') ?? '', prefer: 'return=representation, outcome' },
     );
     assert.equal(sealed.headers.get('preference-applied'), 'outcome');
     assert.match(orderedText(sealed.value ?? null), /"outcome":.*"path":"quiet:pin"/u);
@@ -69,153 +69,174 @@ export function testAnswers(world: () => { cli: Cli; stack: TestStack }): void {
   });
 
   test('a write warns if its new value loses for every minion, but not if it only equals the inherited one', async () => {
-    await say(`pillar create colonnade_merge --collection edge --value '{"squid":"deep"}'`);
+    await runOnTerminal(`pillar create colonnade_merge --collection edge --value '{"squid":"deep"}'`);
     assert.doesNotMatch(
-      await say(`pillar create squid --collection cdn --value '{"workers":16}'`),
+      await runOnTerminal(`pillar create squid --collection cdn --value '{"workers":16}'`),
       /warning/u,
     );
     assert.equal(
-      await say('pillar set squid --collection edge --field workers --value 64'),
+      await runOnTerminal('pillar set squid --collection edge --field workers --value 64'),
       'squid:workers 16 -> 64 in edge; no minion is affected\n' +
         'warning: squid:workers in collection edge has no effect on its 4 minions, because collection cdn wins\n',
     );
-    assert.doesNotMatch(await say('pillar set squid --collection edge --field ttl --value 6'), /warning/u);
+    assert.doesNotMatch(
+      await runOnTerminal('pillar set squid --collection edge --field ttl --value 6'),
+      /warning/u,
+    );
   });
 
   test('explain shows plain pillars and outlines alike, with pids only on request', async () => {
-    await say('pillar create via --minion edge-a --ref squid:ttl');
-    const shown = await say('explain edge-a');
-    assert.match(shown, /^squid:workers +16 +collection cdn\nsquid:ttl +6 +collection edge$/mu);
-    assert.match(shown, /^via +6 +minion edge-a, from squid:ttl in collection edge$/mu);
-    assert.doesNotMatch(shown, /[\da-f-]{36}/u);
-    assert.match(await say('explain edge-a --name via --layers'), /won {2}minion edge-a {2}[\da-f-]{36} /u);
+    await runOnTerminal('pillar create via --minion edge-a --ref squid:ttl');
+    const output = await runOnTerminal('explain edge-a');
+    assert.match(output, /^squid:workers +16 +collection cdn\nsquid:ttl +6 +collection edge$/mu);
+    assert.match(output, /^via +6 +minion edge-a, from squid:ttl in collection edge$/mu);
+    assert.doesNotMatch(output, /[\da-f-]{36}/u);
+    assert.match(
+      await runOnTerminal('explain edge-a --name via --layers'),
+      /won {2}minion edge-a {2}[\da-f-]{36} /u,
+    );
   });
 
   test('--master is needed only if several masters have the minion', async () => {
     assert.match(
-      await say('pillar move via --minion edge-a --to-minion edge-b'),
+      await runOnTerminal('pillar move via --minion edge-a --to-minion edge-b'),
       /^Moved via from minion edge-a to minion edge-b, for 2 minions/u,
     );
     await waitFor('the audit record of the move', async () =>
-      /200 +moved via from edge-a to edge-b$/mu.test(await say('audit list --name via --kind change')),
+      /200 +moved via from edge-a to edge-b$/mu.test(
+        await runOnTerminal('audit list --name via --kind change'),
+      ),
     );
-    await world().stack.addMaster('spare');
-    await writeEstate(world().stack.api).minion('spare', 'edge-b', []);
+    await getContext().stack.addMaster('spare');
+    await writeEstate(getContext().stack.api).minion('spare', 'edge-b', []);
     assert.match(
-      await say('pillar get via --minion edge-b', { code: 2 }),
+      await runOnTerminal('pillar get via --minion edge-b', { code: 2 }),
       /add --master salt or --master spare/u,
     );
-    assert.match(await say('pillar get via --minion nobody', { code: 2 }), /no master has a minion nobody/u);
-    assert.match(await say('pillar get via --minion edgea', { code: 2 }), /did you mean edge-a\?/u);
+    assert.match(
+      await runOnTerminal('pillar get via --minion nobody', { code: 2 }),
+      /no master has a minion nobody/u,
+    );
+    assert.match(await runOnTerminal('pillar get via --minion edgea', { code: 2 }), /did you mean edge-a\?/u);
   });
 
   test('the audit log names the environment of a pillar that could not be created', async () => {
-    await say('pillar create staged --env dev --value 1', { code: 4, user: 'scoped' });
+    await runOnTerminal('pillar create staged --env dev --value 1', { code: 4, user: 'scoped' });
     await waitFor('the audit record of the refusal', async () =>
-      /403 +was not allowed to create staged in environment dev/u.test(await say('audit list --name staged')),
+      /403 +was not allowed to create staged in environment dev/u.test(
+        await runOnTerminal('audit list --name staged'),
+      ),
     );
   });
 
   test('exposure and task create need MASTER/ID only if several masters have the minion', async () => {
-    await privateFile(world().cli.dir, 'job.yaml', 'type: object');
-    await say('template create job --schema job.yaml');
-    assert.match(await say('exposure --minion edge-a'), /^This list is for salt\/edge-a\.$/mu);
+    await privateFile(getContext().cli.dir, 'job.yaml', 'type: object');
+    await runOnTerminal('template create job --schema job.yaml');
+    assert.match(await runOnTerminal('exposure --minion edge-a'), /^This list is for salt\/edge-a\.$/mu);
     assert.match(
-      await say('task create job --minion edge-a --minion spare/edge-b'),
+      await runOnTerminal('task create job --minion edge-a --minion spare/edge-b'),
       /^Created task \S+ from template job$/mu,
     );
     for (const command of ['exposure', 'task create job'])
-      for (const [minion, says] of [
+      for (const [minion, expected] of [
         ['edge-b', /use --minion salt\/edge-b or --minion spare\/edge-b/u],
         ['nobody', /no master has a minion nobody.*use --minion MASTER\/nobody/u],
         ['salt/', /neither ID nor MASTER\/ID/u],
       ] as const)
-        assert.match(await say(`${command} --minion ${minion}`, { code: 2 }), says);
+        assert.match(await runOnTerminal(`${command} --minion ${minion}`, { code: 2 }), expected);
   });
 
   test('an error gives the cause and the next step before the request', async () => {
-    await world().cli.pipe(splitWords('pillar create pin --collection edge --secret'), { stdin: 'hunter2' });
-    const refused = await say('pillar move pin --collection edge --to-base', { code: 4, user: 'editor' });
+    await getContext().cli.pipe(splitWords('pillar create pin --collection edge --secret'), {
+      stdin: 'hunter2',
+    });
+    const refused = await runOnTerminal('pillar move pin --collection edge --to-base', {
+      code: 4,
+      user: 'editor',
+    });
     const [cause = '', advice = '', request = ''] = refused.split('\n');
     assert.match(cause, /^colonnade: this needs the permission secret:reveal /u);
     assert.doesNotMatch(cause, /other targets/u);
     assert.match(advice, /^ {2}to do: /u);
     assert.match(request, /^ {2}request: POST \/pillars\/\S+\/move, 403 forbidden, urn:uuid:\S+$/u);
     assert.match(
-      await say('collection get edg', { code: 3 }),
+      await runOnTerminal('collection get edg', { code: 3 }),
       /^colonnade: there is no .*did you mean edge\?\n[\s\S]*request: GET/u,
     );
   });
 
   test('a list has one row for a per-minion recipe, but a script gets every value', async () => {
-    await privateFile(world().cli.dir, 'each.yaml', 'key: !generate {type: password, per: minion}');
-    await say('pillar create each --collection cdn --value-file each.yaml');
+    await privateFile(getContext().cli.dir, 'each.yaml', 'key: !generate {type: password, per: minion}');
+    await runOnTerminal('pillar create each --collection cdn --value-file each.yaml');
     await waitFor(
       'the values',
       async () => ((await pipe('pillar list')).match(/generated\//gu) ?? []).length >= 4,
     );
-    const list = await say('pillar list');
+    const list = await runOnTerminal('pillar list');
     assert.doesNotMatch(list, / generated\//u);
     assert.match(list, / each [\s\S]*not shown: \d+ values generated for single minions/u);
-    assert.match(await say('pillar list --minion edge-a'), / generated\//u);
+    assert.match(await runOnTerminal('pillar list --minion edge-a'), / generated\//u);
   });
 
   test('the preview of an import names a collection, even if only memberships change', async () => {
-    await say('collection create extra');
-    await say('pillar create flag --collection extra --value 1');
+    await runOnTerminal('collection create extra');
+    await runOnTerminal('pillar create flag --collection extra --value 1');
     const records = HOSTS.map((id) => ({
       kind: 'minion',
       master: 'salt',
       id,
       collections: ['cdn', 'extra'],
     }));
-    await privateFile(world().cli.dir, 'members.json', JSON.stringify(records));
+    await privateFile(getContext().cli.dir, 'members.json', JSON.stringify(records));
     assert.match(
-      await say('import members.json --dry-run --effects'),
+      await runOnTerminal('import members.json --dry-run --effects'),
       /\+ flag +1 +all 4 of (?:cdn|extra)\n/u,
     );
     assert.doesNotMatch(await pipe('import members.json --dry-run --effects --json'), /outcome/u);
   });
 
   test('a write warns of the repository that owns the pillar, and a scoped role learns nothing else', async () => {
-    await say('review enable');
-    await say('repository create infra --collection edge');
+    await runOnTerminal('review enable');
+    await runOnTerminal('repository create infra --collection edge');
     assert.match(
-      await say('pillar set squid --collection cdn --field workers --value 2'),
+      await runOnTerminal('pillar set squid --collection cdn --field workers --value 2'),
       /\nwarning: the repository infra owns squid, .*colonnade pull/u,
     );
-    assert.doesNotMatch(await say('pillar set flag --collection extra --value 2'), /repository/u);
+    assert.doesNotMatch(await runOnTerminal('pillar set flag --collection extra --value 2'), /repository/u);
     assert.match(
-      await say('pillar set squid --collection edge --field workers --value 3', { user: 'scoped' }),
+      await runOnTerminal('pillar set squid --collection edge --field workers --value 3', { user: 'scoped' }),
       /^squid:workers 64 -> 3 in edge\nwarning: a repository owns squid, .*\n$/u,
     );
   });
 
   test('a refusal by an enum lists the allowed values', async () => {
-    const { dir } = world().cli;
+    const { dir } = getContext().cli;
     await privateFile(dir, 'int.yaml', 'properties: {tabs: {type: int}}');
     await privateFile(dir, 'enum.yaml', 'enum: [low, high]');
     assert.match(
-      await say('schema set tier --base --schema int.yaml', { code: 7 }),
+      await runOnTerminal('schema set tier --base --schema int.yaml', { code: 7 }),
       /tabs\/type: must be one of "array", "boolean", "integer"/u,
     );
-    await say('schema set tier --base --schema enum.yaml');
+    await runOnTerminal('schema set tier --base --schema enum.yaml');
     assert.match(
-      await say('pillar create tier --base --value medium', { code: 7 }),
+      await runOnTerminal('pillar create tier --base --value medium', { code: 7 }),
       /tier must be one of "low", "high"/u,
     );
   });
 
   test('an approval names the author and the reason in a sentence, and a script gets them as fields', async () => {
-    await say('token create lead --role viewer --save lead');
-    await say('protection set guarded --collection extra --approver lead');
-    const proposed = await say('pillar create gate --collection extra --value 1 --propose --reason Why', {
-      code: 9,
-    });
+    await runOnTerminal('token create lead --role viewer --save lead');
+    await runOnTerminal('protection set guarded --collection extra --approver lead');
+    const proposed = await runOnTerminal(
+      'pillar create gate --collection extra --value 1 --propose --reason Why',
+      {
+        code: 9,
+      },
+    );
     const [, id] = /Proposal (\S+) is pending/u.exec(proposed) ?? [];
     assert.match(await pipe(`proposal get ${id}`), /^id +\S+\nstate +open until /u);
     assert.match(
-      await say(`proposal approve ${id} --yes`, { user: 'lead' }),
+      await runOnTerminal(`proposal approve ${id} --yes`, { user: 'lead' }),
       /^bootstrap-admin proposed this at \S+: Why\nProposal \S+ is open until \S+\.\nChanges\n/u,
     );
   });

@@ -21,7 +21,7 @@ const COUNT = 30;
 const ROTATED = '2026-01-31T12-00-00.000';
 
 /** Event `e7` has sequence 7. Every third event is a `get`, and the others are a `create` with a body. */
-function eventOf(seq: number): string {
+function buildEvent(seq: number): string {
   const verb = seq % 3 === 0 ? 'get' : 'create';
   const time = `2026-01-31T12:00:${String(seq).padStart(2, '0')}.000000Z`;
   const event = {
@@ -48,7 +48,7 @@ async function writeLog(log: string): Promise<{ gz: string }> {
   const names = namesOf(log);
   await mkdir(names.dir, { recursive: true });
   const rotated = names.rotatedAt(ROTATED);
-  const part = { head: CHAIN_START, seq: 0, previous: '' };
+  const chain = { head: CHAIN_START, seq: 0, previous: '' };
   for (const [file, last] of [
     [rotated, 20],
     [log, COUNT],
@@ -56,25 +56,25 @@ async function writeLog(log: string): Promise<{ gz: string }> {
     const header = {
       format: JOURNAL_FORMAT,
       stream: 'made',
-      seq: part.seq,
+      seq: chain.seq,
       stored_at_ns: '0',
-      head: part.head,
+      head: chain.head,
       inode: '1:1',
-      previous: part.previous,
+      previous: chain.previous,
     };
     let journal = formatHeader(header);
     let text = '';
-    while (part.seq < last) {
-      part.seq += 1;
-      const line = eventOf(part.seq);
+    while (chain.seq < last) {
+      chain.seq += 1;
+      const line = buildEvent(chain.seq);
       text += `${line}\n`;
-      const record = { kind: 'e', seq: part.seq, storedAtNs: BigInt(part.seq) } as const;
-      part.head = nextHead(part.head, record, Buffer.from(line));
-      journal += formatRecord({ ...record, end: Buffer.byteLength(text), head: part.head });
+      const record = { kind: 'e', seq: chain.seq, storedAtNs: BigInt(chain.seq) } as const;
+      chain.head = nextHead(chain.head, record, Buffer.from(line));
+      journal += formatRecord({ ...record, end: Buffer.byteLength(text), head: chain.head });
     }
     await writeFile(file, text);
     await writeFile(names.journalOf(file), journal);
-    part.previous = path.basename(names.journalOf(file));
+    chain.previous = path.basename(names.journalOf(file));
   }
   await writeFile(`${rotated}.gz`, gzipSync(await readFile(rotated)));
   await rm(rotated);
@@ -84,25 +84,25 @@ async function writeLog(log: string): Promise<{ gz: string }> {
 const ids = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => `e${from + i}`);
 
 describe('colonnade audit with rotated and compressed files', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
   let config: string;
   let log: string;
   before(async () => {
-    cli = owned.use(await bundledCli());
-    webhook = owned.use(await startWebhook());
+    cli = resources.use(await bundledCli());
+    webhook = resources.use(await startWebhook());
     config = await writeKubeconfig(cli.dir, { server: webhook.url });
     log = path.join(cli.dir, 'log', 'audit.log');
     await writeLog(log);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   const replay = async (args: readonly string[], env: Record<string, string> = {}, from = log) => {
     webhook.taken.length = 0;
     const command = ['audit', 'replay', '--log', from, '--webhook-config', config, '--qps', '1000', '--json'];
-    const ended = await cli.pipe([...command, ...args], { env });
-    return { ...ended, result: ended.stdout === '' ? {} : (JSON.parse(ended.stdout) as object) };
+    const result = await cli.pipe([...command, ...args], { env });
+    return { ...result, result: result.stdout === '' ? {} : (JSON.parse(result.stdout) as object) };
   };
 
   test('find shows both users of an impersonated request', { skip }, async () => {
@@ -131,23 +131,23 @@ describe('colonnade audit with rotated and compressed files', () => {
   });
 
   test('replay reports a partly missing range and fails', async () => {
-    for (const [args, said, sent] of [
+    for (const [args, expectedMessage, expectedSent] of [
       [['--from-seq', '999999'], /sequences 999999 to 999999 are not/u, 0],
       [['--from-seq', '29', '--to-seq', '40'], /sequences 31 to 40 are not/u, 2],
     ] as const) {
       const { code, stderr } = await replay(args);
-      assert.deepEqual([code, webhook.ids().length], [8, sent], stderr);
-      assert.match(stderr, said);
+      assert.deepEqual([code, webhook.ids().length], [8, expectedSent], stderr);
+      assert.match(stderr, expectedMessage);
     }
-    const gone = path.join(cli.dir, 'gone', 'audit.log');
-    await rm((await writeLog(gone)).gz);
-    const { code, stderr } = await replay(['--from-seq', '1', '--to-seq', '20'], {}, gone);
+    const missingLog = path.join(cli.dir, 'gone', 'audit.log');
+    await rm((await writeLog(missingLog)).gz);
+    const { code, stderr } = await replay(['--from-seq', '1', '--to-seq', '20'], {}, missingLog);
     assert.equal(code, 8);
     assert.match(stderr, /sequences 1 to 20 are not/u);
   });
 
   test('replay counts the records that the webhook rejects, even if that is all of them', async (t) => {
-    webhook.behave((sent, response) => void (sent.length > 0 && response.writeHead(422).end()));
+    webhook.behave((batch, response) => void (batch.length > 0 && response.writeHead(422).end()));
     t.after(() => webhook.behave(undefined));
     const { code, stdout, stderr } = await replay(['--from-seq', '1', '--to-seq', '4', '--tries', '1']);
     assert.equal(code, 8, stderr);
@@ -180,24 +180,24 @@ describe('colonnade audit with rotated and compressed files', () => {
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- {level: None, verbs: [get]}\n- {level: Metadata}\n',
     );
     // e12 is a get, but its colonnade/floor annotation keeps the policy from dropping it.
-    const wanted = ['e10', 'e11', 'e12', 'e13', 'e14'];
+    const expectedIds = ['e10', 'e11', 'e12', 'e13', 'e14'];
     for (const [args, env] of [
       [['--policy', policy], {}],
       [[], { AUDIT_WEBHOOK_POLICY_FILE: policy }],
     ] as const) {
       const { result, code } = await replay(['--from-seq', '9', '--to-seq', '15', ...args], env);
       assert.equal(code, 0);
-      assert.deepEqual(webhook.ids(), wanted);
+      assert.deepEqual(webhook.ids(), expectedIds);
       assert.ok(webhook.taken.every((event) => (event as { level: string }).level === 'Metadata'));
       assert.ok(webhook.taken.every((event) => !('requestObject' in (event as object))));
       assert.equal((result as { filtered: number }).filtered, 2);
     }
-    const bad = await privateFile(
+    const badPolicy = await privateFile(
       cli.dir,
       'bad.yaml',
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: []\n',
     );
-    for (const file of [bad, path.join(cli.dir, 'none.yaml')]) {
+    for (const file of [badPolicy, path.join(cli.dir, 'none.yaml')]) {
       const { code, stderr } = await replay(['--policy', file]);
       assert.equal(code, 2);
       assert.ok(stderr.includes(file), stderr);
@@ -206,40 +206,40 @@ describe('colonnade audit with rotated and compressed files', () => {
   });
 
   test('every command reports a truncated compressed file instead of treating it as complete', async () => {
-    const cut = path.join(cli.dir, 'cut', 'audit.log');
-    const { gz } = await writeLog(cut);
+    const truncatedLog = path.join(cli.dir, 'cut', 'audit.log');
+    const { gz } = await writeLog(truncatedLog);
     const bytes = await readFile(gz);
     await writeFile(gz, bytes.subarray(0, bytes.length / 2));
     const name = path.basename(gz, '.gz');
-    const verified = await cli.pipe(['audit', 'verify', '--log', cut, '--offline', '--json']);
+    const verified = await cli.pipe(['audit', 'verify', '--log', truncatedLog, '--offline', '--json']);
     assert.equal(verified.code, 8, verified.stderr);
     const { fault } = JSON.parse(verified.stdout) as { fault: { what: string; file: string } };
     assert.deepEqual([fault.what, fault.file], ['file_unreadable', name]);
-    for (const ended of [
-      await cli.pipe(['audit', 'find', '--log', cut, '--verb', 'create']),
-      await cli.pipe(['audit', 'tail', '--log', cut, '--lines', '100', '--once']),
-      await replay([], {}, cut),
-      await replay(['--from-seq', '1'], {}, cut),
+    for (const result of [
+      await cli.pipe(['audit', 'find', '--log', truncatedLog, '--verb', 'create']),
+      await cli.pipe(['audit', 'tail', '--log', truncatedLog, '--lines', '100', '--once']),
+      await replay([], {}, truncatedLog),
+      await replay(['--from-seq', '1'], {}, truncatedLog),
     ]) {
-      assert.equal(ended.code, 3, ended.stderr);
-      assert.ok(ended.stderr.includes(name), ended.stderr);
+      assert.equal(result.code, 3, result.stderr);
+      assert.ok(result.stderr.includes(name), result.stderr);
     }
     // Queries that don't need the truncated file still work.
-    const last = await cli.pipe(['audit', 'tail', '--log', cut, '--lines', '2', '--once', '--json']);
+    const last = await cli.pipe(['audit', 'tail', '--log', truncatedLog, '--lines', '2', '--once', '--json']);
     assert.equal(last.code, 0, last.stderr);
     assert.deepEqual(last.stdout.match(/"e\d+"/gu), ['"e29"', '"e30"']);
   });
 
   test('reports records that are not in a journal, and neither shows nor sends them', async () => {
-    const forged = path.join(cli.dir, 'forged', 'audit.log');
-    await writeLog(forged);
-    await writeFile(namesOf(forged).rotatedAt('2020-01-01T00-00-00.000'), `${eventOf(31)}\n`);
-    const found = await cli.pipe(['audit', 'find', '--log', forged, '--json']);
-    assert.deepEqual([found.code, found.stdout.trimEnd().split('\n').length], [8, COUNT]);
-    assert.match(found.stderr, /audit-2020-01-01T00-00-00\.000\.log has no journal/u);
-    const sent = await replay([], {}, forged);
-    assert.deepEqual([sent.code, webhook.ids().length], [8, COUNT]);
-    const verified = await cli.pipe(['audit', 'verify', '--log', forged, '--offline', '--json']);
+    const forgedLog = path.join(cli.dir, 'forged', 'audit.log');
+    await writeLog(forgedLog);
+    await writeFile(namesOf(forgedLog).rotatedAt('2020-01-01T00-00-00.000'), `${buildEvent(31)}\n`);
+    const findResult = await cli.pipe(['audit', 'find', '--log', forgedLog, '--json']);
+    assert.deepEqual([findResult.code, findResult.stdout.trimEnd().split('\n').length], [8, COUNT]);
+    assert.match(findResult.stderr, /audit-2020-01-01T00-00-00\.000\.log has no journal/u);
+    const replayResult = await replay([], {}, forgedLog);
+    assert.deepEqual([replayResult.code, webhook.ids().length], [8, COUNT]);
+    const verified = await cli.pipe(['audit', 'verify', '--log', forgedLog, '--offline', '--json']);
     assert.equal(verified.code, 8);
     assert.equal((JSON.parse(verified.stdout) as { fault: { what: string } }).fault.what, 'file_unvouched');
   });
@@ -252,8 +252,8 @@ describe('colonnade audit with rotated and compressed files', () => {
     const verified = await cli.pipe(['audit', 'verify', '--log', folder, '--offline']);
     assert.equal(verified.code, 8, verified.stderr);
     assert.match(verified.stdout, /file_unreadable in audit\.log/u);
-    const found = await cli.pipe(['audit', 'find', '--log', folder]);
-    assert.deepEqual([found.code, found.stderr.includes(folder)], [3, true], found.stderr);
+    const findResult = await cli.pipe(['audit', 'find', '--log', folder]);
+    assert.deepEqual([findResult.code, findResult.stderr.includes(folder)], [3, true], findResult.stderr);
   });
 
   test('find accepts resource/subresource, as in a policy', async () => {

@@ -16,17 +16,17 @@ import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
 const root = { tgt_type: 'root' };
 
 /** Starts a TCP proxy whose connections the test can break. */
-async function startCut(port: number) {
+async function startBreakableProxy(port: number) {
   const sockets = new Set<net.Socket>();
-  const server = net.createServer((near) => {
-    const far = net.connect(port, '127.0.0.1');
-    for (const [one, other] of [
-      [near, far],
-      [far, near],
+  const server = net.createServer((client) => {
+    const upstream = net.connect(port, '127.0.0.1');
+    for (const [socket, peer] of [
+      [client, upstream],
+      [upstream, client],
     ] as const) {
-      sockets.add(one);
-      one.on('error', () => {}).on('close', () => sockets.delete(one) && other.destroy());
-      one.pipe(other);
+      sockets.add(socket);
+      socket.on('error', () => {}).on('close', () => sockets.delete(socket) && peer.destroy());
+      socket.pipe(peer);
     }
   });
   server.listen(0, '127.0.0.1');
@@ -45,19 +45,19 @@ async function startCut(port: number) {
 }
 
 describe('guarantees of every command', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let stack: TestStack;
   let cli: Cli;
   /** The port of a server that resets every connection. */
   let port: number;
   before(async () => {
-    const broken = owned.use(net.createServer((socket) => socket.resetAndDestroy()));
+    const broken = resources.use(net.createServer((socket) => socket.resetAndDestroy()));
     await new Promise<void>((resolve) => broken.listen(0, '127.0.0.1', resolve));
     ({ port } = broken.address() as net.AddressInfo);
-    stack = owned.use(await stackForTests());
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    stack = resources.use(await stackForTests());
+    cli = resources.use(await bundledCli(environmentOf(stack)));
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('exit codes identify the kind of failure', async () => {
     const viewer = await cli.pipe(['token', 'create', 'vic', '--role', 'viewer', '--save', 'vic', '--json']);
@@ -82,12 +82,12 @@ describe('guarantees of every command', () => {
     ];
     const provenByProcess = new Set<number>();
     for (const [code, args, env = {}] of cases) {
-      const ended = await (provenByProcess.has(code) ? cli.pipe : cli.spawn)(args, { env });
+      const result = await (provenByProcess.has(code) ? cli.pipe : cli.spawn)(args, { env });
       provenByProcess.add(code);
-      assert.equal(ended.code, code, `${args.join(' ')}: ${ended.stderr}`);
-      assert.equal(ended.stdout, '');
+      assert.equal(result.code, code, `${args.join(' ')}: ${result.stderr}`);
+      assert.equal(result.stdout, '');
       assert.match(
-        ended.stderr,
+        result.stderr,
         [3, 7].includes(code) ? /^colonnade: .+\n/u : /^colonnade: .+\n[\s\S]* {2}to do: .+/u,
       );
     }
@@ -95,8 +95,8 @@ describe('guarantees of every command', () => {
 
   test('status says when pillar-api cannot reach its store', async () => {
     const checks = [{ name: 'store', ok: false, reason: 'no primary' }];
-    await using api = createServer((_, answer) =>
-      answer.writeHead(503, { 'content-type': 'application/json' }).end(JSON.stringify({ checks })),
+    await using api = createServer((_, response) =>
+      response.writeHead(503, { 'content-type': 'application/json' }).end(JSON.stringify({ checks })),
     );
     await new Promise<void>((resolve) => api.listen(0, '127.0.0.1', resolve));
     const env = { COLONNADE_URL: `http://127.0.0.1:${(api.address() as AddressInfo).port}` };
@@ -107,27 +107,27 @@ describe('guarantees of every command', () => {
   });
 
   test('status says when it cannot read /readyz', async () => {
-    const proxy = createServer((_, answer) => answer.writeHead(502).end());
+    const proxy = createServer((_, response) => response.writeHead(502).end());
     await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
     const env = { COLONNADE_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
     const refused = await cli.pipe(['status'], { env }).finally(() => proxy[Symbol.asyncDispose]());
     assert.match(refused.stderr, /were not checked: .* 502/u);
-    const nobody = { COLONNADE_URL: `http://127.0.0.1:${await freePort()}` };
-    const silent = await cli.pipe(['status', '--json'], { env: nobody });
-    assert.match(silent.stdout, /were not checked: .*ECONNREFUSED/u);
-    const unnamed = await cli.pipe(['status'], { env: { COLONNADE_URL: '' } });
-    assert.match(unnamed.stderr, /were not checked/u);
-    assert.deepEqual([refused.code, silent.code, unnamed.code], [8, 8, 0]);
+    const unreachableEnv = { COLONNADE_URL: `http://127.0.0.1:${await freePort()}` };
+    const unreachableResult = await cli.pipe(['status', '--json'], { env: unreachableEnv });
+    assert.match(unreachableResult.stdout, /were not checked: .*ECONNREFUSED/u);
+    const noUrlResult = await cli.pipe(['status'], { env: { COLONNADE_URL: '' } });
+    assert.match(noUrlResult.stderr, /were not checked/u);
+    assert.deepEqual([refused.code, unreachableResult.code, noUrlResult.code], [8, 8, 0]);
   });
 
   test('errors name the missing option in the form that was used, and help marks required options', async () => {
     const target = ['--root', '--to-minion', 'web-1'];
     const moved = await cli.pipe(['pillar', 'move', 'there', ...target]);
     assert.match(moved.stderr, /no master has a minion web-1.*add --to-master/u);
-    const nowhere = await cli.pipe(['pillar', 'move', 'there', '--root']);
-    assert.match(nowhere.stderr, /--to-base, --to-collection ID, or --to-minion ID\n/u);
-    const gone = await cli.pipe(['history', 'gone', '--root']);
-    assert.match(gone.stderr, /base has no pillar "/u);
+    const noTargetResult = await cli.pipe(['pillar', 'move', 'there', '--root']);
+    assert.match(noTargetResult.stderr, /--to-base, --to-collection ID, or --to-minion ID\n/u);
+    const deletedHistory = await cli.pipe(['history', 'gone', '--root']);
+    assert.match(deletedHistory.stderr, /base has no pillar "/u);
     for (const command of [
       ['minion', 'remove'],
       ['scope', 'restore'],
@@ -136,10 +136,10 @@ describe('guarantees of every command', () => {
       assert.match(stdout, /\(required\)/u, command.join(' '));
     }
     const list = await privateFile(cli.dir, 'list.yaml', '[1]\n');
-    const sent = await cli.pipe(['inventory', 'send', 'salt', 'web-1', '--file', list]);
-    assert.equal(sent.code, 2, sent.stderr);
-    const needs = await cli.pipe(['status'], { env: { COLONNADE_NATS_URL: '' } });
-    assert.match(needs.stderr, /\.colonnade\/data\/cli\.env/u);
+    const sendResult = await cli.pipe(['inventory', 'send', 'salt', 'web-1', '--file', list]);
+    assert.equal(sendResult.code, 2, sendResult.stderr);
+    const noNatsResult = await cli.pipe(['status'], { env: { COLONNADE_NATS_URL: '' } });
+    assert.match(noNatsResult.stderr, /\.colonnade\/data\/cli\.env/u);
   });
 
   test("with --json, an error is the API's problem document", async () => {
@@ -189,9 +189,11 @@ describe('guarantees of every command', () => {
     const login = await cli.spawn(['login', '--url', stack.stack.api.url], { env, stdin: token });
     assert.equal(login.code, 0, login.stderr);
     assert.equal((await cli.pipe(['collection', 'list'], { env })).code, 0);
-    const elsewhere = await cli.pipe(['collection', 'list', '--url', `http://127.0.0.1:${port}`], { env });
-    assert.equal(elsewhere.code, 2);
-    assert.match(elsewhere.stderr, /will not be sent to/u);
+    const otherUrlResult = await cli.pipe(['collection', 'list', '--url', `http://127.0.0.1:${port}`], {
+      env,
+    });
+    assert.equal(otherUrlResult.code, 2);
+    assert.match(otherUrlResult.stderr, /will not be sent to/u);
     const file = path.join(home, 'colonnade', 'profiles.json');
     await chmod(file, 0o640);
     const open = await cli.pipe(['collection', 'list'], { env });
@@ -202,22 +204,22 @@ describe('guarantees of every command', () => {
       stdin: 'col_00_wrong',
     });
     assert.equal(wrong.code, 4);
-    assert.deepEqual(await readdir(cli.dir).then((all) => all.filter((one) => one === 'other')), []);
+    assert.deepEqual(await readdir(cli.dir).then((names) => names.filter((name) => name === 'other')), []);
   });
 
   test('a conflicting edit overwrites nothing, shows the other change, and keeps the edited text', async () => {
     const { pid } = await writeEstate(stack.api).pillar(root, 'edited', 'before');
-    const other = await privateFile(cli.dir, 'other.sh', '');
+    const editorScript = await privateFile(cli.dir, 'other.sh', '');
     await writeFile(
-      other,
+      editorScript,
       `"${process.execPath}" "$1" pillar set edited --root --value '"theirs"' >/dev/null\nsed -i s/before/mine/ "$2"\n`,
     );
-    const env = { EDITOR: `sh ${other} ${path.join(cli.dir, 'colonnade.cjs')}`, TMPDIR: cli.dir };
-    const ended = await cli.terminal(['pillar', 'edit', pid], { env });
-    assert.equal(ended.code, 5, ended.output);
-    assert.match(ended.output, /-before[\s\S]*\+theirs/u);
-    const [, kept = ''] = /your edits are saved in (\S+)/u.exec(ended.output) ?? [];
-    assert.equal(await readFile(kept, 'utf8'), 'mine\n');
+    const env = { EDITOR: `sh ${editorScript} ${path.join(cli.dir, 'colonnade.cjs')}`, TMPDIR: cli.dir };
+    const result = await cli.terminal(['pillar', 'edit', pid], { env });
+    assert.equal(result.code, 5, result.output);
+    assert.match(result.output, /-before[\s\S]*\+theirs/u);
+    const [, draftFile = ''] = /your edits are saved in (\S+)/u.exec(result.output) ?? [];
+    assert.equal(await readFile(draftFile, 'utf8'), 'mine\n');
     assert.match((await cli.pipe(['pillar', 'get', pid, '--value-only'])).stdout, /"theirs"/u);
   });
 
@@ -250,37 +252,39 @@ describe('guarantees of every command', () => {
   test('changes resumes after a broken connection, and stops when asked to', async () => {
     const write = writeEstate(stack.api);
     const api = new URL(stack.stack.api.url);
-    await using cut = await startCut(Number(api.port));
+    await using proxy = await startBreakableProxy(Number(api.port));
     const bundle = path.join(cli.dir, 'colonnade.cjs');
-    const env = { ...cli.env, COLONNADE_URL: `http://127.0.0.1:${cut.port}` };
+    const env = { ...cli.env, COLONNADE_URL: `http://127.0.0.1:${proxy.port}` };
     const child = spawn(process.execPath, [bundle, 'changes', '--json'], { env });
-    const seen: { event: string; clock?: number; changed?: string[] }[] = [];
-    let said = '';
+    const changeEvents: { event: string; clock?: number; changed?: string[] }[] = [];
+    let stderr = '';
     let text = '';
-    child.stdout.on('data', (part) => {
-      const lines = `${text}${part}`.split('\n');
+    child.stdout.on('data', (chunk) => {
+      const lines = `${text}${chunk}`.split('\n');
       text = lines.pop() ?? '';
-      seen.push(...lines.map((line) => JSON.parse(line)));
+      changeEvents.push(...lines.map((line) => JSON.parse(line)));
     });
-    child.stderr.on('data', (part) => {
-      said += String(part);
+    child.stderr.on('data', (chunk) => {
+      stderr += String(chunk);
     });
-    await waitFor('the beginning', () => seen.some(({ event }) => event === 'ready'), { limitMs: 30_000 });
-    await write.pillar(root, 'seen_before', 1n);
-    await waitFor('the first', () => seen.some(({ changed }) => changed?.includes('scope:base')));
-    cut.close();
-    await write.collection('meanwhile');
-    await waitFor('the second', () => seen.some(({ changed }) => changed?.includes('collections')), {
+    await waitFor('the beginning', () => changeEvents.some(({ event }) => event === 'ready'), {
       limitMs: 30_000,
     });
-    assert.match(said, /was interrupted; resuming after \S+\.\d+\n/u);
-    assert.ok(!JSON.stringify(seen).includes('reset'));
+    await write.pillar(root, 'seen_before', 1n);
+    await waitFor('the first', () => changeEvents.some(({ changed }) => changed?.includes('scope:base')));
+    proxy.close();
+    await write.collection('meanwhile');
+    await waitFor('the second', () => changeEvents.some(({ changed }) => changed?.includes('collections')), {
+      limitMs: 30_000,
+    });
+    assert.match(stderr, /was interrupted; resuming after \S+\.\d+\n/u);
+    assert.ok(!JSON.stringify(changeEvents).includes('reset'));
     child.kill('SIGINT');
     assert.deepEqual(await once(child, 'exit'), [130, null]);
-    const typed = await cli.terminal(['changes', '--since', '0'], {
+    const terminalResult = await cli.terminal(['changes', '--since', '0'], {
       types: [{ expect: 'CLOCK +KIND[\\s\\S]*scope|all ', send: '\u0003' }],
     });
-    assert.equal(typed.code, 130, typed.output);
+    assert.equal(terminalResult.code, 130, terminalResult.output);
     assert.equal((await cli.pipe(['changes', '--since', 'noon', '--once'])).code, 2);
     assert.equal(
       (await cli.pipe(['changes'], { env: { COLONNADE_URL: `http://127.0.0.1:${port}` } })).code,
@@ -299,18 +303,18 @@ describe('guarantees of every command', () => {
     const child = spawn(process.execPath, [bundle, 'audit', 'tail', '--log', log, '--lines', '1'], {
       env: cli.env,
     });
-    let seen = '';
-    child.stdout.on('data', (part) => {
-      seen += String(part);
+    let stdout = '';
+    child.stdout.on('data', (chunk) => {
+      stdout += String(chunk);
     });
-    await waitFor('the last line', () => seen.includes('e2'), { limitMs: 30_000 });
+    await waitFor('the last line', () => stdout.includes('e2'), { limitMs: 30_000 });
     await writeFile(log, event('e3'), { flag: 'a' });
     await rename(log, path.join(dir, 'audit-2026-01-31T12-00-00.000.log'));
     await writeFile(log, event('e4'));
-    await waitFor('the line after the rotation', () => seen.includes('e4'), { limitMs: 30_000 });
+    await waitFor('the line after the rotation', () => stdout.includes('e4'), { limitMs: 30_000 });
     child.kill('SIGINT');
     const [code] = (await once(child, 'exit')) as [number];
     assert.equal(code, 130);
-    assert.deepEqual(seen.match(/e\d$/gmu), ['e2', 'e3', 'e4']);
+    assert.deepEqual(stdout.match(/e\d$/gmu), ['e2', 'e3', 'e4']);
   });
 });

@@ -4,15 +4,15 @@ import { BULK_STEPS } from './steps/bulk.ts';
 import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
 
 describe('bulk commands', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   before(async () => {
-    const stack = owned.use(await stackForTests());
+    const stack = resources.use(await stackForTests());
     const write = writeEstate(stack.api);
     await write.pillar({ tgt_type: 'root' }, 'motd', 'hello');
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    cli = resources.use(await bundledCli(environmentOf(stack)));
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, BULK_STEPS);
 });

@@ -6,21 +6,21 @@ import { ESTATE_STEPS } from './steps/estate.ts';
 import { bundledCli, type Cli, environmentOf, privateFile, testSteps } from './support.ts';
 
 describe('estate commands', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   before(async () => {
-    const dir = owned.use(await tempDir('roles'));
+    const dir = resources.use(await tempDir('roles'));
     const roles = await privateFile(dir.path, 'roles.json', '[{"group":"operators","role":"viewer"}]');
     // Revocations need an issuer.
-    const { url } = owned.use(await startOidcIssuer('colonnade'));
+    const { url } = resources.use(await startOidcIssuer('colonnade'));
     const issuer = { OIDC_ISSUER: url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
-    const stack = owned.use(await stackForTests({ env: { ...issuer, KMS_KEY_PREPUBLISH_S: '0' } }));
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    const stack = resources.use(await stackForTests({ env: { ...issuer, KMS_KEY_PREPUBLISH_S: '0' } }));
+    cli = resources.use(await bundledCli(environmentOf(stack)));
     await privateFile(cli.dir, 'inventory.yaml', '{os: {name: Debian}}\n');
     await privateFile(cli.dir, 'order.yaml', '{type: object, required: [total]}\n');
     await privateFile(cli.dir, 'rule.yaml', '{field: os.name, op: eq, value: Debian}\n');
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, ESTATE_STEPS);
 });

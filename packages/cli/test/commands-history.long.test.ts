@@ -8,19 +8,19 @@ import { HISTORY_STEPS } from './steps/history.ts';
 import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
 
 describe('history commands', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   let write: ReturnType<typeof writeEstate>;
   before(async () => {
-    const stack = owned.use(await stackForTests());
+    const stack = resources.use(await stackForTests());
     for (const master of ['salt', 'west']) await stack.addMaster(master);
     write = writeEstate(stack.api);
     await write.collection('shop');
     const movers = [...MODES, 'all'].map((mode) => `${mode}-mover`);
     for (const name of [...movers, 'stays']) await write.minion('salt', name, []);
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    cli = resources.use(await bundledCli(environmentOf(stack)));
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, HISTORY_STEPS);
   // The remaining tests don't depend on the mode, so run them only once.
@@ -28,20 +28,24 @@ describe('history commands', () => {
 
   test('restores a scope in parts when it has too many pillars for one transaction', async () => {
     const scope = 'minion_id:stays;master:salt';
-    const on = { tgt_type: 'minion', minion_id: 'stays', master: 'salt' };
+    const target = { tgt_type: 'minion', minion_id: 'stays', master: 'salt' };
     const moment = await cli.pipe(['pillar', 'create', 'moment', '--root', '--value', '1', '--json']);
     const { clock } = JSON.parse(moment.stdout) as { clock: number };
     const count = LIMITS.batchPillars + 3;
-    for (let i = 0; i < count; i++) await write.pillar(on, `many-${i}`, 1n);
+    for (let i = 0; i < count; i++) await write.pillar(target, `many-${i}`, 1n);
     const args = ['scope', 'restore', scope, '--at', String(clock)];
-    const shown = await cli.pipe([...args, '--dry-run']);
-    assert.equal(shown.stdout.match(/^ *delete /gmu)?.length, count, shown.stderr);
-    const done = await cli.pipe([...args, '--yes', '--json']);
-    assert.equal(done.code, 0, done.stderr);
-    const all = JSON.parse(done.stdout) as { delete: unknown[]; next_cursor: null };
-    assert.deepEqual([all.delete.length, all.next_cursor], [count, null]);
-    const again = await cli.pipe([...args, '--yes', '--json']);
-    assert.equal((JSON.parse(again.stdout) as typeof all).delete.length, 0, 'what is as it was is no change');
+    const preview = await cli.pipe([...args, '--dry-run']);
+    assert.equal(preview.stdout.match(/^ *delete /gmu)?.length, count, preview.stderr);
+    const restored = await cli.pipe([...args, '--yes', '--json']);
+    assert.equal(restored.code, 0, restored.stderr);
+    const report = JSON.parse(restored.stdout) as { delete: unknown[]; next_cursor: null };
+    assert.deepEqual([report.delete.length, report.next_cursor], [count, null]);
+    const secondRun = await cli.pipe([...args, '--yes', '--json']);
+    assert.equal(
+      (JSON.parse(secondRun.stdout) as typeof report).delete.length,
+      0,
+      'what is as it was is no change',
+    );
   });
 
   test('warns that "*" in a pillar tree also reaches the minions of other masters', async () => {
@@ -49,11 +53,22 @@ describe('history commands', () => {
     await mkdir(tree);
     await writeFile(path.join(tree, 'top.sls'), "base:\n  '*':\n    - all\n");
     await writeFile(path.join(tree, 'all.sls'), 'from_tree: 1\n');
-    const told = await cli.pipe(['import', '--salt-tree', tree, '--master', 'salt', '--dry-run']);
-    assert.equal(told.code, 0, told.stderr);
-    assert.match(told.stderr, /other masters \(west/u);
-    const own = ['--collection', '*=shop', '--dry-run'];
-    const quiet = await cli.pipe(['import', '--salt-tree', tree, '--master', 'salt', ...own]);
-    assert.deepEqual([quiet.code, quiet.stderr.includes('other masters')], [0, false], quiet.stderr);
+    const withWarning = await cli.pipe(['import', '--salt-tree', tree, '--master', 'salt', '--dry-run']);
+    assert.equal(withWarning.code, 0, withWarning.stderr);
+    assert.match(withWarning.stderr, /other masters \(west/u);
+    const collectionArgs = ['--collection', '*=shop', '--dry-run'];
+    const withoutWarning = await cli.pipe([
+      'import',
+      '--salt-tree',
+      tree,
+      '--master',
+      'salt',
+      ...collectionArgs,
+    ]);
+    assert.deepEqual(
+      [withoutWarning.code, withoutWarning.stderr.includes('other masters')],
+      [0, false],
+      withoutWarning.stderr,
+    );
   });
 });

@@ -34,7 +34,7 @@ async function prepare({ api, stack, addMaster }: TestStack): Promise<string> {
     const { items } = (await read('/generations')) as unknown as {
       items: { id: string; updated_count: number }[];
     };
-    return items.find((one) => one.updated_count === 1)?.id;
+    return items.find((candidate) => candidate.updated_count === 1)?.id;
   });
   const file = path.join(stack.hooksDir, 'node-post-acceptance', HOOK);
   await writeFile(file, script, { mode: 0o755 });
@@ -46,14 +46,14 @@ async function prepareDiff({ api }: TestStack): Promise<void> {
   const target = { tgt_type: 'minion', master: 'salt', minion_id: 'web-2' };
   await estate.minion('salt', 'web-2', []);
   await estate.pillar(target, 'motd', 'one');
-  const names = async () => {
-    const answer = await api.send('GET', '/masters/salt/minions/web-2/policies/diff');
-    const { changes = [] } = toPlain(answer.value ?? null) as {
+  const readChangedNames = async () => {
+    const response = await api.send('GET', '/masters/salt/minions/web-2/policies/diff');
+    const { changes = [] } = toPlain(response.value ?? null) as {
       changes?: { name: string; after?: unknown }[];
     };
     return changes.map(({ name, after: value }) => `${name}=${String(value)}`).join();
   };
-  await waitFor('the first policies', async () => (await names()).includes('motd=one'));
+  await waitFor('the first policies', async () => (await readChangedNames()).includes('motd=one'));
   // An import is one write, so both changes are in one generation.
   const lines = [
     { name: 'motd', value: 'two' },
@@ -61,21 +61,23 @@ async function prepareDiff({ api }: TestStack): Promise<void> {
   ].map((pillar) => `${JSON.stringify({ kind: 'pillar', ...target, ...pillar })}\n`);
   const headers = { 'content-type': 'application/x-ndjson' };
   await (await api.stream('POST', '/import', { body: new Blob(lines).stream(), headers })).text();
-  await waitFor('the second policies', async () => /db_password=undefined,motd=two/u.test(await names()));
+  await waitFor('the second policies', async () =>
+    /db_password=undefined,motd=two/u.test(await readChangedNames()),
+  );
 }
 
 describe('commands for hooks and generations', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   let stack: TestStack;
   let generation: string;
   before(async () => {
-    stack = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '1000' } }));
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    stack = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '1000' } }));
+    cli = resources.use(await bundledCli(environmentOf(stack)));
     generation = await prepare(stack);
     await prepareDiff(stack);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, HOOK_STEPS, { kept: () => ({ generation }) });
   // The remaining tests don't depend on the mode, so run them only once.

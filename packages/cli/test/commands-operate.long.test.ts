@@ -16,9 +16,13 @@ import { bundledCli, type Cli, environmentOf, MODES, privateFile, testSteps } fr
 const skip = await skipWithoutMongo();
 
 /** Creates a database with one document in Salt.Box's format. */
-async function saltBox(cli: Cli, owned: AsyncDisposableStack, kept: Record<string, string>): Promise<void> {
+async function createSaltBoxDatabase(
+  cli: Cli,
+  resources: AsyncDisposableStack,
+  captured: Record<string, string>,
+): Promise<void> {
   if (skip !== false) return;
-  const mongo = owned.use(await mongoForTests());
+  const mongo = resources.use(await mongoForTests());
   const { url, user, password } = mongo;
   for (const mode of MODES) {
     const database = mongo.freshDatabase();
@@ -37,11 +41,12 @@ async function saltBox(cli: Cli, owned: AsyncDisposableStack, kept: Record<strin
       .collection('pillars')
       .insertOne({ ...pillar, created_by: 'eve' });
     const [hosts = '', options = ''] = url.split('/?');
-    kept[`mongo-${mode}`] = `${hosts.replace(/\/$/u, '')}/${database}${options === '' ? '' : `?${options}`}`;
+    captured[`mongo-${mode}`] =
+      `${hosts.replace(/\/$/u, '')}/${database}${options === '' ? '' : `?${options}`}`;
   }
   if (user === undefined) return;
-  kept.mongoUser = user;
-  kept.mongoPassword = await privateFile(cli.dir, 'mongo-password', password ?? '');
+  captured.mongoUser = user;
+  captured.mongoPassword = await privateFile(cli.dir, 'mongo-password', password ?? '');
 }
 
 const POISON =
@@ -80,27 +85,27 @@ async function publishBadEvent({ api }: TestStack): Promise<void> {
     ) as { token: string; status: number };
   const schema = { properties: { total: { type: 'integer' } } };
   await call('POST', '/services', { id: 'shop', types: [{ type: 'order.placed', schema }] });
-  const { token: once } = await call('POST', '/services/shop/enrolments', {});
-  const { token } = await call('POST', '/identity/enrol', {}, once);
+  const { token: enrollmentToken } = await call('POST', '/services/shop/enrolments', {});
+  const { token } = await call('POST', '/identity/enrol', {}, enrollmentToken);
   const event = { id: '1', type: 'order.placed', data: { total: 'much' } };
   assert.equal((await call('POST', '/events', event, token)).status, 422);
   await call('POST', '/events', { ...event, data: { total: 1 } }, token);
 }
 
 describe('operations commands', () => {
-  const owned = new AsyncDisposableStack();
-  const kept: Record<string, string> = {};
+  const resources = new AsyncDisposableStack();
+  const captured: Record<string, string> = {};
   let cli: Cli;
   before(async () => {
-    const stack: TestStack = owned.use(await stackForTests({ exchangePort: 0 }));
+    const stack: TestStack = resources.use(await stackForTests({ exchangePort: 0 }));
     await writeEstate(stack.api).pillar({ tgt_type: 'root' }, 'motd', 'hello');
-    cli = owned.use(await bundledCli(environmentOf(stack)));
-    const webhook = owned.use(await startWebhook());
-    kept.webhook = await writeKubeconfig(cli.dir, { server: webhook.url });
-    kept.url = stack.stack.api.url;
-    kept.tokenFile = path.join(stack.stack.dir, 'secrets', 'admin-token');
-    kept.store = stack.stack.storePath;
-    await saltBox(cli, owned, kept);
+    cli = resources.use(await bundledCli(environmentOf(stack)));
+    const webhook = resources.use(await startWebhook());
+    captured.webhook = await writeKubeconfig(cli.dir, { server: webhook.url });
+    captured.url = stack.stack.api.url;
+    captured.tokenFile = path.join(stack.stack.dir, 'secrets', 'admin-token');
+    captured.store = stack.stack.storePath;
+    await createSaltBoxDatabase(cli, resources, captured);
     await writeDeadLetter(stack);
     await publishBadEvent(stack);
     await waitFor('the record of the write', async () => {
@@ -108,10 +113,10 @@ describe('operations commands', () => {
       return stdout.includes('ResponseComplete');
     });
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, [...OPERATE_STEPS, ...EVENT_STEPS], {
-    kept: (mode) => ({ ...kept, mongo: kept[`mongo-${mode}`] ?? '' }),
+    kept: (mode) => ({ ...captured, mongo: captured[`mongo-${mode}`] ?? '' }),
     skip: ({ command }) => (command === 'adopt' ? skip : false),
   });
 });

@@ -6,12 +6,12 @@ import { POLICY_STEPS } from './steps/policies.ts';
 import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
 
 describe('commands for policies', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   let sh: Shell;
   before(async () => {
-    const stack = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    const stack = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    cli = resources.use(await bundledCli(environmentOf(stack)));
     await stack.addMaster('salt');
     for (const id of ['web-1', 'db-1']) await writeEstate(stack.api).minion('salt', id, []);
     sh = await openShell(cli);
@@ -20,7 +20,7 @@ describe('commands for policies', () => {
       `mkdir motd; echo '{name: Message, instances: merged}' > motd/technique.yaml; touch motd/init.sls`,
     );
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, POLICY_STEPS);
   // The remaining tests don't depend on the mode, so run them only once.
@@ -34,10 +34,10 @@ describe('commands for policies', () => {
       echo '{instances: one, parameters: {type: 7}}' > techniques/c/a/2/technique.yaml
       echo 'b: Site <host>' > techniques/default-directive-names.conf
       git add .; git commit -qm two; echo 'instances: one' > techniques/c/b/1/technique.yaml`);
-    const said = await sh('colonnade technique reload --repository library/salt --yes', 7);
-    assert.match(said, /a\/1\/technique.yaml:1: instances: must be/);
-    assert.match(said, /techniques\/c\/a\/2: .*schema/);
-    assert.match(said, /not committed.*b\/1\/technique.yaml/);
+    const output = await sh('colonnade technique reload --repository library/salt --yes', 7);
+    assert.match(output, /a\/1\/technique.yaml:1: instances: must be/);
+    assert.match(output, /techniques\/c\/a\/2: .*schema/);
+    assert.match(output, /not committed.*b\/1\/technique.yaml/);
     assert.match(await sh('colonnade technique list'), /a\/1 +merged.*\na\/2 +merged.*\nb\/1 +merged/);
     assert.match(await sh('colonnade directive create site b/1 --root'), /"name":"Site <host>"/);
     assert.match(await sh('colonnade directive create site b --root', 3), /use b\/1/);

@@ -27,16 +27,16 @@ import { bundledCli, type Cli, privateFile, testSteps } from './support.ts';
 const skip = (await skipWithoutKube()) || (await skipWithout('nats'));
 
 describe('commands that query tls-rotator', { skip }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cluster: Cluster;
   let kube: Kube;
   let bus: RealBus;
   let cli: Cli;
   let rotator: Rotator;
   before(async () => {
-    const dir = owned.use(await tempDir('cli-tls'));
-    bus = owned.use(await startRealBus());
-    kube = owned.use(await startKube());
+    const dir = resources.use(await tempDir('cli-tls'));
+    bus = resources.use(await startRealBus());
+    kube = resources.use(await startKube());
     await applyManifests(kube.call);
     cluster = createCluster(kube.call);
     const ca = makeCa(dir.path, 'ca');
@@ -47,14 +47,14 @@ describe('commands that query tls-rotator', { skip }, () => {
     await cluster.secret('ingress', { ...texts, 'ca.crt': ca.cert });
     await cluster.secret('shop', texts);
     await cluster.secret('other', { 'tls.crt': 'old', 'tls.key': 'old' });
-    rotator = owned.use(
+    rotator = resources.use(
       await startRotator(await restrictedKubeconfig(kube, dir.path), {
         NATS_URL: bus.nats.url,
         NATS_NKEY_SEED: bus.nkeySeedOf('tls-rotator'),
       }),
     );
     const spec = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
-    const ingress = owned.use(createServer(leaf, (socket) => socket.destroy()));
+    const ingress = resources.use(createServer(leaf, (socket) => socket.destroy()));
     await once(ingress.listen(0, '127.0.0.1'), 'listening');
     const verify = {
       hosts: ['shop.test'],
@@ -71,7 +71,7 @@ describe('commands that query tls-rotator', { skip }, () => {
       await waitFor(reason, async () => (await cluster.condition(name, 'Ready')) === reason, {
         limitMs: 60_000,
       });
-    cli = owned.use(await bundledCli());
+    cli = resources.use(await bundledCli());
     cli.env.COLONNADE_NATS_URL = bus.nats.url;
     cli.env.COLONNADE_NATS_NKEY_FILE = await privateFile(cli.dir, 'operator', bus.nkeySeedOf('operator'));
     await waitFor(
@@ -79,7 +79,7 @@ describe('commands that query tls-rotator', { skip }, () => {
       async () => (await cli.pipe(['tls', 'status', 'common'])).code === 0,
     );
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   testSteps(() => cli, TLS_STEPS);
 
@@ -123,17 +123,17 @@ describe('commands that query tls-rotator', { skip }, () => {
   });
 
   test('status reports a stopped rotator only if one is expected, and tls reports that none responds', async () => {
-    const missing = async (...args: string[]) => {
+    const listMissingServices = async (...args: string[]) => {
       const { stdout } = await cli.pipe(['status', '--json', ...args]);
       return (JSON.parse(stdout) as { missing: string[] }).missing.includes('tls-rotator');
     };
     // Run at least one service, because a bus with no services causes a different error.
     const sink = await bus.as('audit-sink');
-    owned.use(await sink.serve({ name: 'audit-sink', version: '0.1.0', description: 'stands in' }, []));
-    assert.equal(await missing('--expect', 'tls-rotator'), false);
+    resources.use(await sink.serve({ name: 'audit-sink', version: '0.1.0', description: 'stands in' }, []));
+    assert.equal(await listMissingServices('--expect', 'tls-rotator'), false);
     await rotator.service[Symbol.asyncDispose]();
-    assert.equal(await missing('--expect', 'tls-rotator'), true);
-    assert.equal(await missing(), false);
+    assert.equal(await listMissingServices('--expect', 'tls-rotator'), true);
+    assert.equal(await listMissingServices(), false);
     const { code, stderr } = await cli.pipe(['tls', 'status']);
     assert.equal(code, 6, stderr);
   });
@@ -141,7 +141,7 @@ describe('commands that query tls-rotator', { skip }, () => {
   test('status works with a rotator that does not support served certificates', async () => {
     const older = { ...tlsStatus, request: tlsStatus.request.refine(({ served }) => served === undefined) };
     const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
-    owned.use(
+    resources.use(
       await (await bus.as('tls-rotator')).serve(service, [
         route(older, async () => ({ leader: 'old', items: [] })),
       ]),

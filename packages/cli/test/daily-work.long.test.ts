@@ -23,31 +23,31 @@ const ESTATE = [
 ];
 
 describe("an operator's daily work", () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let stack: TestStack;
   let cli: Cli;
   /** @returns standard output, or standard error if the command is expected to fail */
   const run = async (line: string, code = 0, stdin = '') => {
-    const ended = await cli.pipe(line.split(' '), { stdin });
-    assert.equal(ended.code, code, `${line}: ${ended.stdout}${ended.stderr}`);
-    return code === 0 ? ended.stdout : ended.stderr;
+    const result = await cli.pipe(line.split(' '), { stdin });
+    assert.equal(result.code, code, `${line}: ${result.stdout}${result.stderr}`);
+    return code === 0 ? result.stdout : result.stderr;
   };
-  const logged = (pattern: RegExp) =>
+  const waitForAuditRecord = (pattern: RegExp) =>
     waitFor(`a record with ${pattern}`, async () =>
       pattern.test(await readFile(stack.stack.auditLog, 'utf8')),
     );
 
   before(async () => {
-    stack = owned.use(await stackForTests());
-    cli = owned.use(await bundledCli(environmentOf(stack)));
+    stack = resources.use(await stackForTests());
+    cli = resources.use(await bundledCli(environmentOf(stack)));
     await privateFile(cli.dir, 'estate.json', JSON.stringify(ESTATE));
     await run('import estate.json --yes');
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('the audit log lists each pillar in an import or a scope restore, and marks dry runs', async () => {
     await run('scope restore base --at 0 --yes');
-    await logged(/"name":"pin".*"verb":"delete"/u);
+    await waitForAuditRecord(/"name":"pin".*"verb":"delete"/u);
     const lines =
       /^TIME .*\n.* create +pillars\/root\/pin +200 by \/import .*\n.* delete +pillars\/root\/pin +200 by \/scopes\/restore .*\n$/u;
     await waitFor('the journal', async () =>
@@ -87,7 +87,7 @@ describe("an operator's daily work", () => {
   });
 
   test('undo reverts a creation, a deletion, a value, a rename and a move', async () => {
-    const asBefore = /name +motd\ntgt_type +collection\n[\s\S]*value +\{"z":"ü","a":1\}/u;
+    const originalPattern = /name +motd\ntgt_type +collection\n[\s\S]*value +\{"z":"ü","a":1\}/u;
     assert.match(await run('pillar undo motd --collection shop', 2), /delete motd: add --yes/u);
     for (const [change, pillar] of [
       ['undo motd --collection shop --yes', 'motd --collection shop'],
@@ -97,7 +97,7 @@ describe("an operator's daily work", () => {
       ['move motd --collection shop --to-env dev', 'motd --env dev'],
     ]) {
       await run(`pillar ${change}`);
-      assert.match(await run(`pillar undo ${pillar} --yes`), asBefore, change);
+      assert.match(await run(`pillar undo ${pillar} --yes`), originalPattern, change);
     }
     assert.match(await run('diff motd --collection shop'), /moved from env:dev to collection:shop/u);
   });
@@ -138,12 +138,12 @@ describe("an operator's daily work", () => {
       const { counts } = JSON.parse(await run('import list.CSV --dry-run --json'));
       assert.deepEqual(counts[`${kind}s`], { created: 0, updated: 0, unchanged });
     }
-    const said = await run(
+    const output = await run(
       'import - --format csv --yes',
       7,
       'target;name;value\n\ncollection:none;db_password;x',
     );
-    assert.match(said, /may hold secrets.*: db_password\.[\s\S]*line 3/u);
+    assert.match(output, /may hold secrets.*: db_password\.[\s\S]*line 3/u);
   });
 
   test('completes names, and suggests the right one after a typo', async () => {
@@ -183,13 +183,13 @@ describe("an operator's daily work", () => {
 
   test('an import asks about each likely secret', async () => {
     await privateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nmap_key: size');
-    const types = [
+    const keystrokes = [
       { expect: 'cache_password may hold', send: 'yes\r' },
       { expect: 'map_key may hold', send: 'no\r' },
       { expect: 'make these changes', send: 'yes\r' },
     ];
     const { output } = await cli.terminal(['import', '--minion-yaml', 'cache-1.yaml', '--master', 'east'], {
-      types,
+      types: keystrokes,
     });
     assert.doesNotMatch(output, /hunter2/u);
     const list = await run('pillar list --minion cache-1 --master east');
@@ -197,7 +197,7 @@ describe("an operator's daily work", () => {
   });
 
   /** @returns standard error of a command that succeeds */
-  const notesOf = async (line: string, stdin = '') => {
+  const runForStderr = async (line: string, stdin = '') => {
     const { code, stderr } = await cli.pipe(line.split(' '), { stdin });
     assert.equal(code, 0, `${line}: ${stderr}`);
     return stderr;
@@ -217,7 +217,7 @@ describe("an operator's daily work", () => {
       for (const line of [
         `pillar create ${name} --root --secret --value-file ${name}`,
         `pillar replace ${name} --root`,
-        ...['json', 'yaml', 'csv'].map((ending) => `import one.${ending} --replace-secrets --yes`),
+        ...['json', 'yaml', 'csv'].map((extension) => `import one.${extension} --replace-secrets --yes`),
       ]) {
         await run(line, 0, text);
         assert.equal(await run(`pillar reveal ${name} --root`), text, line);
@@ -239,18 +239,18 @@ describe("an operator's daily work", () => {
     assert.equal((await cli.pipe('pillar edit ntp --root'.split(' '), { env: { EDITOR: ': >' } })).code, 7);
     assert.equal(await run('pillar reveal token --root'), 'kept');
     assert.match(await run('pillar get ntp --root'), /"kept"/u);
-    assert.match(await notesOf('pillar replace token --root --as json', '""'), /text, 0 characters/u);
+    assert.match(await runForStderr('pillar replace token --root --as json', '""'), /text, 0 characters/u);
   });
 
   test('a secret keeps its type, or the change is reported', async () => {
     const replace = 'pillar replace db --root';
     assert.match(
-      await notesOf('pillar create db --root --secret --as json', '{"a":1}'),
+      await runForStderr('pillar create db --root --secret --as json', '{"a":1}'),
       /: mapping, 1 key\n$/u,
     );
-    assert.equal(await notesOf(replace, '{"a":1,"b":2}\n'), 'the secret is saved: mapping, 2 keys\n');
+    assert.equal(await runForStderr(replace, '{"a":1,"b":2}\n'), 'the secret is saved: mapping, 2 keys\n');
     assert.match(
-      await notesOf(replace, '{"a":1.10}'),
+      await runForStderr(replace, '{"a":1.10}'),
       /^warning: the new value, line 1: an unquoted value \D*\nthe secret is saved: mapping, 1 key\n$/u,
     );
     const broken = await run(replace, 7, '{"user":"a","password":"Xy12",}\n');
@@ -258,7 +258,7 @@ describe("an operator's daily work", () => {
     assert.doesNotMatch(broken, /Xy12/u);
     assert.match(await run(replace, 7, '[1]'), /text that looks like a list; .* --as json/u);
     assert.match(
-      await notesOf(replace, 'password\n'),
+      await runForStderr(replace, 'password\n'),
       /^warning: the secret will change from a mapping to text\n.*: text, 8 characters; it was a mapping\n$/u,
     );
     await privateFile(
@@ -287,8 +287,8 @@ describe("an operator's daily work", () => {
   });
 
   test('an import warns when YAML truncates a secret, and a refused import says that it wrote nothing', async () => {
-    const pillar = (name: string, more: string) =>
-      `kind: pillar\ntgt_type: root\nname: ${name}\n${more}\n---\n`;
+    const pillar = (name: string, extraFields: string) =>
+      `kind: pillar\ntgt_type: root\nname: ${name}\n${extraFields}\n---\n`;
     const records = [
       pillar('cut', 'is_secret: true # note\nvalue: abc #Xy12'),
       pillar('open', 'value: abc # note'),
@@ -304,10 +304,13 @@ describe("an operator's daily work", () => {
   test("an editor of another scope cannot learn a secret's type", async () => {
     const { pid } = JSON.parse(await run('pillar create typed --root --secret --json', 0, 'x'));
     const { token } = JSON.parse(await run('token create eve --scope editor:collections=shop --json'));
-    const ask = (bearer: string) =>
+    const fetchType = (bearer: string) =>
       stack.api.send('GET', `/pillars/${pid}/type`, undefined, { authorization: `Bearer ${bearer}` });
-    assert.deepEqual({ ...((await ask(stack.stack.secrets.adminToken)).value as object) }, { type: 'text' });
-    assert.equal((await ask(token)).status, 403);
+    assert.deepEqual(
+      { ...((await fetchType(stack.stack.secrets.adminToken)).value as object) },
+      { type: 'text' },
+    );
+    assert.equal((await fetchType(token)).status, 403);
   });
 
   test('warns about input that is not stored as it looks, and states the limit for an oversized value', async () => {
@@ -318,12 +321,12 @@ describe("an operator's daily work", () => {
 
   test('a list of pillars is sorted by target and name', async () => {
     const rows = (await run('pillar list --csv')).trimEnd().split('\n').slice(1);
-    const places = rows.map((row) => row.replaceAll('"', '').split(',').slice(1, 3).join('\0'));
-    assert.deepEqual(places, places.toSorted());
+    const locations = rows.map((row) => row.replaceAll('"', '').split(',').slice(1, 3).join('\0'));
+    assert.deepEqual(locations, locations.toSorted());
   });
 
   test("messages point to a token's file and to a collection's pillars", async () => {
-    assert.match(await notesOf('token create ci --role viewer --save ci'), /token is in ci\/token\n/u);
+    assert.match(await runForStderr('token create ci --role viewer --save ci'), /token is in ci\/token\n/u);
     assert.match(await run('token create ci --role viewer --save ci', 2), /ci\/token exists/u);
     assert.match(await run('pillar create a --collection nope --value 1', 7), /to do: .*collection list/u);
     await run('collection create used --name Busy');
@@ -346,14 +349,14 @@ describe("an operator's daily work", () => {
     };
     const request = http.request(`${api.url}/import`, { method: 'POST', headers }).on('error', () => {});
     request.write('\n');
-    await logged(/left-early/u);
+    await waitForAuditRecord(/left-early/u);
     const lines = Array.from(
       { length: 20_000 },
       (_, i) => `{"kind":"pillar","tgt_type":"root","name":"n${i}","value":1}`,
     );
     await once(request.end(lines.join('\n')), 'finish');
     request.destroy();
-    await logged(/colonnade\/aborted.*left-early/u);
+    await waitForAuditRecord(/colonnade\/aborted.*left-early/u);
     await run('import list.CSV --dry-run');
     await run('pillar get n1 --root', 3);
   });
@@ -382,16 +385,16 @@ describe("an operator's daily work", () => {
       (await cli.pipe(['plan', 'ruled'])).stdout,
       /Warnings\s+! site in collection early has no effect on its 1 minion/u,
     );
-    const notes = async (line: string) =>
+    const createOnTerminal = async (line: string) =>
       (await runAsOnTerminal(`pillar create ${line}`.split(' '), { env: cli.env, cwd: cli.dir })).output;
     assert.match(
-      await notes('app --collection early --value {"db":{"port":2}}'),
+      await createOnTerminal('app --collection early --value {"db":{"port":2}}'),
       /warning: app in collection early has no effect on its 1 minion, because collection late wins/u,
     );
-    assert.doesNotMatch(await notes('cache --collection early --value {"size":2}'), /warning/u);
+    assert.doesNotMatch(await createOnTerminal('cache --collection early --value {"size":2}'), /warning/u);
     await privateFile(cli.dir, 'refers.yaml', 'db: !ref site');
     assert.match(
-      await notes('app --minion web-2 --value-file refers.yaml'),
+      await createOnTerminal('app --minion web-2 --value-file refers.yaml'),
       /the reference at app:db in \w+ \S+ replaces the whole mapping from collection late/u,
     );
   });
@@ -401,7 +404,7 @@ describe("an operator's daily work", () => {
       await privateFile(cli.dir, 'like.json', JSON.stringify(records));
       await run('import like.json --yes');
     };
-    const like = (rest: string, typed = '') =>
+    const addLike = (rest: string, typed = '') =>
       runAsOnTerminal(`minion add north --like a ${rest}`.split(' '), { env: cli.env, cwd: cli.dir, typed });
     await load(
       { kind: 'master', id: 'north' },
@@ -416,11 +419,11 @@ describe("an operator's daily work", () => {
       },
       { kind: 'minion', master: 'north', id: 'a', collections: ['vpn'] },
     );
-    assert.match((await like('b')).output, /grant these secrets: psk.*1 of 1 minion changed/su);
+    assert.match((await addLike('b')).output, /grant these secrets: psk.*1 of 1 minion changed/su);
     await load({ kind: 'collection', id: 'north.00-stops', name: 'Stops' });
-    assert.match((await like('c', 'no\n')).output, /psk\. Continue\?.*nothing was done/su);
-    assert.match((await like('c', 'yes\n')).output, /1 of 1 minion changed/u);
-    assert.match((await like('d --yes')).output, /1 of 1 minion changed/u);
+    assert.match((await addLike('c', 'no\n')).output, /psk\. Continue\?.*nothing was done/su);
+    assert.match((await addLike('c', 'yes\n')).output, /1 of 1 minion changed/u);
+    assert.match((await addLike('d --yes')).output, /1 of 1 minion changed/u);
     await run('minion add north e --like a');
   });
 

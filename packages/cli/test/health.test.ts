@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runWithStub } from './stub-api.ts';
 
-const health = (problems: readonly object[], ...options: string[]) =>
+const runHealth = (problems: readonly object[], ...options: string[]) =>
   runWithStub(['health', ...options], {
     'GET /health': { body: { problems, services: [], readers: [], ends: [] } },
   });
@@ -10,12 +10,12 @@ const health = (problems: readonly object[], ...options: string[]) =>
 test('health names the next step for a problem, and still exits with 0', async () => {
   const run = { event: 'pillar-changed', subject: '/pillars/p1' };
   const problem = { urgency: 'now', title: 'The hook 20-cmdb failed', detail: 'exit code 1', run };
-  const { code, text, notes } = await health([problem]);
+  const { code, text, notes } = await runHealth([problem]);
   assert.equal(code, 0);
   assert.match(notes, /colonnade hooks history --event pillar-changed\n.*docs\/operate\/monitoring\.md/u);
   assert.doesNotMatch(text, /to do/u);
-  assert.equal((await health([problem], '--json')).notes, '');
-  assert.equal((await health([])).notes, '');
+  assert.equal((await runHealth([problem], '--json')).notes, '');
+  assert.equal((await runHealth([])).notes, '');
 });
 
 test('health lists the processes on each host, and says which hook-runner leads', async () => {

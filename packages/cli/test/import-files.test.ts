@@ -27,7 +27,7 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true, force: true }));
 
-async function folderOf(name: string, files: Readonly<Record<string, string>>): Promise<string> {
+async function createFolder(name: string, files: Readonly<Record<string, string>>): Promise<string> {
   const folder = path.join(dir, name);
   for (const [file, text] of Object.entries(files)) {
     await mkdir(path.dirname(path.join(folder, file)), { recursive: true });
@@ -37,15 +37,15 @@ async function folderOf(name: string, files: Readonly<Record<string, string>>): 
 }
 
 test("reads a minion's file with an uppercase extension, and reports each skipped file", async () => {
-  const folder = await folderOf('minions', {
+  const folder = await createFolder('minions', {
     'web-1.example.YAML': 'a: 1',
     'web-2.example.yaml': 'a: 1',
     'notes.txt': '',
     'old/web-3.example.yaml~': 'a: 1',
     '.git/config': '',
   });
-  const words = ['import', '--master', 'salt', '--dry-run', '--minion-yaml'];
-  const { thrown, notes, changes } = await runWithStub([...words, folder], DRY_RUN);
+  const args = ['import', '--master', 'salt', '--dry-run', '--minion-yaml'];
+  const { thrown, notes, changes } = await runWithStub([...args, folder], DRY_RUN);
   assert.equal(thrown, undefined);
   const ids = [...(changes[0] ?? '').matchAll(/"id":"(web[^"]+)"/gu)].map(([, id]) => id);
   assert.deepEqual(ids, ['web-1.example', 'web-2.example']);
@@ -54,33 +54,33 @@ test("reads a minion's file with an uppercase extension, and reports each skippe
     skipped.map((line) => line.split(':')[0]),
     ['.git/', 'notes.txt', 'old/web-3.example.yaml~'],
   );
-  const one = await runWithStub([...words, path.join(folder, 'web-1.example.YAML')], DRY_RUN);
-  assert.match(one.changes[0] ?? '', /"id":"web-1\.example"/u);
+  const singleFileResult = await runWithStub([...args, path.join(folder, 'web-1.example.YAML')], DRY_RUN);
+  assert.match(singleFileResult.changes[0] ?? '', /"id":"web-1\.example"/u);
 });
 
 test('reports files that are not part of a pillar tree', async () => {
-  const folder = await folderOf('tree', {
+  const folder = await createFolder('tree', {
     'top.sls': "base:\n  '*': [a]\n",
     'a.sls': 'x: 1',
     'b.SLS': 'y: 1',
   });
-  const words = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
-  const { thrown, notes } = await runWithStub(words, DRY_RUN);
+  const args = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
+  const { thrown, notes } = await runWithStub(args, DRY_RUN);
   assert.equal(thrown, undefined);
   assert.match(notes, /^b\.SLS: skipped: only files that end in \.sls are read/mu);
 });
 
 test('a glob becomes the rule of a collection that has none, and other targets get a warning', async () => {
-  const folder = await folderOf('rules', {
+  const folder = await createFolder('rules', {
     'top.sls': "base: {'w*': [a], 'web*': [a], 'www[12]': [a], 'G@os:Debian': [a]}",
     'a.sls': 'x: 1',
   });
   const targets = ['web*=web', 'www[12]=web', 'G@os:Debian=web', 'w*=west'];
-  const words = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
+  const args = ['import', '--master', 'salt', '--dry-run', '--salt-tree', folder];
   const web = { id: 'web', name: 'Web', parent_id: 'linux' };
   const run = async (rule?: object) => {
     const { thrown, changes, notes } = await runWithStub(
-      [...words, ...targets.flatMap((target) => ['--collection', target])],
+      [...args, ...targets.flatMap((target) => ['--collection', target])],
       { ...DRY_RUN, 'GET /collections/web': { body: { ...web, rule } } },
     );
     assert.equal(thrown, undefined);
@@ -94,16 +94,16 @@ test('a glob becomes the rule of a collection that has none, and other targets g
   assert.deepEqual(first.notes.match(/\S+(?= gets no membership rule)/gu), ['"www[12]"', '"G@os:Debian"']);
   assert.match(first.notes, /west overrides web for a new minion in both/u);
   assert.deepEqual(await run(rule), { notes: first.notes, records: [] });
-  const other = await run(glob);
-  assert.deepEqual(other.records, []);
-  assert.match(other.notes, /web keeps its membership rule; check that it covers "web\*"/u);
+  const otherRuleResult = await run(glob);
+  assert.deepEqual(otherRuleResult.records, []);
+  assert.match(otherRuleResult.notes, /web keeps its membership rule; check that it covers "web\*"/u);
 });
 
 const LINES = '{"kind":"master","id":"a"}\n{"kind":"master","id":"b"}\n';
 
 test('a JSON list imports the same as one record per line', async () => {
   const list = LINES.trim().split('\n').join(',\n  ');
-  const folder = await folderOf('json', {
+  const folder = await createFolder('json', {
     'list.json': `[ ${list} ]`,
     'pretty.json': JSON.stringify(JSON.parse(`[${list}]`), null, 2),
     'lines.json': LINES,
@@ -113,38 +113,38 @@ test('a JSON list imports the same as one record per line', async () => {
     'objects.json': '{\n  "kind": "master",\n  "id": "a"\n}\n',
   });
   const run = (file: string) => runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);
-  const sent = async (file: string) => (await run(file)).changes[0]?.replace(/^\S+ \S+ /u, '');
-  assert.equal(await sent('list.json'), LINES.trimEnd());
-  assert.equal(await sent('pretty.json'), LINES.trimEnd());
-  assert.equal(await sent('lines.json'), LINES.trimEnd());
-  assert.equal(await sent('lists.json'), `[]\n${LINES.trimEnd()}`);
-  for (const [file, why] of [
+  const getSentBody = async (file: string) => (await run(file)).changes[0]?.replace(/^\S+ \S+ /u, '');
+  assert.equal(await getSentBody('list.json'), LINES.trimEnd());
+  assert.equal(await getSentBody('pretty.json'), LINES.trimEnd());
+  assert.equal(await getSentBody('lines.json'), LINES.trimEnd());
+  assert.equal(await getSentBody('lists.json'), `[]\n${LINES.trimEnd()}`);
+  for (const [file, expectedError] of [
     ['cut.json', /cut\.json: .*\(line 2, column \d+\)/u],
     ['empty.json', /contains no records/u],
     ['objects.json', /on one line: jq -c/u],
   ] as const) {
     const { thrown, changes } = await run(file);
-    assert.match(String(thrown), why);
+    assert.match(String(thrown), expectedError);
     assert.deepEqual(changes, []);
   }
 });
 
 test('refuses a file without records, and explains what to do with other kinds of file', async () => {
-  const folder = await folderOf('yaml', {
+  const folder = await createFolder('yaml', {
     'empty.yaml': '',
     'notes.yaml': '# later\n---\n',
     'own.yaml': 'app_port: 8080',
   });
-  const run = (file: string, answers: Answers) =>
-    runWithStub(['import', path.join(folder, file), '--dry-run'], answers);
+  const run = (file: string, responses: Answers) =>
+    runWithStub(['import', path.join(folder, file), '--dry-run'], responses);
   for (const file of ['empty.yaml', 'notes.yaml']) {
     const { thrown, changes } = await run(file, DRY_RUN);
     assert.match(String(thrown), /contains no records/u);
     assert.deepEqual(changes, []);
   }
   const problems = [{ line: 1, code: 'unprocessable', field: 'kind', detail: 'kind: is missing' }];
-  const none = { pillars: { created: 0, updated: 0, unchanged: 0 } };
-  const body = { ...report, acceptable: false, problems, counts: none };
+  const emptyCounts = { pillars: { created: 0, updated: 0, unchanged: 0 } };
+  const body = { ...report, acceptable: false, problems, counts: emptyCounts };
   const { code, notes, text } = await run('own.yaml', { 'POST /import?format=yaml&dry_run=true': { body } });
   assert.equal(code, 7);
   assert.match(notes, /^the entries in this file have no "kind".*--minion-yaml.*\n$/u);
@@ -152,38 +152,38 @@ test('refuses a file without records, and explains what to do with other kinds o
 });
 
 test('reports each unusable file once, before sending anything', async () => {
-  const folder = await folderOf('slips', {
+  const folder = await createFolder('slips', {
     'comment.json': `// note\n[\n${LINES}]`,
     'nul.csv': 'target,name,value\nroot,a,x\0y\n',
     'many.jsonl': '{}\n'.repeat(100_001),
   });
-  for (const [file, why] of [
+  for (const [file, expectedError] of [
     ['comment.json', /JSON does not allow comments \(line 1\)/u],
     ['nul.csv', /a NUL character in line 2/u],
     ['many.jsonl', /has 100001 records/u],
   ] as const) {
     const { thrown, changes } = await runWithStub(['import', path.join(folder, file), '--dry-run'], DRY_RUN);
-    assert.match(String(thrown), why);
+    assert.match(String(thrown), expectedError);
     assert.deepEqual(changes, []);
   }
 });
 
 test("warns, without showing the value, when a minion's YAML is not read as written", async () => {
-  const folder = await folderOf('digits', { 'web-1.yaml': 'a: 1\npin: 0012_345' });
-  const words = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
-  const { notes } = await runWithStub(words, DRY_RUN);
+  const folder = await createFolder('digits', { 'web-1.yaml': 'a: 1\npin: 0012_345' });
+  const args = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
+  const { notes } = await runWithStub(args, DRY_RUN);
   assert.match(notes, /^web-1\.yaml:2: warning: an unquoted value becomes a number/u);
   assert.doesNotMatch(notes, /345/u);
 });
 
 test("warns when a comment truncates a secret in a minion's YAML, but not for a plain pillar", async () => {
-  const folder = await folderOf('cut', { 'web-1.yaml': 'a: 1 # note\npin: ab #cd' });
-  const words = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
-  assert.match((await runWithStub(words, DRY_RUN)).notes, /^web-1\.yaml:2: warning: a comment after/u);
+  const folder = await createFolder('cut', { 'web-1.yaml': 'a: 1 # note\npin: ab #cd' });
+  const args = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
+  assert.match((await runWithStub(args, DRY_RUN)).notes, /^web-1\.yaml:2: warning: a comment after/u);
 });
 
 test('Ctrl-C at the prompt reports that nothing was imported', async () => {
-  const folder = await folderOf('interrupted', { 'lines.json': LINES });
+  const folder = await createFolder('interrupted', { 'lines.json': LINES });
   const { notes } = await runWithStub(['import', path.join(folder, 'lines.json')], DRY_RUN, '\u0003');
   assert.match(notes, /interrupted: nothing was imported\n$/u);
 });

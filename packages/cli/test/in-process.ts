@@ -17,13 +17,13 @@ type Streams = { stdin: Readable; stdout: PassThrough; stderr: PassThrough };
 
 /** Runs a command line in this process, as if its three streams were pipes. */
 export async function runInProcess(
-  words: readonly string[],
+  args: readonly string[],
   { stdin = '', ...options }: RunOptions & { stdin?: string },
 ): Promise<Ended> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const input = Readable.from([Buffer.from(stdin)], { objectMode: false });
   const [code, out, err] = await Promise.all([
-    runInTurn(words, options, { stdin: input, stdout, stderr }),
+    enqueueRun(args, options, { stdin: input, stdout, stderr }),
     text(stdout),
     text(stderr),
   ]);
@@ -35,7 +35,7 @@ export async function runInProcess(
  * @param options.typed the user's input, empty by default
  */
 export async function runAsOnTerminal(
-  words: readonly string[],
+  args: readonly string[],
   { typed, columns = 200, ...options }: RunOptions & Terminal,
 ): Promise<TerminalEnded> {
   const screen = Object.assign(new PassThrough(), { isTTY: true, columns });
@@ -43,33 +43,34 @@ export async function runAsOnTerminal(
     isTTY: true,
   });
   const [code, output] = await Promise.all([
-    runInTurn(words, options, { stdin: keyboard, stdout: screen, stderr: screen }),
+    enqueueRun(args, options, { stdin: keyboard, stdout: screen, stderr: screen }),
     text(screen),
   ]);
   return { code, output, missed: 0 };
 }
 
-function runInTurn(words: readonly string[], options: RunOptions, streams: Streams): Promise<number> {
-  const ended = running.then(() => runAlone(words, options, streams));
-  running = ended.catch(() => undefined);
-  return ended;
+function enqueueRun(args: readonly string[], options: RunOptions, streams: Streams): Promise<number> {
+  const result = running.then(() => runExclusively(args, options, streams));
+  running = result.catch(() => undefined);
+  return result;
 }
 
-async function runAlone(
-  words: readonly string[],
+async function runExclusively(
+  args: readonly string[],
   { env, cwd }: RunOptions,
   streams: Streams,
 ): Promise<number> {
-  using lent = new DisposableStack();
-  lent.defer(() => {
+  using overrides = new DisposableStack();
+  overrides.defer(() => {
     streams.stdout.end();
     streams.stderr.end();
   });
-  for (const name of ['stdin', 'stdout', 'stderr'] as const) lent.use(replaceStream(name, streams[name]));
-  lent.use(replaceEnvironment(env));
-  lent.use(changeFolder(cwd));
-  lent.use(dropNewSignalListeners());
-  return await run(words, process.env, '0.0.0');
+  for (const name of ['stdin', 'stdout', 'stderr'] as const)
+    overrides.use(replaceStream(name, streams[name]));
+  overrides.use(replaceEnvironment(env));
+  overrides.use(changeFolder(cwd));
+  overrides.use(dropNewSignalListeners());
+  return await run(args, process.env, '0.0.0');
 }
 
 /** Replaces one of the process's standard streams until disposed. */

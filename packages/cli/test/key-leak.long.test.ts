@@ -17,8 +17,11 @@ test('the procedure for a leaked key works when it is pasted without a pause', a
   await run('key rotate identity');
   await run('key rotate pillars');
   assert.ok((await run('key rewrap pillars --status')).left > 0);
-  const { kid, left, pending, run: done } = await run('key rewrap pillars --wait');
-  assert.deepEqual([kid, left, pending, done.kid, done.rewrapped], ['pillars-v2', 0, undefined, kid, 1]);
+  const { kid, left, pending, run: lastRun } = await run('key rewrap pillars --wait');
+  assert.deepEqual(
+    [kid, left, pending, lastRun.kid, lastRun.rewrapped],
+    ['pillars-v2', 0, undefined, kid, 1],
+  );
   assert.equal((await run('key min-version pillars 2 --yes')).stderr, '');
   assert.match((await run('key min-version identity 2 --yes')).stderr, /OpenBao.*reload/u);
 });

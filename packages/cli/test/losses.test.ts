@@ -13,7 +13,7 @@ const skip = skipWithoutPrograms('git');
 const MINION = '/masters/salt/minions/web-1';
 const minion = { master: 'salt', id: 'web-1', collections: ['linux', 'shop'] };
 const etag = '"x.y.1"';
-const ANSWERS: Answers = {
+const RESPONSES: Answers = {
   [`GET ${MINION}`]: { etag, body: minion },
   [`PUT ${MINION}`]: { body: minion },
   'GET /masters/salt': { etag, body: { id: 'salt', envs: ['prod', 'qa'], on_unknown_minion: 'refuse' } },
@@ -66,29 +66,29 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
   ],
 ];
 
-for (const [line, says] of LOSSES) {
+for (const [line, expected] of LOSSES) {
   test(`${line}: a script is warned, and a person is asked`, async () => {
-    const words = line.split(' ').map((word) => (word === 'rule.yaml' ? path.join(dir, word) : word));
-    const script = await runWithStub(words, ANSWERS);
+    const args = line.split(' ').map((word) => (word === 'rule.yaml' ? path.join(dir, word) : word));
+    const script = await runWithStub(args, RESPONSES);
     assert.equal(script.thrown, undefined);
     assert.match(script.notes, /^warning: /u);
-    assert.match(script.notes, says);
+    assert.match(script.notes, expected);
     assert.equal(script.changes.length, 1);
-    const refused = await runWithStub(words, ANSWERS, 'no\n');
+    const refused = await runWithStub(args, RESPONSES, 'no\n');
     assert.match(String(refused.thrown), /not confirmed; nothing was done/u);
     assert.deepEqual(refused.changes, []);
-    const confirmed = await runWithStub(words, ANSWERS, 'yes\n');
+    const confirmed = await runWithStub(args, RESPONSES, 'yes\n');
     assert.equal(confirmed.thrown, undefined);
     assert.deepEqual(confirmed.changes, script.changes);
-    const sure = await runWithStub([...words, '--yes'], ANSWERS);
-    assert.deepEqual([sure.thrown, sure.changes], [undefined, script.changes]);
-    assert.match(sure.notes, /^(?:the secret is saved: .*\n)?$/u);
+    const withYes = await runWithStub([...args, '--yes'], RESPONSES);
+    assert.deepEqual([withYes.thrown, withYes.changes], [undefined, script.changes]);
+    assert.match(withYes.notes, /^(?:the secret is saved: .*\n)?$/u);
   });
 }
 
 test('warns instead of asking once input has ended', async () => {
-  const words = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12', '--value-file', '-'];
-  assert.match((await runWithStub(words, ANSWERS, '[1]')).notes, /^warning: /u);
+  const args = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12', '--value-file', '-'];
+  assert.match((await runWithStub(args, RESPONSES, '[1]')).notes, /^warning: /u);
 });
 
 test('technique write asks before it deletes a file', { skip }, async () => {
@@ -112,14 +112,14 @@ test('does not ask when nothing is lost', async () => {
     'minion set salt web-2 --collection shop',
     'master set salt --on-unknown-minion register',
   ]) {
-    const answers = { ...ANSWERS, 'PUT /masters/salt/minions/web-2': { body: {} } };
-    const { thrown, notes, changes } = await runWithStub(line.split(' '), answers);
+    const responses = { ...RESPONSES, 'PUT /masters/salt/minions/web-2': { body: {} } };
+    const { thrown, notes, changes } = await runWithStub(line.split(' '), responses);
     assert.deepEqual([thrown, notes, changes.length], [undefined, '', 1], line);
   }
 });
 
 test('minion add and minion remove leave the other collections as they are', async () => {
-  const run = async (line: string) => await runWithStub(line.split(' '), ANSWERS);
+  const run = async (line: string) => await runWithStub(line.split(' '), RESPONSES);
   const added = await run('minion add salt web-1 --collection new --collection linux');
   assert.deepEqual(added.changes, [`PUT ${MINION} {"collections":["linux","shop","new"]}`]);
   const removed = await run('minion remove salt web-1 --collection linux');
@@ -130,34 +130,39 @@ test('minion add and minion remove leave the other collections as they are', asy
 });
 
 test('omits the old value when a list was empty', async () => {
-  const answers = { [`PUT ${MINION}`]: { body: minion } };
-  const { notes } = await runWithStub('minion set salt web-1 --collection web'.split(' '), answers, '');
+  const responses = { [`PUT ${MINION}`]: { body: minion } };
+  const { notes } = await runWithStub('minion set salt web-1 --collection web'.split(' '), responses, '');
   assert.equal(notes, 'web-1 gets collections: web\n');
 });
 
 test('minion add --like copies memberships in their order, and says what it cannot copy', async () => {
-  const NEW = '/masters/salt/minions/web-2';
-  const answers = {
-    ...ANSWERS,
+  const NEW_MINION = '/masters/salt/minions/web-2';
+  const responses = {
+    ...RESPONSES,
     'GET /collections/linux': { body: { id: 'linux', rule: { field: 'ips', op: 'exists' } } },
     'GET /collections/shop': { body: { id: 'shop' } },
     'POST /pillars/search': { body: { items: [{ name: 'listen' }], next_cursor: null } },
-    [`PUT ${NEW}`]: { body: {} },
+    [`PUT ${NEW_MINION}`]: { body: {} },
   };
-  const run = async (flags: string, more: Answers = {}) => {
-    const ran = await runWithStub(`minion add salt web-2 ${flags}`.split(' '), { ...answers, ...more });
-    return { ...ran, changes: ran.changes.filter((one) => one.startsWith('PUT')) };
+  const run = async (flags: string, overrides: Answers = {}) => {
+    const result = await runWithStub(`minion add salt web-2 ${flags}`.split(' '), {
+      ...responses,
+      ...overrides,
+    });
+    return { ...result, changes: result.changes.filter((change) => change.startsWith('PUT')) };
   };
   const unknown = await run('--like web-1');
-  assert.deepEqual(unknown.changes, [`PUT ${NEW} {"collections":["linux","shop"]}`]);
+  assert.deepEqual(unknown.changes, [`PUT ${NEW_MINION} {"collections":["linux","shop"]}`]);
   assert.match(
     unknown.notes,
     /web-1 also has pillars of its own, which are not copied .*pillar create.*: listen/u,
   );
   assert.match(unknown.notes, /even if a minion does not match their rules: linux\n/u);
-  const known = { [`GET ${NEW}`]: { etag, body: { ...minion, id: 'web-2', collections: ['mine', 'shop'] } } };
-  assert.deepEqual((await run('--like web-1', known)).changes, [
-    `PUT ${NEW} {"collections":["linux","shop","mine"]}`,
+  const knownMinionResponses = {
+    [`GET ${NEW_MINION}`]: { etag, body: { ...minion, id: 'web-2', collections: ['mine', 'shop'] } },
+  };
+  assert.deepEqual((await run('--like web-1', knownMinionResponses)).changes, [
+    `PUT ${NEW_MINION} {"collections":["linux","shop","mine"]}`,
   ]);
   const failure = (status: number, code: string) => ({ status, body: { code, detail: code, status } });
   const limited = await run('--like web-1', {
@@ -168,8 +173,8 @@ test('minion add --like copies memberships in their order, and says what it cann
   assert.deepEqual(limited.changes, unknown.changes);
   const failed = await run('--like web-1', { 'GET /collections/salt.00-stops': failure(500, 'internal') });
   assert.deepEqual(failed.changes, []);
-  const tried = await run('--like web-1 --dry-run', known);
-  assert.deepEqual([tried.thrown, tried.changes], [undefined, []]);
+  const dryRun = await run('--like web-1 --dry-run', knownMinionResponses);
+  assert.deepEqual([dryRun.thrown, dryRun.changes], [undefined, []]);
   assert.match(String((await run('--yes')).thrown), /--collection or --like/u);
 });
 
@@ -177,15 +182,15 @@ test("setting or previewing a rule prints the server's warnings", async () => {
   await using dir = await tempDir('doubt');
   const file = path.join(dir.path, 'rule.yaml');
   await writeFile(file, '{field: os.version, op: eq, value: 12}');
-  const none = { count: 0, minions: [] };
-  const body = { matching: none, joining: none, leaving: none, warnings: ['never equal'] };
-  const answers = {
-    ...ANSWERS,
+  const noMinions = { count: 0, minions: [] };
+  const body = { matching: noMinions, joining: noMinions, leaving: noMinions, warnings: ['never equal'] };
+  const responses = {
+    ...RESPONSES,
     'PUT /collections/debian/rule': { body },
     'POST /collections/debian/rule/preview': { body },
   };
   for (const verb of ['set', 'preview']) {
-    const { notes } = await runWithStub(['collection', 'rule', verb, 'debian', '--file', file], answers);
+    const { notes } = await runWithStub(['collection', 'rule', verb, 'debian', '--file', file], responses);
     assert.match(notes, /warning: never equal/u, verb);
   }
 });

@@ -4,7 +4,7 @@ import { LIMITS } from '@colonnade/contracts';
 import { type Answers, runWithStub } from './stub-api.ts';
 
 const LONG_AGO = '2020-01-01T00:00:00.000Z';
-const gone = (id: string) => ({
+const buildGoneMinion = (id: string) => ({
   master: 'lab',
   id,
   etag: '"1"',
@@ -12,20 +12,22 @@ const gone = (id: string) => ({
   key_gone_since: LONG_AGO,
 });
 
-function cleanUp(answers: Answers) {
-  const page = { items: [gone('a'), gone('b')], next_cursor: null };
+function cleanUp(responses: Answers) {
+  const page = { items: [buildGoneMinion('a'), buildGoneMinion('b')], next_cursor: null };
   return runWithStub('minion delete --unseen 1m --gone --yes --json'.split(' '), {
     [`GET /minions?unseen_s=60&gone_s=60&limit=${LIMITS.pageRows}`]: { body: page },
-    'GET /masters/lab/minions/a': { body: gone('a') },
-    'GET /masters/lab/minions/b': { body: gone('b') },
+    'GET /masters/lab/minions/a': { body: buildGoneMinion('a') },
+    'GET /masters/lab/minions/b': { body: buildGoneMinion('b') },
     'DELETE /masters/lab/minions/b': { status: 204, body: undefined },
-    ...answers,
+    ...responses,
   });
 }
 
 test('a host that comes back after it was listed is kept', async () => {
-  const back = { ...gone('a'), key_gone_since: undefined };
-  const { thrown, code, changes, text } = await cleanUp({ 'GET /masters/lab/minions/a': { body: back } });
+  const returnedMinion = { ...buildGoneMinion('a'), key_gone_since: undefined };
+  const { thrown, code, changes, text } = await cleanUp({
+    'GET /masters/lab/minions/a': { body: returnedMinion },
+  });
   assert.deepEqual([thrown, code, changes], [undefined, 5, ['DELETE /masters/lab/minions/b']]);
   assert.match(text, /"action":"keep","id":"a".*"action":"delete","id":"b"/u);
 });

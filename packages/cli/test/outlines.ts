@@ -13,22 +13,31 @@ export function testOutlines(cli: () => Cli): void {
    */
   const run = async (line: string, { code = 0, stdin = '', env = {} } = {}) => {
     const target = /^(?:explain|import)/u.test(line) ? [] : ['--collection', 'shop'];
-    const ended = await cli().pipe([...line.split(' '), ...target], { stdin, env });
-    assert.equal(ended.code, code, `${line}: ${ended.stdout}${ended.stderr}`);
-    return ended.stdout + ended.stderr;
+    const result = await cli().pipe([...line.split(' '), ...target], { stdin, env });
+    assert.equal(result.code, code, `${line}: ${result.stdout}${result.stderr}`);
+    return result.stdout + result.stderr;
   };
   const create = (name: string, stdin: string) => run(`pillar create ${name} --as yaml`, { stdin });
-  const refused = async (line: string, code: number, says: RegExp, stdin = '') =>
-    assert.match(await run(line, { code, stdin }), says);
+  const assertRefused = async (line: string, code: number, expected: RegExp, stdin = '') =>
+    assert.match(await run(line, { code, stdin }), expected);
 
   test('a file with tags keeps its secrets while plain fields change', async () => {
-    const made = await create('pg', 'port: 5432\npassword: !secret s3 #cret\n6379: 18446744073709551615\n');
-    assert.match(made, /value +\{"port": 5432, "password": !sealed \w{12}, 6379: 18446744073709551615\}/u);
-    assert.match(made, /line 2: a comment after.*\nthe secret field password is saved: text, 2 characters/u);
+    const createOutput = await create(
+      'pg',
+      'port: 5432\npassword: !secret s3 #cret\n6379: 18446744073709551615\n',
+    );
+    assert.match(
+      createOutput,
+      /value +\{"port": 5432, "password": !sealed \w{12}, 6379: 18446744073709551615\}/u,
+    );
+    assert.match(
+      createOutput,
+      /line 2: a comment after.*\nthe secret field password is saved: text, 2 characters/u,
+    );
     await run('pillar set pg --field port --value 5433');
     assert.equal(await run('pillar get pg --field port'), '5433\n');
-    const kept = await run('pillar set pg --as yaml', { stdin: 'port: 1\npassword: !secret\n' });
-    assert.match(kept, /password is unchanged/u);
+    const setOutput = await run('pillar set pg --as yaml', { stdin: 'port: 1\npassword: !secret\n' });
+    assert.match(setOutput, /password is unchanged/u);
     assert.equal(await run('pillar reveal pg --field password'), 's3');
     await run('pillar replace pg --field password', { stdin: 'a\r\nb\n' });
     assert.equal(await run('pillar reveal pg --field password'), 'a\r\nb\n');
@@ -36,39 +45,54 @@ export function testOutlines(cli: () => Cli): void {
 
   test('refuses changes that would lose a secret field, and suggests the right command', async () => {
     await create('kept', '{port: 1, password: !secret one}');
-    await refused('pillar set kept --field password --value x', 5, /replace --field/u);
-    await refused('pillar set kept --value 1', 5, /use --field/u);
-    await refused('pillar set kept --as yaml', 2, /drop the secret at password: add --yes/u, '{a: !text b}');
-    await refused('pillar set kept --as yaml --yes', 2, /at a:0 is empty.*!sealed ID/u, 'a:\n- !secret\n');
-    await refused(
+    await assertRefused('pillar set kept --field password --value x', 5, /replace --field/u);
+    await assertRefused('pillar set kept --value 1', 5, /use --field/u);
+    await assertRefused(
+      'pillar set kept --as yaml',
+      2,
+      /drop the secret at password: add --yes/u,
+      '{a: !text b}',
+    );
+    await assertRefused(
+      'pillar set kept --as yaml --yes',
+      2,
+      /at a:0 is empty.*!sealed ID/u,
+      'a:\n- !secret\n',
+    );
+    await assertRefused(
       'pillar set kept --as yaml --yes',
       5,
       /password is a secret field/u,
       '{a: !text b, password: x}',
     );
     await create('piped', '{6379: a}');
-    await refused(
+    await assertRefused(
       'pillar set piped --as json',
       5,
       /would become ordinary keys/u,
       await run('pillar get piped --value-only'),
     );
-    await refused('pillar replace kept', 5, /--field password/u, 'x');
-    await refused('pillar replace kept --field port', 5, /not a secret field/u, 'x');
-    await refused('pillar replace kept --field password --as json', 7, /holds a single string/u, 'null');
-    await refused('pillar seal kept', 5, /seal --field/u);
-    await refused('pillar unseal kept --yes', 5, /unseal --field/u);
-    await refused('pillar get kept --field prot', 3, /no field prot/u);
-    await refused('pillar set kept --field port:x --value 1', 2, /port is not a mapping/u);
-    await refused('pillar set kept --ref a --value 1', 2, /--ref or --value, not both/u);
+    await assertRefused('pillar replace kept', 5, /--field password/u, 'x');
+    await assertRefused('pillar replace kept --field port', 5, /not a secret field/u, 'x');
+    await assertRefused(
+      'pillar replace kept --field password --as json',
+      7,
+      /holds a single string/u,
+      'null',
+    );
+    await assertRefused('pillar seal kept', 5, /seal --field/u);
+    await assertRefused('pillar unseal kept --yes', 5, /unseal --field/u);
+    await assertRefused('pillar get kept --field prot', 3, /no field prot/u);
+    await assertRefused('pillar set kept --field port:x --value 1', 2, /port is not a mapping/u);
+    await assertRefused('pillar set kept --ref a --value 1', 2, /--ref or --value, not both/u);
     assert.equal(await run('pillar reveal kept --field password'), 'one');
   });
 
   test('prompts for a new secret field', async () => {
     await privateFile(cli().dir, 'asked.yaml', 'pin: !secret\n');
-    const words = 'pillar create asked --collection shop --value-file asked.yaml'.split(' ');
-    const types = ['Secret for pin: ', 'again: '].map((expect) => ({ expect, send: 'hunter2\r' }));
-    const { code, output } = await cli().terminal(words, { types });
+    const args = 'pillar create asked --collection shop --value-file asked.yaml'.split(' ');
+    const keystrokes = ['Secret for pin: ', 'again: '].map((expect) => ({ expect, send: 'hunter2\r' }));
+    const { code, output } = await cli().terminal(args, { types: keystrokes });
     assert.equal(code, 0, output);
     assert.doesNotMatch(output, /hunter2/u);
     assert.equal(await run('pillar reveal asked --field pin'), 'hunter2');
@@ -83,15 +107,15 @@ export function testOutlines(cli: () => Cli): void {
     );
     assert.doesNotMatch(await run('history nginx'), /ann/u);
     await run('pillar unseal nginx --field auth --yes');
-    const whole = '{"workers":24,"!odd":1,"auth":{"pin":12,"on_call":["ann"]}}\n';
-    assert.equal(await run('pillar get nginx --value-only'), whole);
+    const expectedJson = '{"workers":24,"!odd":1,"auth":{"pin":12,"on_call":["ann"]}}\n';
+    assert.equal(await run('pillar get nginx --value-only'), expectedJson);
   });
 
   test('a whole secret becomes an outline in one write', async () => {
     await run('pillar create legacy --secret --as yaml', { stdin: '{user: app, password: hunter2}' });
-    await refused('pillar set legacy --field user --value x', 5, /unseal --except/u);
-    await refused('pillar set legacy --hidden --json', 5, /secret_immutable.*with --secret --hidden/su);
-    await refused('pillar unseal legacy --except pasword --yes', 3, /no field pasword/u);
+    await assertRefused('pillar set legacy --field user --value x', 5, /unseal --except/u);
+    await assertRefused('pillar set legacy --hidden --json', 5, /secret_immutable.*with --secret --hidden/su);
+    await assertRefused('pillar unseal legacy --except pasword --yes', 3, /no field pasword/u);
     assert.match(await run('pillar unseal legacy --except password --yes'), /"app", "password": !sealed/u);
     assert.doesNotMatch(await run('history legacy'), /hunter2/u);
     assert.equal(await run('pillar reveal legacy --field password'), 'hunter2');
@@ -100,15 +124,15 @@ export function testOutlines(cli: () => Cli): void {
   test('a binary file comes back byte for byte', async () => {
     const bytes = Buffer.from([0, 255, 10, 200, 10]);
     await writeFile(path.join(cli().dir, 'keytab'), bytes);
-    await refused('pillar create keytab --secret --value-file keytab', 7, /--as binary/u);
+    await assertRefused('pillar create keytab --secret --value-file keytab', 7, /--as binary/u);
     assert.match(
       await run('pillar create keytab --secret --value-file keytab --as binary'),
       /binary, 5 bytes/u,
     );
     await run('pillar reveal keytab --output-file keytab.out');
     assert.deepEqual(await readFile(path.join(cli().dir, 'keytab.out')), bytes);
-    const words = 'pillar reveal keytab --collection shop'.split(' ');
-    const { output } = await runAsOnTerminal(words, { env: cli().env, cwd: cli().dir });
+    const args = 'pillar reveal keytab --collection shop'.split(' ');
+    const { output } = await runAsOnTerminal(args, { env: cli().env, cwd: cli().dir });
     assert.equal(output, '!!binary "AP8KyAo="\n');
   });
 
@@ -118,14 +142,14 @@ export function testOutlines(cli: () => Cli): void {
       await run('pillar set mail --field a --generate password --hidden'),
       /\(hidden\) .*generated: a/su,
     );
-    const made = await run('pillar reveal mail --field a');
-    const says = /drop the generated value at a, and generate a new one at b: add --yes/u;
-    await refused('pillar set mail --as yaml', 2, says, 'b: !generate password');
+    const password = await run('pillar reveal mail --field a');
+    const expected = /drop the generated value at a, and generate a new one at b: add --yes/u;
+    await assertRefused('pillar set mail --as yaml', 2, expected, 'b: !generate password');
     assert.match(
       await run('pillar set mail --visible'),
       /value +\{"port": 25, "a": !generate \{"type": "password"\}\}/u,
     );
-    assert.equal(await run('pillar reveal mail --field a'), made);
+    assert.equal(await run('pillar reveal mail --field a'), password);
   });
 
   test('the editor moves a secret with its list item, and rejects a secret typed in plain text', async () => {
@@ -133,10 +157,10 @@ export function testOutlines(cli: () => Cli): void {
     await run('pillar edit users', { env: { EDITOR: "sed -i '1{h;d};2G'" } });
     assert.equal(await run('pillar reveal users --field 0'), 'two');
     const env = { EDITOR: "sed -i '$a- !secret hunter2'", TMPDIR: cli().dir };
-    const said = await run('pillar edit users', { code: 2, env });
-    assert.match(said, /^2: secrets do not belong in this file/u);
+    const output = await run('pillar edit users', { code: 2, env });
+    assert.match(output, /^2: secrets do not belong in this file/u);
     assert.doesNotMatch(
-      await readFile(/your edits are saved in (\S+)/u.exec(said)?.[1] ?? '', 'utf8'),
+      await readFile(/your edits are saved in (\S+)/u.exec(output)?.[1] ?? '', 'utf8'),
       /hunter2/u,
     );
   });
@@ -147,7 +171,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(await run('diff back'), /\n- \/host: "a"\n\+ \/host: !text "b"\n$/u);
     assert.match(await run('pillar undo back --yes'), /is_secret +false/u);
     for (const stdin of ['one', 'two']) await run('pillar set back --field pin --secret', { stdin });
-    await refused('pillar undo back', 2, /bring back the earlier secret at pin, .*add --yes/u);
+    await assertRefused('pillar undo back', 2, /bring back the earlier secret at pin, .*add --yes/u);
     assert.match(
       await run('pillar undo back --yes'),
       /warning: this brought back the earlier secret at pin/u,
@@ -162,10 +186,10 @@ export function testOutlines(cli: () => Cli): void {
       await run('import --minion-yaml web-1.yaml --master salt --yes'),
       /may hold secrets/u,
     );
-    const shown = await run('explain web-1');
-    assert.match(shown, /app:host +db-1\.example +minion web-1, from db:host in collection shop\n/u);
-    assert.match(shown, /app:password +\*{7} +minion web-1\n.*app:80 +"1" /u);
-    assert.match(shown, /^db:host .*\(hidden/mu);
+    const explanation = await run('explain web-1');
+    assert.match(explanation, /app:host +db-1\.example +minion web-1, from db:host in collection shop\n/u);
+    assert.match(explanation, /app:password +\*{7} +minion web-1\n.*app:80 +"1" /u);
+    assert.match(explanation, /^db:host .*\(hidden/mu);
     const change = '- {op: set, tgt_type: root, name: next, value: {a: !ref "db:port", b: !secret two}}';
     await privateFile(cli().dir, 'next.yaml', change);
     assert.match(
@@ -177,28 +201,30 @@ export function testOutlines(cli: () => Cli): void {
   test('text with a tag is refused if it would leave a secret readable', async () => {
     const text = 'p: !secret abc\nport: 1\n';
     await privateFile(cli().dir, 'state.sls', text);
-    await refused('pillar create state --value-file state.sls', 7, /readable.*--as yaml.*--as text/u);
+    await assertRefused('pillar create state --value-file state.sls', 7, /readable.*--as yaml.*--as text/u);
     await run('pillar create state --value-file state.sls --as text');
-    await refused('pillar set state', 7, /standard input is read as text/u, text);
+    await assertRefused('pillar set state', 7, /standard input is read as text/u, text);
     assert.match(await run('pillar set state', { stdin: '!ref db:host' }), /warning: .* contains !ref/u);
   });
 
   test("a rotation says what it replaced, and a reveal mentions a minion's own value", async () => {
     await create('turn', '{all: !generate password, own: !generate {type: password, per: minion}}');
     assert.match(await run('pillar rotate turn --field all'), /turn:all is replaced for all minions/u);
-    const one = await run('pillar rotate turn --field own --minion salt/web-1');
-    assert.match(one, /turn:own is replaced for salt\/web-1 only; .* cannot be undone/u);
+    const rotateOutput = await run('pillar rotate turn --field own --minion salt/web-1');
+    assert.match(rotateOutput, /turn:own is replaced for salt\/web-1 only; .* cannot be undone/u);
     const advice = await run('pillar reveal turn --field own', { code: 5 });
     const command = /"colonnade (.*)"/u.exec(advice)?.[1] ?? '';
-    const shown = await cli().pipe(command.replace('MINION', 'web-1').replace('MASTER', 'salt').split(' '));
-    assert.equal(shown.code, 0, shown.stderr);
+    const revealResult = await cli().pipe(
+      command.replace('MINION', 'web-1').replace('MASTER', 'salt').split(' '),
+    );
+    assert.equal(revealResult.code, 0, revealResult.stderr);
     assert.match(await run('pillar rotate turn --field own'), /in the background/u);
   });
 
   test('a restore warns of an earlier whole secret', async () => {
-    const made = await run('pillar create whole --secret', { stdin: 'one' });
+    const createOutput = await run('pillar create whole --secret', { stdin: 'one' });
     await run('pillar replace whole', { stdin: 'two' });
-    const restored = await run(`pillar restore whole --clock ${/clock +(\d+)/u.exec(made)?.[1]}`);
+    const restored = await run(`pillar restore whole --clock ${/clock +(\d+)/u.exec(createOutput)?.[1]}`);
     assert.match(restored, /warning: this brought back the earlier secret,/u);
   });
 
@@ -236,6 +262,10 @@ export function testOutlines(cli: () => Cli): void {
     const { stdout } = await cli().pipe('pillar list --name linked --csv'.split(' '));
     assert.match(stdout, /,linked,outline,\*{7},/u);
     await privateFile(cli().dir, 'linked.csv', stdout);
-    await refused('import linked.csv --dry-run', 2, /:2: skipped: a table cannot hold a value with markers/u);
+    await assertRefused(
+      'import linked.csv --dry-run',
+      2,
+      /:2: skipped: a table cannot hold a value with markers/u,
+    );
   });
 }

@@ -22,9 +22,9 @@ const server = createServer((_request, response) =>
 await once(server.listen(0, '127.0.0.1'), 'listening');
 after(() => server.close());
 const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-const down = `http://127.0.0.1:${await freePort()}`;
+const unreachableUrl = `http://127.0.0.1:${await freePort()}`;
 
-const errorsOf = (env: NodeJS.ProcessEnv) =>
+const runForStderr = (env: NodeJS.ProcessEnv) =>
   new Promise<string>((resolve) => {
     const args = [cliProgram(), 'master', 'list', '--json'];
     execFile(process.execPath, args, { env: { COLONNADE_TOKEN: 'x', ...env } }, (_error, _out, errors) =>
@@ -34,31 +34,44 @@ const errorsOf = (env: NodeJS.ProcessEnv) =>
 
 test('uses HTTPS_PROXY and mentions it in errors, but reaches localhost directly', async () => {
   const COLONNADE_URL = 'https://pillars.invalid';
-  assert.match(await errorsOf({ COLONNADE_URL, HTTPS_PROXY: url }), /the proxy answers 407/u);
+  assert.match(await runForStderr({ COLONNADE_URL, HTTPS_PROXY: url }), /the proxy answers 407/u);
   assert.deepEqual(tunnels, ['pillars.invalid:443']);
-  assert.match(await errorsOf({ COLONNADE_URL, HTTPS_PROXY: down }), /ECONNREFUSED from the proxy/u);
-  assert.equal(await errorsOf({ COLONNADE_URL: url, HTTP_PROXY: down }), '');
+  assert.match(
+    await runForStderr({ COLONNADE_URL, HTTPS_PROXY: unreachableUrl }),
+    /ECONNREFUSED from the proxy/u,
+  );
+  assert.equal(await runForStderr({ COLONNADE_URL: url, HTTP_PROXY: unreachableUrl }), '');
 });
 
 test('another address is tried only if it belongs to the same installation', async () => {
-  assert.equal(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: `${down},${url}` }), '');
-  assert.match(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: url }), /ECONNREFUSED/u);
+  assert.equal(
+    await runForStderr({ COLONNADE_URL: unreachableUrl, COLONNADE_URLS: `${unreachableUrl},${url}` }),
+    '',
+  );
+  assert.match(await runForStderr({ COLONNADE_URL: unreachableUrl, COLONNADE_URLS: url }), /ECONNREFUSED/u);
 });
 
 test('login tries the other addresses, and saves the first one', async () => {
   await using dir = await tempDir('reach');
-  const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_URL: down, COLONNADE_URLS: `${down},${url}` };
+  const env = {
+    XDG_CONFIG_HOME: dir.path,
+    COLONNADE_URL: unreachableUrl,
+    COLONNADE_URLS: `${unreachableUrl},${url}`,
+  };
   const login = promisify(execFile)(process.execPath, [cliProgram(), 'login', '--json'], { env });
   login.child.stdin?.end('x');
-  assert.equal(JSON.parse((await login).stdout).url, down);
+  assert.equal(JSON.parse((await login).stdout).url, unreachableUrl);
 });
 
 test("a profile's sign-in is sent to its installation's other addresses, unless --url is given", async () => {
   await using dir = await tempDir('reach');
-  const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_TOKEN: '', COLONNADE_URLS: `${down},${url}` };
-  await saveProfile(env, 'default', { url: down, token: 'x' });
-  assert.equal(await errorsOf(env), '');
-  assert.equal(apiSettings(env, { profile: undefined, url: down }).otherUrls, undefined);
-  const ofAnother = { ...env, COLONNADE_URLS: url };
-  assert.equal(apiSettings(ofAnother, { profile: undefined, url: undefined }).otherUrls, undefined);
+  const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_TOKEN: '', COLONNADE_URLS: `${unreachableUrl},${url}` };
+  await saveProfile(env, 'default', { url: unreachableUrl, token: 'x' });
+  assert.equal(await runForStderr(env), '');
+  assert.equal(apiSettings(env, { profile: undefined, url: unreachableUrl }).otherUrls, undefined);
+  const otherInstallationEnv = { ...env, COLONNADE_URLS: url };
+  assert.equal(
+    apiSettings(otherInstallationEnv, { profile: undefined, url: undefined }).otherUrls,
+    undefined,
+  );
 });

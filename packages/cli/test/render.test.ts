@@ -20,26 +20,27 @@ const ESTATE: Files = {
   'estate/minions/east/web-1.yaml': 'collections: [web]',
 };
 
-async function open(t: TestContext, files: Files = {}) {
+async function setUpEstate(t: TestContext, files: Files = {}) {
   const cli = await bundledCli();
   t.after(() => cli[Symbol.asyncDispose]());
-  const at = (file: string) => path.join(cli.dir, file);
-  const save = (more: Files) => {
-    for (const [file, text] of Object.entries(more)) {
-      mkdirSync(path.dirname(at(file)), { recursive: true });
-      writeFileSync(at(file), text, { mode: 0o600 });
+  const resolvePath = (file: string) => path.join(cli.dir, file);
+  const save = (extraFiles: Files) => {
+    for (const [file, text] of Object.entries(extraFiles)) {
+      mkdirSync(path.dirname(resolvePath(file)), { recursive: true });
+      writeFileSync(resolvePath(file), text, { mode: 0o600 });
     }
   };
   save({ ...ESTATE, ...files });
-  const textOf = (id: string) => readFileSync(at(`pillar/minions/${id}.sls`), 'utf8');
+  const readSls = (id: string) => readFileSync(resolvePath(`pillar/minions/${id}.sls`), 'utf8');
   return {
-    at,
+    at: resolvePath,
     save,
-    textOf,
-    pillarOf: (id: string) => JSON.parse(JSON.stringify(toPlain(valueFromSaltYaml(textOf(id))))),
-    minions: () => readdirSync(at('pillar/minions')).flatMap((file) => /^(.*)\.sls$/u.exec(file)?.[1] ?? []),
-    async render(more = '', expected = 0, run = cli.pipe) {
-      const { code, stdout, stderr } = await run(`render estate --out pillar ${more}`.trim().split(' '));
+    textOf: readSls,
+    pillarOf: (id: string) => JSON.parse(JSON.stringify(toPlain(valueFromSaltYaml(readSls(id))))),
+    minions: () =>
+      readdirSync(resolvePath('pillar/minions')).flatMap((file) => /^(.*)\.sls$/u.exec(file)?.[1] ?? []),
+    async render(extraArgs = '', expected = 0, run = cli.pipe) {
+      const { code, stdout, stderr } = await run(`render estate --out pillar ${extraArgs}`.trim().split(' '));
       assert.equal(code, expected, `${stdout}${stderr}`);
       return `${stdout}${stderr}`;
     },
@@ -50,13 +51,13 @@ async function open(t: TestContext, files: Files = {}) {
 test('minions come from the files, --minion or --grains, and what is missing is named', async (t) => {
   const grains =
     '{\r\n"db-1": {"os": "Debian"},\r\n"web-1": {"os": "Debian"},\r\n"a": false, "b": "Minion did not return."}';
-  const { render, pillarOf, minions, save } = await open(t, {
+  const { render, pillarOf, minions, save } = await setUpEstate(t, {
     'estate/envs/dev.yaml': 'pillars: {motd: dev}',
     'grains.json': `\ufeff${grains}`,
   });
-  const said = await render();
-  assert.match(said, /no grains for web-1, so memberships by rule may be missing: debian\./u);
-  assert.match(said, /environments are left out.*: dev\./u);
+  const output = await render();
+  assert.match(output, /no grains for web-1, so memberships by rule may be missing: debian\./u);
+  assert.match(output, /environments are left out.*: dev\./u);
   assert.deepEqual(pillarOf('web-1'), {
     colonnade: { bridge: 'ok', collections: ['web'], master: 'east' },
     motd: 'hello',
@@ -79,7 +80,7 @@ test('minions come from the files, --minion or --grains, and what is missing is 
 });
 
 test('warnings name the real cause: another master, or grains under another ID', async (t) => {
-  const { render, pillarOf, cli } = await open(t, {
+  const { render, pillarOf, cli } = await setUpEstate(t, {
     'estate/minions/west/db-1.yaml': 'pillars: {role: db}',
     'estate/collections/debian.yaml':
       'rule: {all: [{field: os.name, op: eq, value: Debian}, {field: master, op: eq, value: east}]}',
@@ -87,12 +88,12 @@ test('warnings name the real cause: another master, or grains under another ID',
     'local.json': '{"local": {"id": "vagrant"}}',
   });
   for (const options of ['--grains east.json', '--minion web-1']) {
-    const said = await render(`--master west ${options}`);
-    assert.match(said, /a file under the master east: web-1\./u);
-    assert.doesNotMatch(said, /did you mean|memberships by rule/u);
+    const output = await render(`--master west ${options}`);
+    assert.match(output, /a file under the master east: web-1\./u);
+    assert.doesNotMatch(output, /did you mean|memberships by rule/u);
   }
-  const said = await render('--master east --grains local.json --minion box');
-  assert.match(said, /nothing for box, only for vagrant\..*Removed 1 minion .*: web-1\.sls/su);
+  const output = await render('--master east --grains local.json --minion box');
+  assert.match(output, /nothing for box, only for vagrant\..*Removed 1 minion .*: web-1\.sls/su);
   await render('--minion db-1');
   assert.equal(pillarOf('db-1').role, 'db');
   assert.match(await render('--minion db-1 --minion web-1', 2), /--master: east, west/u);
@@ -100,7 +101,7 @@ test('warnings name the real cause: another master, or grains under another ID',
   assert.match(stderr, /has no estate\.yaml; did you mean estate\?/u);
 });
 
-const WRONG: readonly (readonly [options: string, files: Files, message: RegExp])[] = [
+const INVALID_CASES: readonly (readonly [options: string, files: Files, message: RegExp])[] = [
   ['--collection wbe', {}, /no file defines the collection wbe; did you mean web\?/u],
   ['--master esat', {}, /master esat; did you mean east\?/u],
   ['--env dve', {}, /no pillars in the environment dve/u],
@@ -138,22 +139,22 @@ const WRONG: readonly (readonly [options: string, files: Files, message: RegExp]
 ];
 
 test('wrong options and files are refused with their cause, and nothing is written', async (t) => {
-  for (const [options, files, message] of WRONG)
+  for (const [options, files, message] of INVALID_CASES)
     await t.test(message.source, async (inner) => {
-      const { cli, at } = await open(inner, files);
-      const words = `render estate ${options.includes('--out') ? '' : '--out pillar'} ${options}`;
-      const { code, stderr } = await cli.pipe(words.split(' ').filter(Boolean));
+      const { cli, at } = await setUpEstate(inner, files);
+      const commandLine = `render estate ${options.includes('--out') ? '' : '--out pillar'} ${options}`;
+      const { code, stderr } = await cli.pipe(commandLine.split(' ').filter(Boolean));
       assert.match(stderr, message);
       assert.deepEqual([code, existsSync(at('pillar'))], [2, false]);
     });
 });
 
 test('every minion that fails to merge is named, and the previous tree stays', async (t) => {
-  const { render, save, minions } = await open(t);
+  const { render, save, minions } = await setUpEstate(t);
   await render();
   save({ 'estate/collections/web.yaml': 'pillars: {site: !ref colonnade:grains:site}' });
-  const said = await render('--minion a --minion b --collection web', 7);
-  assert.match(said, /^a, b: site: .*colonnade:grains:site; supply its grains with --grains$/mu);
+  const output = await render('--minion a --minion b --collection web', 7);
+  assert.match(output, /^a, b: site: .*colonnade:grains:site; supply its grains with --grains$/mu);
   assert.deepEqual(minions(), ['web-1']);
 });
 
@@ -178,17 +179,21 @@ const WITH_SECRETS = {
 };
 
 test('stand-ins are stable, marked and usable', { skip }, async (t) => {
-  const { render, pillarOf, textOf, save, at, cli } = await open(t, WITH_SECRETS);
-  const said = await render('--minion web-1 --minion web-2');
-  const named = [...said.matchAll(/^ {2}(\S+) \(/gmu)].map(([, name]) => name);
-  assert.deepEqual(named, ['license', 'nginx', 'vault', 'db:port', 'db:users:0:word']);
-  const [{ db, nginx, license }, other, first] = [pillarOf('web-1'), pillarOf('web-2').db, textOf('web-1')];
+  const { render, pillarOf, textOf, save, at, cli } = await setUpEstate(t, WITH_SECRETS);
+  const output = await render('--minion web-1 --minion web-2');
+  const listedPaths = [...output.matchAll(/^ {2}(\S+) \(/gmu)].map(([, name]) => name);
+  assert.deepEqual(listedPaths, ['license', 'nginx', 'vault', 'db:port', 'db:users:0:word']);
+  const [{ db, nginx, license }, otherDb, firstSls] = [
+    pillarOf('web-1'),
+    pillarOf('web-2').db,
+    textOf('web-1'),
+  ];
   assert.deepEqual(nginx, { user: 'www' });
   assert.match(db.admin.previous, /^STANDIN[a-z0-9]{13}$/u);
   for (const text of [license, db.port, db.url, ...Object.values(db.ssh), ...Object.values(db.tls)])
     assert.match(text, /STANDIN/u);
-  assert.deepEqual([other.admin, other.tls.ca], [db.admin, db.tls.ca]);
-  assert.ok(other.ssh.public !== db.ssh.public && other.tls.key !== db.tls.key);
+  assert.deepEqual([otherDb.admin, otherDb.tls.ca], [db.admin, db.tls.ca]);
+  assert.ok(otherDb.ssh.public !== db.ssh.public && otherDb.tls.key !== db.tls.key);
 
   save({ ssh: db.ssh.private, cert: db.tls.cert, ca: db.tls.ca });
   assert.equal(
@@ -211,15 +216,15 @@ test('stand-ins are stable, marked and usable', { skip }, async (t) => {
   assert.ok(cert.checkPrivateKey(createPrivateKey(db.tls.key)) && cert.checkIP('192.0.2.1'));
 
   await render('', 0, cli.spawn);
-  assert.equal(textOf('web-1'), first);
+  assert.equal(textOf('web-1'), firstSls);
 });
 
 test('--secrets supplies values by path or as a nested mapping', async (t) => {
   const secrets =
     'db:port: 5432\r\ndb:users:0:word: one\r\nvault: {db: {word: two}}\r\nnginx:key: three\r\ndb:ssh: {public: four}';
-  const { render, pillarOf } = await open(t, { ...WITH_SECRETS, 'secrets.yaml': `\ufeff${secrets}` });
-  const said = await render('--secrets secrets.yaml --json');
-  assert.match(said, /"unknown_shapes":\["license"\]/u);
+  const { render, pillarOf } = await setUpEstate(t, { ...WITH_SECRETS, 'secrets.yaml': `\ufeff${secrets}` });
+  const output = await render('--secrets secrets.yaml --json');
+  assert.match(output, /"unknown_shapes":\["license"\]/u);
   const { db, nginx } = pillarOf('web-1');
   assert.deepEqual(
     [db.port, db.users, db.url, nginx, db.ssh.public],
@@ -228,11 +233,11 @@ test('--secrets supplies values by path or as a nested mapping', async (t) => {
 });
 
 test('COMPATIBILITY=0.4 leaves out the collections, and any other value only gets a warning', async (t) => {
-  const { render, pillarOf, cli } = await open(t);
-  const set = (COMPATIBILITY: string) => (args: readonly string[]) =>
+  const { render, pillarOf, cli } = await setUpEstate(t);
+  const withCompatibility = (COMPATIBILITY: string) => (args: readonly string[]) =>
     cli.pipe(args, { env: { COMPATIBILITY } });
-  assert.match(await render('', 0, set('legacy')), /warning: COMPATIBILITY is ignored/u);
+  assert.match(await render('', 0, withCompatibility('legacy')), /warning: COMPATIBILITY is ignored/u);
   assert.deepEqual(pillarOf('web-1').colonnade.collections, ['web']);
-  await render('', 0, set('0.4'));
+  await render('', 0, withCompatibility('0.4'));
   assert.deepEqual(pillarOf('web-1').colonnade, { bridge: 'ok', master: 'east' });
 });

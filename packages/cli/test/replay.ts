@@ -3,7 +3,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
-type Recorded = { status: number; headers: http.IncomingHttpHeaders; body: string };
+type RecordedResponse = { status: number; headers: http.IncomingHttpHeaders; body: string };
 export type Replay = AsyncDisposable & {
   url: string;
   forget(): void;
@@ -20,21 +20,21 @@ function withoutField(json: string, field: string): string {
  * get the same IDs, times and tokens.
  */
 export async function startReplay(target: string): Promise<Replay> {
-  const recorded = new Map<string, Recorded>();
+  const recorded = new Map<string, RecordedResponse>();
   let omitted: readonly string[] = [];
-  async function forward(request: http.IncomingMessage): Promise<Recorded> {
+  async function forward(request: http.IncomingMessage): Promise<RecordedResponse> {
     const { method, url, headers } = request;
-    const sent = request.pipe(http.request(`${target}${url}`, { method, headers, agent: false }));
-    const [response] = (await once(sent, 'response')) as [http.IncomingMessage];
+    const upstreamRequest = request.pipe(http.request(`${target}${url}`, { method, headers, agent: false }));
+    const [response] = (await once(upstreamRequest, 'response')) as [http.IncomingMessage];
     return { status: response.statusCode ?? 500, headers: response.headers, body: await text(response) };
   }
   const server = http.createServer(async (request, response) => {
     const name = `${request.method} ${request.url}`;
-    const answer = recorded.get(name) ?? (await forward(request));
-    recorded.set(name, answer);
-    const body = omitted.reduce(withoutField, answer.body);
-    const { 'content-length': _, ...headers } = answer.headers;
-    response.writeHead(answer.status, { ...headers, connection: 'close' }).end(body);
+    const recording = recorded.get(name) ?? (await forward(request));
+    recorded.set(name, recording);
+    const body = omitted.reduce(withoutField, recording.body);
+    const { 'content-length': _, ...headers } = recording.headers;
+    response.writeHead(recording.status, { ...headers, connection: 'close' }).end(body);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {

@@ -9,24 +9,24 @@ import { runAsOnTerminal, runInProcess } from './in-process.ts';
 const AT = '2026-01-05T02:07:24.925Z';
 
 /** Runs a command, by default on a terminal, against a server that has one answer, and may refuse one path. */
-async function shownFor(
+async function runWithResponse(
   command: string,
-  answer: object,
+  responseBody: object,
   { isPiped = false, refuses = '' } = {},
 ): Promise<string> {
   await using server = http.createServer(({ url = '' }, response) => {
     if (refuses && url.includes(refuses)) response.writeHead(403).end();
-    else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
+    else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(responseBody));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const env = { COLONNADE_URL: url, COLONNADE_TOKEN: 'x' };
-  const ended = await (isPiped ? runInProcess : runAsOnTerminal)(command.split(' '), {
+  const result = await (isPiped ? runInProcess : runAsOnTerminal)(command.split(' '), {
     env,
     cwd: process.cwd(),
   });
-  const output = 'output' in ended ? ended.output : ended.stdout;
-  assert.equal(ended.code === 0, refuses === '', output);
+  const output = 'output' in result ? result.output : result.stdout;
+  assert.equal(result.code === 0, refuses === '', output);
   return stripVTControlCharacters(output);
 }
 
@@ -36,7 +36,7 @@ test('the audit list shows a short time, and a sentence', async () => {
     { at: AT, user: 'ed', kind: 'change', verb: 'update', uri: '/pillars/p', ...object, status: 200 },
   ];
   assert.match(
-    await shownFor('audit list', { items, next_cursor: null, unverified: 0 }),
+    await runWithResponse('audit list', { items, next_cursor: null, unverified: 0 }),
     /^2026-01-05T02:07:24Z +ed +200 +changed nginx in web-shop$/mu,
   );
 });
@@ -45,7 +45,7 @@ test('the history marks a version that was written in an emergency', async () =>
   const version = { clock: 53, at: AT, by: 'oncall', op: 'update', name: 'workers', value: 128 };
   const items = [{ ...version, reason: 'Site is down', emergency: 'e1' }];
   assert.match(
-    await shownFor('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),
+    await runWithResponse('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),
     /128 +emergency e1: Site is down$/mu,
   );
 });
@@ -64,7 +64,7 @@ test('the history says where a pillar came from', async () => {
     version('move', 'base', 'sql'),
   ];
   assert.match(
-    await shownFor('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),
+    await runWithResponse('history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', { items, next_cursor: null }),
     /create +pg .*\n.* move from db +pg .*\n.* rename from pg +sql /u,
   );
 });
@@ -72,21 +72,21 @@ test('the history says where a pillar came from', async () => {
 test("a minion's oldest state is called first recorded", async () => {
   const items = [{ clock: 3, op: 'known', collections: ['web'] }];
   assert.match(
-    await shownFor('minion history east web-1', { items, next_cursor: null }),
+    await runWithResponse('minion history east web-1', { items, next_cursor: null }),
     / first recorded +web /u,
   );
 });
 
 test('an empty exposure has no table, and says that earlier versions are not covered', async () => {
-  const shown = await shownFor('exposure --user ada', { items: [], limits: [], next_cursor: null });
-  assert.match(shown, /^No current or proposed secret was found\. .*restored/u);
+  const output = await runWithResponse('exposure --user ada', { items: [], limits: [], next_cursor: null });
+  assert.match(output, /^No current or proposed secret was found\. .*restored/u);
 });
 
 test("explain's heading doesn't name the owner of a collection", async () => {
   const pillarenv = 'base,collection:web;user:ann,minion_id:web-1;master:east';
-  const answer = { minion_id: 'web-1', master: 'east', pillarenv, clock: 7, keys: [], scopes: [] };
+  const responseBody = { minion_id: 'web-1', master: 'east', pillarenv, clock: 7, keys: [], scopes: [] };
   assert.match(
-    await shownFor('explain web-1 --master east', answer),
+    await runWithResponse('explain web-1 --master east', responseBody),
     /^web-1 of east, clock 7, pillarenv base,collection:web,minion_id:web-1;master:east$/mu,
   );
 });
@@ -106,32 +106,35 @@ const PROPOSAL = {
 test('a rejected proposal is called rejected, and keeps its state in a pipe', async () => {
   const proposal = { ...PROPOSAL, ended: { by: 'lead', at: AT, reason: 'Too informal', how: 'rejected' } };
   assert.match(
-    await shownFor('proposal get p1', proposal),
+    await runWithResponse('proposal get p1', proposal),
     /^state +rejected$.*^rejected +by lead, at \S+: Too informal$.*^written +nothing$/msu,
   );
   assert.match(
-    await shownFor('proposal get p1', proposal, { isPiped: true }),
+    await runWithResponse('proposal get p1', proposal, { isPiped: true }),
     /^state +closed$.*^outcome +rejected$/msu,
   );
-  assert.match(await shownFor('proposal list', { items: [proposal], next_cursor: null }), /^p1 +rejected /mu);
-  assert.match(await shownFor('proposal close p1', proposal), /^Rejected proposal p1/mu);
+  assert.match(
+    await runWithResponse('proposal list', { items: [proposal], next_cursor: null }),
+    /^p1 +rejected /mu,
+  );
+  assert.match(await runWithResponse('proposal close p1', proposal), /^Rejected proposal p1/mu);
 });
 
 test('a proposal whose secret an apply stored is not called closed', async () => {
   const proposal = { ...PROPOSAL, ended: { by: 'lead', at: AT, how: 'used' } };
   assert.match(
-    await shownFor('proposal get p1', proposal),
+    await runWithResponse('proposal get p1', proposal),
     /^state +secret used$.*^used +in an apply by lead/msu,
   );
   assert.match(
-    await shownFor('proposal list', { items: [proposal], next_cursor: null }),
+    await runWithResponse('proposal list', { items: [proposal], next_cursor: null }),
     /^p1 +secret used /mu,
   );
 });
 
 test('an open proposal gives the reasons for its approvals, and names no author as an approver', async () => {
   const need = { protection: 'prod', approvals: 1, approvers: ['lead', 'eve'], approved_by: [] };
-  const shown = await shownFor('proposal get p1', {
+  const output = await runWithResponse('proposal get p1', {
     ...PROPOSAL,
     state: 'open',
     expires_at: '2999-01-01T00:00:00.000Z',
@@ -144,14 +147,14 @@ test('an open proposal gives the reasons for its approvals, and names no author 
     may: { approve: false, apply: false, close: false },
   });
   assert.match(
-    shown,
+    output,
     /ann approved it at \S+: Looks fine\n.*prod needs 1 approval \(from lead\) and has none\.\n.*keys .* Too few/u,
   );
 });
 
 test('a change to a protection says what it covers before and after', async () => {
   const row = { kind: 'protection', scope: 'protection prod', path: 'collection', secret: false };
-  const shown = await shownFor('proposal get p1', {
+  const output = await runWithResponse('proposal get p1', {
     ...PROPOSAL,
     state: 'open',
     expires_at: '2999-01-01T00:00:00.000Z',
@@ -165,30 +168,30 @@ test('a change to a protection says what it covers before and after', async () =
     problems: [],
     may: { approve: false, apply: false, close: false },
   });
-  assert.match(shown, /~ protection prod +covers +"collection shop" -> "all minions"/u);
-  assert.match(shown, /~ protection prod +covers +"all minions" -> "collection data"/u);
+  assert.match(output, /~ protection prod +covers +"collection shop" -> "all minions"/u);
+  assert.match(output, /~ protection prod +covers +"all minions" -> "collection data"/u);
 });
 
 test('an acknowledged emergency is called acknowledged', async () => {
   const items = [{ ...PROPOSAL, state: 'overridden', waiting: false }];
   assert.match(
-    await shownFor('proposal list', { items, next_cursor: null }),
+    await runWithResponse('proposal list', { items, next_cursor: null }),
     /^p1 +emergency, acknowledged /mu,
   );
 });
 
 test('an approval is reported even if the apply after it is refused', async () => {
   const may = { approve: true, apply: false, close: false };
-  const answer = { ...PROPOSAL, digest: 'd', needs: [], notes: [], problems: [], may };
+  const responseBody = { ...PROPOSAL, digest: 'd', needs: [], notes: [], problems: [], may };
   assert.match(
-    await shownFor('proposal approve p1 --apply --yes', answer, { refuses: '/apply' }),
+    await runWithResponse('proposal approve p1 --apply --yes', responseBody, { refuses: '/apply' }),
     /Your approval is recorded/u,
   );
 });
 
 test('a proposal shows first which minions would get no pillar', async () => {
-  const who = { count: 1, minions: ['east/shop-2'], new_minion: false };
-  const shown = await shownFor('proposal get p1', {
+  const affected = { count: 1, minions: ['east/shop-2'], new_minion: false };
+  const output = await runWithResponse('proposal get p1', {
     ...PROPOSAL,
     state: 'open',
     expires_at: '2999-01-01T00:00:00.000Z',
@@ -199,13 +202,13 @@ test('a proposal shows first which minions would get no pillar', async () => {
     needs: [],
     effects: {
       affected: 1,
-      changes: [{ ...who, path: 'redis', before: 'cache-1' }],
-      broken: [{ ...who, path: 'sessions:store', reason: 'redis:host does not exist' }],
+      changes: [{ ...affected, path: 'redis', before: 'cache-1' }],
+      broken: [{ ...affected, path: 'sessions:store', reason: 'redis:host does not exist' }],
       more: false,
     },
   });
   assert.match(
-    shown,
+    output,
     /would get no pillar at all\s+! sessions:store +redis:host does not exist +east\/shop-2.*Effects on/su,
   );
 });
@@ -214,7 +217,7 @@ test('the dry run of a restore that would be refused shows its changes, warns an
   const changes = { create: [], update: [{ pid: 'p', name: 'link', version: 1 }], delete: [], conflicts: [] };
   const preview = { ...changes, at: 1, unchanged: 0, next_cursor: null, refusal: 'it breaks a reference' };
   assert.match(
-    await shownFor('scope restore base --at 1 --dry-run', preview),
+    await runWithResponse('scope restore base --at 1 --dry-run', preview),
     /update +link.*warning: this restore would be refused: it breaks a reference/su,
   );
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { OPERATIONS, WORKLOAD_PERMISSIONS } from '@colonnade/contracts';
 
 /** The console's counterparts of `events list`, `events dead` and `service get`. */
-const FOR_CONSOLE = [
+const CONSOLE_OPERATIONS = [
   'GET /services/:id/events',
   'GET /services/:id/refusals',
   'GET /services/:id/enrolments',
@@ -17,10 +17,10 @@ test('every user-facing operation is called by a command', () => {
     .filter((file) => !file.endsWith('.test.ts'))
     .map((file) => readFileSync(file, 'utf8'))
     .join('\n');
-  const forWorkloads = new Set<string>(WORKLOAD_PERMISSIONS);
-  const uncalled = OPERATIONS.filter(({ permission }) => !forWorkloads.has(permission))
+  const workloadPermissions = new Set<string>(WORKLOAD_PERMISSIONS);
+  const uncalled = OPERATIONS.filter(({ permission }) => !workloadPermissions.has(permission))
     .map(({ name }) => name)
     // `Answer<'GET /x'>` is a type, not a call.
     .filter((name) => !new RegExp(`(?<!<)'${name}'`, 'u').test(sources));
-  assert.deepEqual(uncalled, FOR_CONSOLE);
+  assert.deepEqual(uncalled, CONSOLE_OPERATIONS);
 });

@@ -30,8 +30,8 @@ const NEW_FIELDS = ['credentials'];
 const UNWANTED = /^(?:clock|etag|\w+_(?:ids?|at)) |urn:colonnade|\d{4}-\d\d[\dT:.-]*…|undefined|hunter2/mu;
 
 describe('a terminal gets prose, and a pipe gets the same bytes as from the last release', () => {
-  const owned = new AsyncDisposableStack();
-  const kept: Record<string, string> = {};
+  const resources = new AsyncDisposableStack();
+  const captured: Record<string, string> = {};
   let replay: Replay;
   let options: RunOptions;
   let runReleased: typeof runInProcess;
@@ -39,43 +39,45 @@ describe('a terminal gets prose, and a pipe gets the same bytes as from the last
   before(async () => {
     const released = path.join(await installRelease(LAST_RELEASE), 'packages/cli/test/in-process.ts');
     runReleased = (await import(pathToFileURL(released).href)).runInProcess;
-    const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, exchangePort: 0 }));
+    const world = resources.use(
+      await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, exchangePort: 0 }),
+    );
     await loadSample(world.api, world.stack.redis, `${world.stack.dir}/secrets/masters`);
     await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
-    replay = owned.use(await startReplay(world.stack.api.url));
-    const cwd = owned.use(await tempDir('screens')).path;
+    replay = resources.use(await startReplay(world.stack.api.url));
+    const cwd = resources.use(await tempDir('screens')).path;
     for (const [name, text] of Object.entries(FILES)) await privateFile(cwd, name, text);
     options = { cwd, env: { ...environmentOf(world), HOME: cwd, COLONNADE_URL: replay.url } };
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   /** Removes the credentials of the previous run, because `--save` never overwrites them. */
-  async function prepare(words: readonly string[]): Promise<RunOptions> {
-    if (words.includes('--save')) await rm(path.join(options.cwd, 'new'), { recursive: true, force: true });
+  async function prepare(args: readonly string[]): Promise<RunOptions> {
+    if (args.includes('--save')) await rm(path.join(options.cwd, 'new'), { recursive: true, force: true });
     return options;
   }
 
-  async function readScreen(words: readonly string[], columns: number): Promise<string> {
-    const { code, output } = await runAsOnTerminal(words, { ...(await prepare(words)), columns });
+  async function readScreen(args: readonly string[], columns: number): Promise<string> {
+    const { code, output } = await runAsOnTerminal(args, { ...(await prepare(args)), columns });
     assert.equal(code, 0, output);
     return stripVTControlCharacters(output);
   }
 
-  for (const [line, shows] of SCREENS)
+  for (const [line, expected] of SCREENS)
     test(line, async () => {
-      const words = line.replace(/\$([A-Z]+)/u, (_, name) => kept[name] ?? '').split(' ');
+      const args = line.replace(/\$([A-Z]+)/u, (_, name) => captured[name] ?? '').split(' ');
       replay.forget();
       replay.omit(NEW_FIELDS);
-      for (const asked of [words, [...words, '--json'], [...words, '--csv']])
+      for (const variant of [args, [...args, '--json'], [...args, '--csv']])
         assert.deepEqual(
-          await runInProcess(asked, await prepare(asked)),
-          await runReleased(asked, await prepare(asked)),
+          await runInProcess(variant, await prepare(variant)),
+          await runReleased(variant, await prepare(variant)),
         );
       replay.omit([]);
       for (const columns of [120, 80]) {
-        const screen = await readScreen(words, columns);
-        Object.assign(kept, shows.exec(screen)?.groups);
-        assert.match(screen, shows);
+        const screen = await readScreen(args, columns);
+        Object.assign(captured, expected.exec(screen)?.groups);
+        assert.match(screen, expected);
         assert.doesNotMatch(screen, UNWANTED);
         if (/ (?:list|get)\b/u.test(line))
           assert.doesNotMatch(screen, new RegExp(`^.{${columns + 1}}`, 'mu'));

@@ -9,18 +9,20 @@ export type Shell = (script: string, code?: number) => Promise<string>;
 
 /** Puts `colonnade` on the PATH and configures a git author. */
 export async function openShell({ dir, env }: Cli): Promise<Shell> {
-  const starter = `#!/bin/sh\nexec '${process.execPath}' '${path.join(dir, 'colonnade.cjs')}' "$@"\n`;
-  await writeFile(path.join(dir, 'colonnade'), starter, { mode: 0o755 });
+  const launcher = `#!/bin/sh\nexec '${process.execPath}' '${path.join(dir, 'colonnade.cjs')}' "$@"\n`;
+  await writeFile(path.join(dir, 'colonnade'), launcher, { mode: 0o755 });
   await writeFile(path.join(dir, '.gitconfig'), '[user]\nname = test\nemail = test@example.invalid\n');
   env.PATH = `${dir}:${env.PATH}`;
   return async (script, code = 0) => {
-    const ended = await runInPipe(['bash', '--norc', '-euo', 'pipefail', '-c', script], { env, cwd: dir });
-    assert.equal(ended.code, code, ended.stdout + ended.stderr);
-    return ended.stdout + ended.stderr;
+    const result = await runInPipe(['bash', '--norc', '-euo', 'pipefail', '-c', script], { env, cwd: dir });
+    assert.equal(result.code, code, result.stdout + result.stderr);
+    return result.stdout + result.stderr;
   };
 }
 
 /** Splits a line into words. The only shell syntax it supports is quotes around whole words. */
 export function splitWords(line: string): string[] {
-  return [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(([, a, b, c]) => a ?? b ?? c ?? '');
+  return [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(
+    ([, singleQuoted, doubleQuoted, bare]) => singleQuoted ?? doubleQuoted ?? bare ?? '',
+  );
 }

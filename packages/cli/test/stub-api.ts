@@ -26,7 +26,7 @@ export type Ran = {
   changes: string[];
 };
 
-const MISSING: Answers[string] = {
+const NOT_FOUND_RESPONSE: Answers[string] = {
   status: 404,
   body: { code: 'not_found', detail: 'there is none', status: 404 },
 };
@@ -36,15 +36,16 @@ const MISSING: Answers[string] = {
  * reported as not found.
  * @param typed the user's input on a terminal; without it, there is no terminal
  */
-export async function runWithStub(words: readonly string[], answers: Answers, typed?: string): Promise<Ran> {
-  const ran: Ran = { thrown: undefined, code: undefined, text: '', notes: '', changes: [] };
+export async function runWithStub(args: readonly string[], responses: Answers, typed?: string): Promise<Ran> {
+  const result: Ran = { thrown: undefined, code: undefined, text: '', notes: '', changes: [] };
   const server = http.createServer(async (request, response) => {
     const name = `${request.method} ${request.url}`;
-    const sent = await readText(request);
+    const requestBody = await readText(request);
     const isJson = request.headers['content-type'] === 'application/json';
-    const shown = sent === '' ? '' : ` ${isJson ? canonicalText(parseValue(sent)) : sent.trimEnd()}`;
-    if (request.method !== 'GET') ran.changes.push(`${name}${shown}`);
-    const { status = 200, etag, body } = answers[name] ?? MISSING;
+    const bodySuffix =
+      requestBody === '' ? '' : ` ${isJson ? canonicalText(parseValue(requestBody)) : requestBody.trimEnd()}`;
+    if (request.method !== 'GET') result.changes.push(`${name}${bodySuffix}`);
+    const { status = 200, etag, body } = responses[name] ?? NOT_FOUND_RESPONSE;
     response.writeHead(status, {
       'content-type': 'application/json',
       ...(etag === undefined ? {} : { etag }),
@@ -57,28 +58,28 @@ export async function runWithStub(words: readonly string[], answers: Answers, ty
     COLONNADE_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     COLONNADE_TOKEN: 'x',
   };
-  using _terminal = terminalWith(typed);
+  using _terminal = fakeTerminal(typed);
   try {
-    const parsed = await parse(COMMANDS, '0', words);
+    const parsed = await parse(COMMANDS, '0', args);
     if (parsed === undefined) throw new Error('only help was asked for');
     const session = {
       ...createSession(env, new AbortController().signal, parsed.globals),
-      out: outputInto(ran),
+      out: createCapturingOutput(result),
     };
     const code = await runCommand(session, parsed);
-    ran.code = typeof code === 'number' ? code : 0;
-  } catch (thrown) {
-    ran.thrown = thrown;
+    result.code = typeof code === 'number' ? code : 0;
+  } catch (error) {
+    result.thrown = error;
   } finally {
     server.closeAllConnections();
     server.close();
   }
-  return ran;
+  return result;
 }
 
-function outputInto(ran: Ran): Output {
+function createCapturingOutput(result: Ran): Output {
   const write = async (text: string | Uint8Array) => {
-    ran.text += String(text);
+    result.text += String(text);
   };
   return {
     isTerminal: false,
@@ -99,13 +100,13 @@ function outputInto(ran: Ran): Output {
       };
     },
     note(text) {
-      ran.notes += `${text}\n`;
+      result.notes += `${text}\n`;
     },
   };
 }
 
 /** Makes standard input and standard error act as a terminal with this input, until disposed. */
-function terminalWith(typed: string | undefined): Disposable {
+function fakeTerminal(typed: string | undefined): Disposable {
   const before = {
     stdin: Object.getOwnPropertyDescriptor(process, 'stdin') ?? {},
     isTTY: Object.getOwnPropertyDescriptor(process.stderr, 'isTTY'),

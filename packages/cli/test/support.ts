@@ -16,7 +16,7 @@ export type Mode = 'pipe' | 'terminal';
 export const MODES: readonly Mode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
 /** On a terminal, a step that only repeats a read from pipe mode is left to the soak run. */
-const isWanted = ({ reads, types, looks, keep, after }: Step): boolean =>
+const shouldRunStep = ({ reads, types, looks, keep, after }: Step): boolean =>
   !process.argv[1]?.includes('.terminal.long.') || !reads || (types ?? looks ?? keep ?? after) !== undefined;
 
 /** The state available to a step: names unique to its mode, and values kept by earlier steps. */
@@ -32,7 +32,7 @@ export type StepContext = {
 export type Step = {
   /** The command's name, as listed in the command table. */
   command: string;
-  args: (memory: StepContext) => readonly string[];
+  args: (context: StepContext) => readonly string[];
   /** A pattern that the human-readable output must match. */
   shows: RegExp;
   /** Replaces `shows` on a terminal, for a read that scripts get in another form. */
@@ -43,7 +43,7 @@ export type Step = {
   stdin?: string;
   /** The user's input on a terminal. */
   types?: readonly { expect: string; send: string }[];
-  env?: (memory: StepContext) => Record<string, string>;
+  env?: (context: StepContext) => Record<string, string>;
   /** Set when the output is not a single JSON document, but JSON lines or no JSON at all. */
   json?: 'lines' | 'none';
   /**
@@ -53,12 +53,12 @@ export type Step = {
   keep?: Readonly<Record<string, string>>;
   /** Makes further assertions about the terminal output. */
   looks?: (output: string) => void;
-  after?: (memory: StepContext) => Promise<void>;
+  after?: (context: StepContext) => Promise<void>;
 };
 
 type RunWithPipes = (
   args: readonly string[],
-  more?: { stdin?: string; env?: Record<string, string> },
+  options?: { stdin?: string; env?: Record<string, string> },
 ) => Promise<Ended>;
 
 export type Cli = AsyncDisposable & {
@@ -71,7 +71,7 @@ export type Cli = AsyncDisposable & {
   /** Runs on a terminal, in a separate process. */
   terminal(
     args: readonly string[],
-    more?: { types?: Step['types']; env?: Record<string, string>; columns?: number },
+    options?: { types?: Step['types']; env?: Record<string, string>; columns?: number },
   ): Promise<TerminalEnded>;
 };
 
@@ -80,7 +80,7 @@ export async function bundledCli(env: Record<string, string> = {}): Promise<Cli>
   const dir = await tempDir('cli');
   const bundle = path.join(dir.path, 'colonnade.cjs');
   await writeCli(bundle);
-  const own = {
+  const baseEnv = {
     PATH: process.env.PATH ?? '',
     HOME: dir.path,
     XDG_CONFIG_HOME: path.join(dir.path, 'config'),
@@ -92,14 +92,14 @@ export async function bundledCli(env: Record<string, string> = {}): Promise<Cli>
   const argv = (args: readonly string[]): [string, ...string[]] => [process.execPath, bundle, ...args];
   return {
     dir: dir.path,
-    env: own,
-    pipe: (args, { stdin = '', env: more } = {}) =>
-      runInProcess(args, { env: { ...own, ...more }, cwd: dir.path, stdin }),
-    spawn: (args, { stdin = '', env: more } = {}) =>
-      runInPipe(argv(args), { env: { ...own, ...more }, cwd: dir.path, stdin }),
-    terminal: (args, { types, env: more, columns } = {}) =>
+    env: baseEnv,
+    pipe: (args, { stdin = '', env: extraEnv } = {}) =>
+      runInProcess(args, { env: { ...baseEnv, ...extraEnv }, cwd: dir.path, stdin }),
+    spawn: (args, { stdin = '', env: extraEnv } = {}) =>
+      runInPipe(argv(args), { env: { ...baseEnv, ...extraEnv }, cwd: dir.path, stdin }),
+    terminal: (args, { types, env: extraEnv, columns } = {}) =>
       runInTerminal(argv(args), {
-        env: { ...own, ...more },
+        env: { ...baseEnv, ...extraEnv },
         cwd: dir.path,
         ...(types === undefined ? {} : { steps: types }),
         ...(columns === undefined ? {} : { columns }),
@@ -119,79 +119,83 @@ export function environmentOf({ stack }: TestStack): Record<string, string> {
   };
 }
 
-async function createMemory(cli: Cli, mode: Mode, kept: Record<string, string> = {}): Promise<StepContext> {
+async function createStepContext(
+  cli: Cli,
+  mode: Mode,
+  captured: Record<string, string> = {},
+): Promise<StepContext> {
   const dir = path.join(cli.dir, mode);
   await mkdir(dir);
-  return { mode, dir, kept: { ...kept }, own: (name) => `${mode}-${name}` };
+  return { mode, dir, kept: { ...captured }, own: (name) => `${mode}-${name}` };
 }
 
 /**
  * Defines a test for every step in each mode. Each mode has its own context.
- * @param more the initial values for each mode, and the reasons for skipping steps
+ * @param options the initial values for each mode, and the reasons for skipping steps
  */
 export function testSteps(
   cli: () => Cli,
   steps: readonly Step[],
-  more: { kept?: (mode: Mode) => Record<string, string>; skip?: (step: Step) => string | false } = {},
+  options: { kept?: (mode: Mode) => Record<string, string>; skip?: (step: Step) => string | false } = {},
 ): void {
   for (const mode of MODES) {
     describe(`in a ${mode}`, () => {
-      let memory: StepContext;
+      let context: StepContext;
       before(async () => {
-        memory = await createMemory(cli(), mode, more.kept?.(mode));
+        context = await createStepContext(cli(), mode, options.kept?.(mode));
       });
-      for (const step of steps.filter(isWanted)) {
-        test(step.command, { skip: more.skip?.(step) ?? false }, () => runStep(cli(), step, memory));
+      for (const step of steps.filter(shouldRunStep)) {
+        test(step.command, { skip: options.skip?.(step) ?? false }, () => runStep(cli(), step, context));
       }
     });
   }
 }
 
 /** Runs a step in its mode, and checks the guarantees that every command makes. */
-async function runStep(cli: Cli, step: Step, memory: StepContext): Promise<void> {
-  const args = [...step.command.split(' '), ...step.args(memory)];
-  const env = step.env?.(memory) ?? {};
+async function runStep(cli: Cli, step: Step, context: StepContext): Promise<void> {
+  const args = [...step.command.split(' '), ...step.args(context)];
+  const env = step.env?.(context) ?? {};
   const code = step.code ?? 0;
-  if (memory.mode === 'terminal') {
+  if (context.mode === 'terminal') {
     // Only a step with typed input needs its own process and terminal.
     const raw = step.types
       ? await cli.terminal(args, { types: step.types, env })
       : await runAsOnTerminal(args, { env: { ...cli.env, ...env }, cwd: cli.dir });
-    const ended = { ...raw, output: stripVTControlCharacters(raw.output) };
-    assert.equal(ended.code, code, ended.output);
-    assert.equal(ended.missed, 0, `not asked: ${ended.output}`);
-    assert.match(ended.output, step.tells ?? step.shows);
-    step.looks?.(ended.output);
-    const captured = step.shows.exec(ended.output)?.groups;
+    const result = { ...raw, output: stripVTControlCharacters(raw.output) };
+    assert.equal(result.code, code, result.output);
+    assert.equal(result.missed, 0, `not asked: ${result.output}`);
+    assert.match(result.output, step.tells ?? step.shows);
+    step.looks?.(result.output);
+    const captured = step.shows.exec(result.output)?.groups;
     const record =
       step.keep && !captured ? JSON.parse((await cli.pipe([...args, '--json'], { env })).stdout) : captured;
-    keep(step, memory, (field) => record[field]);
+    captureFields(step, context, (field) => record[field]);
   } else {
-    const more = { env, ...(step.stdin === undefined ? {} : { stdin: step.stdin }) };
+    const options = { env, ...(step.stdin === undefined ? {} : { stdin: step.stdin }) };
     if (step.reads) {
-      const ended = await cli.pipe(args, more);
-      assert.equal(ended.code, code, ended.stderr);
-      assert.match(ended.stdout + ended.stderr, step.shows);
+      const result = await cli.pipe(args, options);
+      assert.equal(result.code, code, result.stderr);
+      assert.match(result.stdout + result.stderr, step.shows);
       assert.doesNotMatch(
-        ended.stdout + ended.stderr,
+        result.stdout + result.stderr,
         /[\u001b\u009b]/u,
         'colours or cursor moves in a pipe',
       );
     }
     if (step.json !== 'none') {
-      const ended = await cli.pipe([...args, '--json'], more);
-      assert.equal(ended.code, code, ended.stderr);
-      const lines = ended.stdout.trimEnd().split('\n');
-      if (step.json !== 'lines') assert.equal(lines.length, 1, ended.stdout);
+      const result = await cli.pipe([...args, '--json'], options);
+      assert.equal(result.code, code, result.stderr);
+      const lines = result.stdout.trimEnd().split('\n');
+      if (step.json !== 'lines') assert.equal(lines.length, 1, result.stdout);
       const documents = lines.map((line) => toPlain(parseValue(line)) as Record<string, unknown>);
-      keep(step, memory, (field) => documents[0]?.[field]);
+      captureFields(step, context, (field) => documents[0]?.[field]);
     } else if (!step.reads) {
-      const ended = await cli.pipe(args, more);
-      assert.equal(ended.code, code, ended.stderr);
-      assert.match(ended.stdout + ended.stderr, step.shows);
+      const result = await cli.pipe(args, options);
+      assert.equal(result.code, code, result.stderr);
+      assert.match(result.stdout + result.stderr, step.shows);
     }
   }
-  await step.after?.(memory);
+  await step.after?.(context);
 }
 
 export async function privateFile(dir: string, name: string, content: string): Promise<string> {
@@ -200,6 +204,6 @@ export async function privateFile(dir: string, name: string, content: string): P
   return file;
 }
 
-function keep(step: Step, memory: StepContext, read: (field: string) => unknown): void {
-  for (const [name, field] of Object.entries(step.keep ?? {})) memory.kept[name] = String(read(field));
+function captureFields(step: Step, context: StepContext, read: (field: string) => unknown): void {
+  for (const [name, field] of Object.entries(step.keep ?? {})) context.kept[name] = String(read(field));
 }

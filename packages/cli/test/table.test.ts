@@ -23,7 +23,7 @@ const names = COMMANDS.map(({ path }) => path.join(' '));
 
 describe('the command table', () => {
   test('every command that is more than a single request has a step', () => {
-    const run = new Set(
+    const exercisedCommands = new Set(
       [
         ...ESTATE_STEPS,
         ...EVENT_STEPS,
@@ -39,37 +39,40 @@ describe('the command table', () => {
       ].map(({ command }) => command),
     );
     // These commands need hosts, so test/deploy covers them.
-    for (const { path } of DEPLOY) run.add(path.join(' '));
+    for (const { path } of DEPLOY) exercisedCommands.add(path.join(' '));
     // These commands need the package, so test/newcomer covers them.
-    run.add('start').add('master module');
+    exercisedCommands.add('start').add('master module');
     // These commands need git, so test/review covers them.
     for (const name of ['pull', 'plan', 'apply', 'repository set', 'repository trust', 'repository untrust'])
-      run.add(name);
+      exercisedCommands.add(name);
     // This command writes a tree for Salt, so render.test.ts and test/salt cover it.
-    run.add('render');
+    exercisedCommands.add('render');
     // These commands need several users, so test/review covers them.
-    run.add('proposal get').add('proposal approve');
+    exercisedCommands.add('proposal get').add('proposal approve');
     // This command fixes a held inventory, so test/salt covers it.
-    run.add('protection trust');
+    exercisedCommands.add('protection trust');
     // test/examples runs each command that sends only one request.
-    for (const { path, calls } of COMMANDS) if (typeof calls === 'string') run.add(path.join(' '));
-    assert.deepEqual([...run].sort(), names.toSorted());
+    for (const { path, calls } of COMMANDS)
+      if (typeof calls === 'string') exercisedCommands.add(path.join(' '));
+    assert.deepEqual([...exercisedCommands].sort(), names.toSorted());
   });
 
   test('every group has a description', () => {
     const groups = new Set(
       COMMANDS.flatMap(({ path }) => path.slice(0, -1).map((_, i) => path.slice(0, i + 1).join(' '))),
     );
-    const told = COMMANDS.filter(({ group }) => group).map(({ path }) => path.slice(0, -1).join(' '));
-    assert.deepEqual(told.sort(), [...groups].sort(), 'one command of each group needs `group`');
+    const describedGroups = COMMANDS.filter(({ group }) => group).map(({ path }) =>
+      path.slice(0, -1).join(' '),
+    );
+    assert.deepEqual(describedGroups.sort(), [...groups].sort(), 'one command of each group needs `group`');
   });
 
   for (const command of COMMANDS) {
     test(`${command.path.join(' ')} has examples that parse as that command`, async () => {
       assert.ok(command.examples.length > 0);
       for (const [line] of command.examples) {
-        const own = line.replace(/^(?:.*?[ (])?colonnade /u, '').replace(/ [|<>)].*$|\)$/u, '');
-        const parsed = await parse(COMMANDS, '0', splitWords(own));
+        const commandLine = line.replace(/^(?:.*?[ (])?colonnade /u, '').replace(/ [|<>)].*$|\)$/u, '');
+        const parsed = await parse(COMMANDS, '0', splitWords(commandLine));
         assert.deepEqual(parsed?.command.path, command.path, line);
       }
     });
@@ -79,11 +82,11 @@ describe('the command table', () => {
     for (const { path, args, options } of COMMANDS) {
       const specs = Object.values(args);
       if (specs.some(({ repeat }) => repeat)) continue;
-      const given = [...path, ...specs.map(() => 'x'), 'extra-1'];
-      const needed = Object.entries(options).flatMap(([name, spec]) =>
+      const argv = [...path, ...specs.map(() => 'x'), 'extra-1'];
+      const requiredOptions = Object.entries(options).flatMap(([name, spec]) =>
         spec.required ? [`--${name}`, spec.choices?.[0] ?? 'x'] : [],
       );
-      await assert.rejects(parse(COMMANDS, '0', [...given, ...needed]), {
+      await assert.rejects(parse(COMMANDS, '0', [...argv, ...requiredOptions]), {
         code: 'misconfigured',
         message: /^1 argument too many: /u,
       });
@@ -106,7 +109,7 @@ describe('the command table', () => {
   test('no option takes a secret', () => {
     for (const command of COMMANDS) {
       for (const [name, spec] of Object.entries(command.options)) {
-        const secret =
+        const looksSecret =
           /token|password|secret|key/u.test(name) &&
           'value' in spec &&
           // An option that takes a file, a glob of names, an id or a fixed choice holds no secret.
@@ -116,7 +119,7 @@ describe('the command table', () => {
           spec.choices === undefined;
         // --secret-ref and --secret-text take the paths of secrets.
         assert.ok(
-          !secret || /^(?:token-lifetime|secret-ref|secret-text)$/u.test(name),
+          !looksSecret || /^(?:token-lifetime|secret-ref|secret-text)$/u.test(name),
           `${command.path.join(' ')} --${name}`,
         );
       }
@@ -124,13 +127,14 @@ describe('the command table', () => {
   });
 
   test('completion offers commands, options and choices, and nothing where a file is expected', () => {
-    const words = (...typed: string[]) => candidates(COMMANDS, typed, {}).map(({ word }) => word);
-    assert.ok(words('').includes('pillar'));
-    assert.deepEqual(words('pil'), ['pillar']);
-    assert.ok(words('pillar', '').includes('reveal'));
-    assert.deepEqual(words('pillar', 'get', '--val'), ['--value-only']);
-    assert.deepEqual(words('pillar', 'set', 'x', '--as', ''), ['json', 'yaml', 'text', 'binary']);
-    assert.deepEqual(words('pillar', 'set', 'x', '--value-file', ''), []);
-    for (const name of Object.keys(GLOBAL_OPTIONS)) assert.ok(words('status', '--').includes(`--${name}`));
+    const complete = (...typedWords: string[]) =>
+      candidates(COMMANDS, typedWords, {}).map(({ word }) => word);
+    assert.ok(complete('').includes('pillar'));
+    assert.deepEqual(complete('pil'), ['pillar']);
+    assert.ok(complete('pillar', '').includes('reveal'));
+    assert.deepEqual(complete('pillar', 'get', '--val'), ['--value-only']);
+    assert.deepEqual(complete('pillar', 'set', 'x', '--as', ''), ['json', 'yaml', 'text', 'binary']);
+    assert.deepEqual(complete('pillar', 'set', 'x', '--value-file', ''), []);
+    for (const name of Object.keys(GLOBAL_OPTIONS)) assert.ok(complete('status', '--').includes(`--${name}`));
   });
 });

@@ -3,16 +3,16 @@ import { test } from 'node:test';
 import { secondsIfGiven, timeOf } from '../src/terminal/option-values.ts';
 import { type Answers, runWithStub } from './stub-api.ts';
 
-const ANSWERS: Answers = {
+const RESPONSES: Answers = {
   'POST /pillars': { body: {} },
   'POST /tokens': { body: {} },
   'POST /masters/salt/tokens': { body: {} },
   'POST /pillars/search': { body: { items: [], next_cursor: null } },
 };
-const run = (words: readonly string[], answers = ANSWERS) => runWithStub(words, answers);
+const run = (args: readonly string[], responses = RESPONSES) => runWithStub(args, responses);
 
 test('a string does not need JSON quotes', async () => {
-  for (const [given, stored] of [
+  for (const [input, stored] of [
     ['evening', '"evening"'],
     ['Europe/Berlin', '"Europe/Berlin"'],
     ['yes', '"yes"'],
@@ -22,26 +22,26 @@ test('a string does not need JSON quotes', async () => {
     ['"42"', '"42"'],
     ['{"a":1.0}', '{"a":1.0}'],
   ] as const) {
-    const { changes } = await run(['pillar', 'create', 'x', '--root', '--value', given]);
-    assert.ok(changes[0]?.endsWith(`"value":${stored}}`), `${given}: ${changes[0]}`);
+    const { changes } = await run(['pillar', 'create', 'x', '--root', '--value', input]);
+    assert.ok(changes[0]?.endsWith(`"value":${stored}}`), `${input}: ${changes[0]}`);
   }
-  for (const slip of ['{"a":', '["a"', '"a', '', '1e999']) {
-    const { thrown, changes } = await run(['pillar', 'create', 'x', '--root', '--value', slip]);
-    assert.equal((thrown as { code?: unknown }).code, 'value_invalid', slip);
+  for (const invalidValue of ['{"a":', '["a"', '"a', '', '1e999']) {
+    const { thrown, changes } = await run(['pillar', 'create', 'x', '--root', '--value', invalidValue]);
+    assert.equal((thrown as { code?: unknown }).code, 'value_invalid', invalidValue);
     assert.deepEqual(changes, []);
   }
 });
 
 test('a lifetime is a number of seconds or a span', async () => {
-  for (const [given, seconds] of [
+  for (const [input, seconds] of [
     ['8h', 28_800],
     ['90m', 5400],
     ['7d', 604_800],
     ['86400', 86_400],
   ] as const) {
-    const token = await run(['token', 'create', 'ann', '--role', 'viewer', '--expires-in', given]);
+    const token = await run(['token', 'create', 'ann', '--role', 'viewer', '--expires-in', input]);
     assert.match(token.changes[0] ?? '', new RegExp(`"expires_in_s":${seconds}\\b`, 'u'));
-    const master = await run(['master', 'token', 'create', 'salt', '--token-lifetime', given]);
+    const master = await run(['master', 'token', 'create', 'salt', '--token-lifetime', input]);
     assert.match(master.changes[0] ?? '', new RegExp(`"token_lifetime_s":${seconds}\\b`, 'u'));
   }
   const { thrown } = await run(['token', 'create', 'ann', '--expires-in', 'soon']);
@@ -89,20 +89,25 @@ test('lists the targets of a pillar that was named without one', async () => {
     { pid: 'p3', tgt_type: 'minion', tgt_id: 'web-1', pillarenv: 'minion_id:web-1;master:salt' },
     { pid: 'p4', tgt_type: 'task', tgt_id: 't1', pillarenv: 'task:t1' },
   ];
-  const answers = { ...ANSWERS, 'POST /pillars/search': { body: { items, next_cursor: null } } };
-  const { thrown } = await run(['pillar', 'get', 'motd'], answers);
-  const ways = ['--base', '--collection shop', '--minion web-1 --master salt', 'p4 instead of the name'];
-  assert.ok(String(thrown).endsWith(['add its target:', ...ways].join('\n    ')), String(thrown));
-  const adopted = { ...ANSWERS, 'GET /pillars/p9': { body: { pid: 'p9' } } };
-  assert.equal((await run(['pillar', 'get', 'p9'], adopted)).thrown, undefined);
+  const responses = { ...RESPONSES, 'POST /pillars/search': { body: { items, next_cursor: null } } };
+  const { thrown } = await run(['pillar', 'get', 'motd'], responses);
+  const suggestions = [
+    '--base',
+    '--collection shop',
+    '--minion web-1 --master salt',
+    'p4 instead of the name',
+  ];
+  assert.ok(String(thrown).endsWith(['add its target:', ...suggestions].join('\n    ')), String(thrown));
+  const adoptedResponses = { ...RESPONSES, 'GET /pillars/p9': { body: { pid: 'p9' } } };
+  assert.equal((await run(['pillar', 'get', 'p9'], adoptedResponses)).thrown, undefined);
 });
 
 test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
-  const time = (text: string) => timeOf('since', text, Date.parse('2026-12-24T08:00:00Z'));
+  const parseSince = (text: string) => timeOf('since', text, Date.parse('2026-12-24T08:00:00Z'));
   for (const text of ['8h', '2026-12-24', '2026-12-24T01:00:00+01:00', 'Thu Dec 24 00:00:00 UTC 2026'])
-    assert.equal(time(text), '2026-12-24T00:00:00.000Z', text);
+    assert.equal(parseSince(text), '2026-12-24T00:00:00.000Z', text);
   for (const text of ['8', '01/02/2026', '1.2.2026', '2026-02-30', 'week 1'])
-    assert.throws(() => time(text), /is not a time/u, text);
+    assert.throws(() => parseSince(text), /is not a time/u, text);
   const seconds = Number(secondsIfGiven('expires-in', '2999-01-01'));
   assert.ok(Math.abs(Date.now() + seconds * 1000 - Date.parse('2999-01-01')) < 60_000);
   assert.throws(() => secondsIfGiven('expires-in', '2020-01-01'), /in the past/u);

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { type Answers, runWithStub } from './stub-api.ts';
 
-const ANSWERS: Answers = {
+const RESPONSES: Answers = {
   'POST /pillars': { body: {} },
   'GET /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11': {
     etag: '"x.y.1"',
@@ -26,8 +26,8 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true, force: true }));
 
-const valueIn = ([change = '']: string[]) => /"value":(.*)\}$/u.exec(change)?.[1];
-const replace = (file: string, ...more: string[]) =>
+const extractValue = ([change = '']: string[]) => /"value":(.*)\}$/u.exec(change)?.[1];
+const replace = (file: string, ...extraArgs: string[]) =>
   runWithStub(
     [
       'pillar',
@@ -35,23 +35,23 @@ const replace = (file: string, ...more: string[]) =>
       '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11',
       '--value-file',
       path.join(dir, file),
-      ...more,
+      ...extraArgs,
     ],
-    ANSWERS,
+    RESPONSES,
   );
 
 test('the file extension decides how a secret is parsed, as for a plain pillar', async () => {
-  for (const secrecy of [[], ['--secret']]) {
+  for (const secretFlags of [[], ['--secret']]) {
     for (const file of ['a.json', 'a.JSON', 'a.yaml', 'a.Yml']) {
-      const words = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, file), ...secrecy];
-      const { thrown, changes } = await runWithStub(words, ANSWERS);
+      const args = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, file), ...secretFlags];
+      const { thrown, changes } = await runWithStub(args, RESPONSES);
       assert.equal(thrown, undefined);
-      assert.equal(valueIn(changes), MAPPING, `${file} ${secrecy}`);
+      assert.equal(extractValue(changes), MAPPING, `${file} ${secretFlags}`);
     }
   }
-  assert.equal(valueIn((await replace('a.json')).changes), MAPPING);
-  assert.equal(valueIn((await replace('a.json', '--as', 'text')).changes), JSON.stringify(MAPPING));
-  assert.equal(valueIn((await replace('a.key')).changes), JSON.stringify(MAPPING));
+  assert.equal(extractValue((await replace('a.json')).changes), MAPPING);
+  assert.equal(extractValue((await replace('a.json', '--as', 'text')).changes), JSON.stringify(MAPPING));
+  assert.equal(extractValue((await replace('a.key')).changes), JSON.stringify(MAPPING));
 });
 
 test('replace warns about a likely type change when an older pillar-api does not report the old type', async () => {
@@ -68,15 +68,15 @@ test('replace warns about a likely type change when an older pillar-api does not
 });
 
 test('reads YAML the way Salt and imports do', async () => {
-  const words = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, 'salt.yaml')];
-  assert.equal(valueIn((await runWithStub(words, ANSWERS)).changes), '{"mode":644,"on_boot":true}');
+  const args = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, 'salt.yaml')];
+  assert.equal(extractValue((await runWithStub(args, RESPONSES)).changes), '{"mode":644,"on_boot":true}');
 });
 
 test('warns about possible YAML truncation only for secrets', async () => {
   const file = path.join(dir, 'cut.yaml');
   await writeFile(file, 'user: a\npassword: #Xy12\n');
-  const create = (...more: string[]) =>
-    runWithStub(['pillar', 'create', 'db', '--root', '--value-file', file, ...more], ANSWERS);
+  const create = (...extraArgs: string[]) =>
+    runWithStub(['pillar', 'create', 'db', '--root', '--value-file', file, ...extraArgs], RESPONSES);
   assert.match(
     (await create('--secret')).notes,
     /^warning: \S+, line 2: a field of the secret is empty\D*\n/u,
@@ -85,6 +85,6 @@ test('warns about possible YAML truncation only for secrets', async () => {
 });
 
 test('suggests --as text for a number that exceeds 64 bits', async () => {
-  const words = ['pillar', 'create', 'n', '--root', '--value', '12345678901234567890123'];
-  assert.match(String((await runWithStub(words, ANSWERS)).thrown), /--as text/u);
+  const args = ['pillar', 'create', 'n', '--root', '--value', '12345678901234567890123'];
+  assert.match(String((await runWithStub(args, RESPONSES)).thrown), /--as text/u);
 });

@@ -8,13 +8,13 @@ const PACKAGE_FOLDER = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u;
 export type BuiltFile = { name: string; bytes: Buffer };
 
 /** `metafile` lists the sources of the files, with paths relative to `dir`. */
-type Built = { files: BuiltFile[]; metafile: Metafile; dir: string };
+type ConsoleBuild = { files: BuiltFile[]; metafile: Metafile; dir: string };
 
 /**
  * Builds the console in memory, without writing files or leaving a process running.
  * @throws esbuild's errors
  */
-export async function buildConsole(): Promise<Built> {
+export async function buildConsole(): Promise<ConsoleBuild> {
   const esbuild = await import('esbuild');
   const dir = path.join(ROOT, 'app');
   const { outputFiles, metafile } = await esbuild
@@ -33,16 +33,16 @@ export async function buildConsole(): Promise<Built> {
       logLevel: 'silent',
     })
     .finally(esbuild.stop);
-  const built = outputFiles.map((file) => ({
+  const builtFiles = outputFiles.map((file) => ({
     name: path.basename(file.path),
     bytes: Buffer.from(file.contents),
   }));
-  const licences = { name: 'licences.txt', bytes: Buffer.from(await readLicences(metafile, dir)) };
-  return { files: [...built, licences], metafile, dir };
+  const licenses = { name: 'licences.txt', bytes: Buffer.from(await readLicenses(metafile, dir)) };
+  return { files: [...builtFiles, licenses], metafile, dir };
 }
 
 /** Collects the license of each third-party package in the bundle. */
-async function readLicences({ inputs }: Metafile, dir: string): Promise<string> {
+async function readLicenses({ inputs }: Metafile, dir: string): Promise<string> {
   const folders = Object.keys(inputs).flatMap((file) => PACKAGE_FOLDER.exec(file) ?? []);
   const read = async (folder: string) =>
     `${folder.split('node_modules/').at(-1)}\n\n${await readFile(path.join(dir, folder, 'LICENSE'))}`;

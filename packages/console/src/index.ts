@@ -15,14 +15,14 @@ export type ConsoleFile = BuiltFile & { mediaType: string };
 
 /** Returns the console's files. A bundled release reads them from `lib/console`, and a source checkout builds them. */
 export async function loadConsole(): Promise<ConsoleFile[]> {
-  const files = IS_BUNDLED ? await readBuilt() : (await buildConsole()).files;
+  const files = IS_BUNDLED ? await readBuiltFiles() : (await buildConsole()).files;
   return files.map((file) => ({
     ...file,
     mediaType: MEDIA_TYPES[path.extname(file.name)] ?? 'text/plain; charset=utf-8',
   }));
 }
 
-async function readBuilt(): Promise<BuiltFile[]> {
+async function readBuiltFiles(): Promise<BuiltFile[]> {
   const dir = path.join(PACKAGE_ROOT, 'lib', 'console');
   const names = await readdir(dir);
   return await Promise.all(

@@ -69,11 +69,11 @@ export const zErrorDetails = z
   .partial();
 
 /** Reads the reason of an error from another process. Unknown reasons and malformed details count as no reason. */
-export function readReason(sent: { reason?: unknown; details?: unknown }): Reasoned | undefined {
-  const { reason } = sent;
+export function readReason(wireError: { reason?: unknown; details?: unknown }): Reasoned | undefined {
+  const { reason } = wireError;
   if (typeof reason !== 'string' || !Object.hasOwn(ERROR_REASONS, reason)) return undefined;
   const fields = ERROR_REASONS[reason as ErrorReason];
   if (Object.keys(fields).length === 0) return { reason } as Reasoned;
-  const { data } = z.object(fields).safeParse(sent.details);
+  const { data } = z.object(fields).safeParse(wireError.details);
   return data && ({ reason, details: data } as unknown as Reasoned);
 }

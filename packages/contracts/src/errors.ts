@@ -76,7 +76,7 @@ export const ERROR_CODES = [
 
 export type ErrorCode = (typeof ERROR_CODES)[number];
 
-const RETRYABLE: ReadonlySet<ErrorCode> = new Set([
+const RETRYABLE_CODES: ReadonlySet<ErrorCode> = new Set([
   'in_flight',
   'overloaded',
   'rate_limited',
@@ -118,14 +118,14 @@ export class ColonnadeError extends Error {
 
   /** True when the same request may succeed later without being changed. */
   get retryable(): boolean {
-    return RETRYABLE.has(this.code);
+    return RETRYABLE_CODES.has(this.code);
   }
 }
 
 /** Returns the details of an error that has this reason, or undefined for anything else. */
-export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): ErrorDetails<R> | undefined {
-  if (!(thrown instanceof ColonnadeError) || thrown.reason !== reason) return undefined;
-  return (thrown.details ?? {}) as ErrorDetails<R>;
+export function detailsOf<R extends ErrorReason>(error: unknown, reason: R): ErrorDetails<R> | undefined {
+  if (!(error instanceof ColonnadeError) || error.reason !== reason) return undefined;
+  return (error.details ?? {}) as ErrorDetails<R>;
 }
 
 /** Extracts an error's reason and details, for use as the options of another error. */
@@ -143,9 +143,9 @@ export function isErrorCode(text: unknown): text is ErrorCode {
 }
 
 /** Converts anything thrown to a ColonnadeError. Other errors become `internal`, with the original as the cause. */
-export function toColonnadeError(thrown: unknown): ColonnadeError {
-  if (thrown instanceof ColonnadeError) return thrown;
+export function toColonnadeError(error: unknown): ColonnadeError {
+  if (error instanceof ColonnadeError) return error;
   return new ColonnadeError('internal', 'an unexpected fault; the service log has the details', {
-    cause: thrown,
+    cause: error,
   });
 }

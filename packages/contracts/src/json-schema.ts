@@ -3,13 +3,13 @@ import { z } from 'zod';
 
 export type JsonSchema = Record<string, unknown>;
 
-const documented = z.registry<{ as: JsonSchema }>();
+const schemaOverrides = z.registry<{ as: JsonSchema }>();
 
 /** Returns a copy that validates like `schema`, but appears in the documents as the given JSON Schema. */
 export function documentedAs<S extends z.ZodType>(schema: S, as: JsonSchema): S {
-  const own = schema.clone() as S;
-  documented.add(own, { as });
-  return own;
+  const copy = schema.clone() as S;
+  schemaOverrides.add(copy, { as });
+  return copy;
 }
 
 export function schemaRef(name: string): JsonSchema {
@@ -25,19 +25,19 @@ export function jsonSchemaOf(schema: z.ZodType, adjust?: (part: JsonSchema) => v
     io: 'input',
     unrepresentable: 'any',
     override: ({ zodSchema, jsonSchema }) => {
-      const replacement = documented.get(zodSchema)?.as;
+      const replacement = schemaOverrides.get(zodSchema)?.as;
       if (replacement !== undefined) {
         for (const keyword of Object.keys(jsonSchema)) delete jsonSchema[keyword];
         Object.assign(jsonSchema, replacement);
       }
-      if (zodSchema instanceof z.ZodBigInt) Object.assign(jsonSchema, integerOf(zodSchema));
+      if (zodSchema instanceof z.ZodBigInt) Object.assign(jsonSchema, toIntegerSchema(zodSchema));
       adjust?.(jsonSchema);
     },
   });
   return rest;
 }
 
-function integerOf({ minValue, maxValue }: z.ZodBigInt): JsonSchema {
+function toIntegerSchema({ minValue, maxValue }: z.ZodBigInt): JsonSchema {
   return {
     type: 'integer',
     // Without a format, generators for Go and Java choose 32 bits.

@@ -7,10 +7,10 @@ const ENC_OVERHEAD = 1024;
 const RECORD_OVERHEAD = 64 * 1024;
 
 /** The size of an encrypted value: its ciphertext and tag in base64, plus the other fields of `$enc`. */
-const sealed = Math.ceil((LIMITS.valueBytes + 16) / 3) * 4 + ENC_OVERHEAD;
+const sealedBytes = Math.ceil((LIMITS.valueBytes + 16) / 3) * 4 + ENC_OVERHEAD;
 
 test('a value, plain or encrypted, fits in a request body', () => {
-  assert.ok(sealed + RECORD_OVERHEAD <= LIMITS.httpBodyBytes);
+  assert.ok(sealedBytes + RECORD_OVERHEAD <= LIMITS.httpBodyBytes);
 });
 
 test('an audit record with request and response bodies fits in one NATS message', () => {
@@ -28,7 +28,7 @@ test("a service event's data fits in a hook variable, and its dead letter keeps 
 });
 
 test('one encrypted value fits in a KMS batch, and a batch fits in one NATS message', () => {
-  assert.ok(sealed + ENC_OVERHEAD <= LIMITS.kmsBatchBytes);
+  assert.ok(sealedBytes + ENC_OVERHEAD <= LIMITS.kmsBatchBytes);
   assert.ok(LIMITS.kmsBatchBytes + RECORD_OVERHEAD <= LIMITS.natsPayloadBytes);
 });
 
@@ -60,8 +60,8 @@ test('a reply with its envelope fits in one Redis argument, which fits in the qu
 
 test('a full queue of the longest requests stays within the memory limit', () => {
   // Each node of a Redis stream holds at least one entry, and may take up 25% more memory than the entry.
-  const entry = Math.ceil((LIMITS.bridgeRequestBytes + 256) * 1.25);
-  assert.ok(LIMITS.bridgeQueueLength * entry <= LIMITS.bridgeQueueBytes);
+  const entryBytes = Math.ceil((LIMITS.bridgeRequestBytes + 256) * 1.25);
+  assert.ok(LIMITS.bridgeQueueLength * entryBytes <= LIMITS.bridgeQueueBytes);
 });
 
 test('the Redis configuration matches these limits', async () => {

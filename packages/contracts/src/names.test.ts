@@ -12,11 +12,16 @@ import {
   zUserSub,
 } from './names.ts';
 
-function table(name: string, schema: z.ZodType, good: readonly string[], bad: readonly string[]): void {
+function testSchema(
+  name: string,
+  schema: z.ZodType,
+  valid: readonly string[],
+  invalid: readonly string[],
+): void {
   describe(name, () => {
-    for (const text of good)
+    for (const text of valid)
       test(`accepts ${JSON.stringify(text)}`, () => assert.ok(schema.safeParse(text).success));
-    for (const text of bad) {
+    for (const text of invalid) {
       test(`rejects ${JSON.stringify(text.slice(0, 30))}`, () => assert.ok(!schema.safeParse(text).success));
     }
   });
@@ -36,28 +41,33 @@ const SMUGGLED = [
   'a ',
 ];
 
-table(
+testSchema(
   'a collection id',
   zCollectionId,
   ['web', '65f1c0ffee', 'Серверы', 'a b'],
   [...SMUGGLED, 'x'.repeat(129), 'я'.repeat(65)],
 );
-table('a user sub', zUserSub, ['alice', 'auth0|123', 'a@b.example'], SMUGGLED);
-table('an environment', zEnvName, ['base', 'prod-1'], SMUGGLED);
-table('a minion id', zMinionId, ['web-1.example', 'минион'], [...SMUGGLED, 'a/b', 'a\\b', '../x', '.', '..']);
-table(
+testSchema('a user sub', zUserSub, ['alice', 'auth0|123', 'a@b.example'], SMUGGLED);
+testSchema('an environment', zEnvName, ['base', 'prod-1'], SMUGGLED);
+testSchema(
+  'a minion id',
+  zMinionId,
+  ['web-1.example', 'минион'],
+  [...SMUGGLED, 'a/b', 'a\\b', '../x', '.', '..'],
+);
+testSchema(
   'a new template id',
   zNewTemplateId,
   ['deploy', 'шаблон'],
   [...SMUGGLED, 'a/b', 'a\\b', '../x', '.', '..'],
 );
-table(
+testSchema(
   'a master id',
   zMasterId,
   ['salt', 'salt-east.1_a'],
   [...SMUGGLED, 'a*', 'a?', '[a]', '-a', '.a', 'мастер', 'a b', 'x'.repeat(129)],
 );
-table(
+testSchema(
   'a pillar name',
   zPillarName,
   ['ntp', 'a:b', 'имя', 'a b', 'x'.repeat(255)],

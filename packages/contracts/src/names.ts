@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { LIMITS } from './limits.ts';
 
-const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
+const CONTROL_CHARS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
 const SEPARATORS = /[:;,]/u;
 
 function utf8Length(text: string): number {
@@ -12,42 +12,45 @@ function utf8Length(text: string): number {
  * An identifier that can appear in a pillarenv or an AAD. It excludes `:`, `;`, `,` and control characters, so that two
  * targets can never share a pillarenv.
  */
-function identifier(what: string) {
+function identifierSchema(label: string) {
   return z
     .string()
-    .min(1, `${what} is empty`)
-    .refine((s) => s.isWellFormed(), `${what} contains a lone surrogate`)
-    .refine((s) => utf8Length(s) <= LIMITS.idBytes, `${what} is longer than ${LIMITS.idBytes} bytes`)
-    .refine((s) => !CONTROL.test(s), `${what} contains a control character`)
-    .refine((s) => !SEPARATORS.test(s), `${what} contains one of ":", ";", ","`)
-    .refine((s) => s === s.trim(), `${what} begins or ends with white space`);
+    .min(1, `${label} is empty`)
+    .refine((text) => text.isWellFormed(), `${label} contains a lone surrogate`)
+    .refine((text) => utf8Length(text) <= LIMITS.idBytes, `${label} is longer than ${LIMITS.idBytes} bytes`)
+    .refine((text) => !CONTROL_CHARS.test(text), `${label} contains a control character`)
+    .refine((text) => !SEPARATORS.test(text), `${label} contains one of ":", ";", ","`)
+    .refine((text) => text === text.trim(), `${label} begins or ends with white space`);
 }
 
-export const zUserSub = identifier('user sub');
+export const zUserSub = identifierSchema('user sub');
 /** The kinds of writes that a protection can trust a user to make without approval. */
 export const ROUTINES = ['tasks', 'inventories', 'deletions'] as const;
 export type Routine = (typeof ROUTINES)[number];
-export const zCollectionId = identifier('collection id').refine(
-  (s) => s !== '.' && s !== '..',
+export const zCollectionId = identifierSchema('collection id').refine(
+  (text) => text !== '.' && text !== '..',
   'collection id is "." or "..", which cannot be part of a URL',
 );
-export const zTemplateId = identifier('task template id');
+export const zTemplateId = identifierSchema('task template id');
 /**
  * A new template's ID must be safe in URLs, like a minion ID. Values encrypted under IDs that predate this rule can
  * still be decrypted.
  */
 export const zNewTemplateId = zTemplateId
-  .refine((s) => !/[/\\]/u.test(s), 'task template id contains a slash')
-  .refine((s) => s !== '.' && s !== '..', 'task template id is "." or "..", which cannot be part of a URL');
-export const zTaskId = identifier('task id');
+  .refine((text) => !/[/\\]/u.test(text), 'task template id contains a slash')
+  .refine(
+    (text) => text !== '.' && text !== '..',
+    'task template id is "." or "..", which cannot be part of a URL',
+  );
+export const zTaskId = identifierSchema('task id');
 /** A plain environment such as `base` or `prod`. */
-export const zEnvName = identifier('environment name');
+export const zEnvName = identifierSchema('environment name');
 /** A plain environment that can hold pillars. */
-export const zOwnEnv = zEnvName.refine((s) => s !== 'auto', 'environment name "auto" is reserved');
+export const zOwnEnv = zEnvName.refine((text) => text !== 'auto', 'environment name "auto" is reserved');
 /** Like Salt, we reject minion IDs that contain a path separator. */
-export const zMinionId = identifier('minion id')
-  .refine((s) => !/[/\\]/u.test(s), 'minion id contains a slash')
-  .refine((s) => s !== '.' && s !== '..', 'minion id is "." or "..", which cannot be part of a URL');
+export const zMinionId = identifierSchema('minion id')
+  .refine((text) => !/[/\\]/u.test(text), 'minion id contains a slash')
+  .refine((text) => text !== '.' && text !== '..', 'minion id is "." or "..", which cannot be part of a URL');
 /** A logical master's ID. The character set is narrow because the ID becomes part of Redis keys and ACL patterns. */
 export const zMasterId = z
   .string()
@@ -57,7 +60,7 @@ export const zMasterId = z
   );
 
 /** Names that Salt itself acts on, and that nobody may write. */
-const REFUSED_NAMES: ReadonlySet<string> = new Set(['_errors']);
+const RESERVED_NAMES: ReadonlySet<string> = new Set(['_errors']);
 
 /** The key of a minion's pillar that holds its ordered policies. */
 export const POLICIES_KEY = 'colonnade_policies';
@@ -65,12 +68,24 @@ export const POLICIES_KEY = 'colonnade_policies';
 export const zPillarName = z
   .string()
   .min(1, 'pillar name is empty')
-  .refine((s) => s.isWellFormed(), 'pillar name contains a lone surrogate')
-  .refine((s) => utf8Length(s) <= LIMITS.nameBytes, `pillar name is longer than ${LIMITS.nameBytes} bytes`)
-  .refine((s) => !CONTROL.test(s), 'pillar name contains a control character')
-  .refine((s) => !REFUSED_NAMES.has(s), 'pillar name is reserved: Salt reads "_errors" as a failed pillar')
-  .refine((s) => s !== POLICIES_KEY, `pillar name is reserved: "${POLICIES_KEY}" is generated from rules`)
-  .refine((s) => s !== 'colonnade', 'pillar name is reserved: "colonnade" is the marker of the Salt module');
+  .refine((text) => text.isWellFormed(), 'pillar name contains a lone surrogate')
+  .refine(
+    (text) => utf8Length(text) <= LIMITS.nameBytes,
+    `pillar name is longer than ${LIMITS.nameBytes} bytes`,
+  )
+  .refine((text) => !CONTROL_CHARS.test(text), 'pillar name contains a control character')
+  .refine(
+    (text) => !RESERVED_NAMES.has(text),
+    'pillar name is reserved: Salt reads "_errors" as a failed pillar',
+  )
+  .refine(
+    (text) => text !== POLICIES_KEY,
+    `pillar name is reserved: "${POLICIES_KEY}" is generated from rules`,
+  )
+  .refine(
+    (text) => text !== 'colonnade',
+    'pillar name is reserved: "colonnade" is the marker of the Salt module',
+  );
 
 export const TGT_TYPES = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
 export const zTgtType = z.enum(TGT_TYPES);

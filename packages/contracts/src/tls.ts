@@ -10,15 +10,15 @@ export const TLS_SOURCE = 'urn:colonnade:tls';
 
 /**
  * An event about one IngressTLS.
- * @param about name and UID of the IngressTLS
+ * @param resource name and UID of the IngressTLS
  */
 export function buildTlsEvent(
   type: TlsEventType,
-  about: { name: string; uid: string },
+  resource: { name: string; uid: string },
   data: EventData<TlsEventType>,
   time = new Date().toISOString(),
 ): CloudEvent {
-  const { name, uid } = about;
+  const { name, uid } = resource;
   return buildOwnEvent({
     type,
     id: randomUUID(),
@@ -33,7 +33,7 @@ export function buildTlsEvent(
 const zTlsName = z
   .string()
   .regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u, 'is not a valid IngressTLS name');
-const zFailure = z.strictObject({ namespace: z.string(), reason: z.string() });
+const zTargetFailure = z.strictObject({ namespace: z.string(), reason: z.string() });
 const zCounts = z.record(z.string(), int({ min: 0 }));
 
 /** The status of an IngressTLS as the rotator wrote it. Times are in RFC 3339 format, as in Kubernetes. */
@@ -64,7 +64,7 @@ export const zTlsReport = z.strictObject({
   ),
   targets: zCounts,
   /** Only the first few failures are listed. */
-  failures: z.array(zFailure),
+  failures: z.array(zTargetFailure),
   nodes: z.array(
     z.strictObject({
       name: z.string(),
@@ -156,7 +156,7 @@ export const zTlsPlan = z.strictObject({
   /** The number of nodes that need no work. `targets` and `failures` predict the status of the Secrets. */
   nodes_done: int({ min: 0 }),
   targets: zCounts,
-  failures: z.array(zFailure),
+  failures: z.array(zTargetFailure),
 });
 export type TlsPlan = z.infer<typeof zTlsPlan>;
 

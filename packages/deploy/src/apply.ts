@@ -35,7 +35,7 @@ import { provisionRedis, provisionSentinels } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
-const SHARED_BY: Readonly<Record<string, Part>> = {
+const PART_BY_SHARED_SECRET: Readonly<Record<string, Part>> = {
   'nats-routes': 'nats',
   'exchange-routes': 'exchange',
   'mongodb-members': 'mongodb',
@@ -62,14 +62,14 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   prepareSecrets(site);
   await proveRootKeys(site, release);
   await tryNewIssuers(site, release, installed);
-  const notWiped: string[] = [];
+  const cleanupSteps: string[] = [];
   // Drop these hosts before updating the proxies, whose files are the only record of them.
   for (const host of plan.dropped) {
-    const left = await dropHost(site, host, installed);
-    if (left === undefined) continue;
+    const cleanupStep = await dropHost(site, host, installed);
+    if (cleanupStep === undefined) continue;
     // Also print these instructions now, because a later step may fail.
-    site.say(left);
-    notWiped.push(left);
+    site.say(cleanupStep);
+    cleanupSteps.push(cleanupStep);
   }
   await prepareHosts(site, release);
   if (isUpToDate(site, plan))
@@ -79,9 +79,11 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     site,
     surplus.filter(({ part }) => STOP_FIRST.includes(part)),
   );
-  const together = instancesOf(site, [...new Set(replaced.flatMap((name) => SHARED_BY[name] ?? []))]);
+  const instancesSharingSecrets = instancesOf(site, [
+    ...new Set(replaced.flatMap((name) => PART_BY_SHARED_SECRET[name] ?? [])),
+  ]);
   await Promise.all(
-    reachable(site, together).map(({ part, host }) =>
+    reachable(site, instancesSharingSecrets).map(({ part, host }) =>
       runOn(
         site,
         host,
@@ -96,18 +98,18 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
   await startServers(site, rollout, lateProxies);
   // A new process for events can be probed only once its proxy knows it.
-  const lateEvents = instancesOf(site, ['pillar-api']).filter((one) =>
-    lateProxies.some(({ host }) => host === one.host),
+  const lateApiInstances = instancesOf(site, ['pillar-api']).filter((instance) =>
+    lateProxies.some(({ host }) => host === instance.host),
   );
-  await startServices(site, rollout, lateEvents);
+  await startServices(site, rollout, lateApiInstances);
   await rollOut(site, lateProxies, rollout);
-  await rollOut(site, lateEvents, rollout);
+  await rollOut(site, lateApiInstances, rollout);
   await stopSurplus(
     site,
     surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
   );
   return [
-    ...notWiped,
+    ...cleanupSteps,
     ...adviseOnMissingHosts(site),
     ...(plan.dropped.some((host) => ranServers(host, installed))
       ? [
@@ -142,9 +144,9 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
 }
 
 /** Sets up running servers: the replica set, its users, and the streams. @throws ColonnadeError */
-export async function provision(site: Installation, mayRemove = false): Promise<void> {
+export async function provision(site: Installation, canRemove = false): Promise<void> {
   await provisionReplicaSet(site);
-  await retry(site, 'the streams', () => provisionStreams(site, mayRemove));
+  await retry(site, 'the streams', () => provisionStreams(site, canRemove));
 }
 
 /**
@@ -164,7 +166,7 @@ export async function startServers(
   rollout: Rollout,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
-  const servers = without(instancesOf(site, [...SERVERS, 'proxy']), postponed);
+  const servers = excludeInstances(instancesOf(site, [...SERVERS, 'proxy']), postponed);
   await rollOut(site, servers, rollout, async () => {
     await retry(site, 'MongoDB', () => initiateReplicaSet(site));
     await admitSpare(site, rollout.installed);
@@ -181,7 +183,7 @@ export async function startServices(
   postponed: readonly Instance[] = [],
 ): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
-  await rollOut(site, without(instancesOf(site, SERVICES), postponed), rollout);
+  await rollOut(site, excludeInstances(instancesOf(site, SERVICES), postponed), rollout);
   // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
   let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
@@ -193,8 +195,8 @@ export async function startServices(
   writeOperatorFiles(site);
 }
 
-const without = (all: readonly Instance[], others: readonly Instance[]): Instance[] =>
-  all.filter((one) => !others.some((other) => isSameInstance(one, other)));
+const excludeInstances = (instances: readonly Instance[], excluded: readonly Instance[]): Instance[] =>
+  instances.filter((instance) => !excluded.some((other) => isSameInstance(instance, other)));
 
 async function stopSurplus(site: Installation, surplus: readonly Instance[]): Promise<void> {
   for (const instance of surplus) {

@@ -16,47 +16,50 @@ import type { Finding } from './look.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { messageOf } from './text.ts';
 
-const CHECK = 'bridge keys';
+const CHECK_NAME = 'bridge keys';
 const KEY_FILES = [BRIDGE_KEY, OLD_BRIDGE_KEY];
 
 /** @throws Error if the API is unreachable or too old */
-async function readUses(reader: Installation, api: string): Promise<BridgeKeyUse[]> {
-  const { bridge_keys: uses } = await callApi<HealthReport>(reader, `${api}/health`);
+async function fetchKeyUses(site: Installation, api: string): Promise<BridgeKeyUse[]> {
+  const { bridge_keys: uses } = await callApi<HealthReport>(site, `${api}/health`);
   if (uses === undefined) throw new Error('pillar-api is older than 0.4.0');
   return uses;
 }
 
 /**
  * Warns about each master that uses an old key or may still have it, and fails for each master on an unknown one.
- * @param reader the installation with a token for the API
+ * @param signedInSite the installation with a token for the API
  */
-export async function examineBridgeKeys(api: string, reader: Promise<Installation>): Promise<Finding[]> {
+export async function examineBridgeKeys(
+  api: string,
+  signedInSite: Promise<Installation>,
+): Promise<Finding[]> {
   try {
-    const site = await reader;
-    const uses = await readUses(site, api);
+    const site = await signedInSite;
+    const uses = await fetchKeyUses(site, api);
     const outdated = uses.filter(({ state }) => state !== 'current');
-    const unseen = examineUnseen(site, uses);
-    if (outdated.length + unseen.length === 0)
-      return [{ check: CHECK, ok: true, detail: 'no master is known to use an old or unknown key' }];
-    const seen = outdated.map((use) => {
+    const unseenFindings = checkUnseenMasters(site, uses);
+    if (outdated.length + unseenFindings.length === 0)
+      return [{ check: CHECK_NAME, ok: true, detail: 'no master is known to use an old or unknown key' }];
+    const outdatedFindings = outdated.map((use) => {
       const { title, detail } = describeOutdatedKey(use);
       const isServed = use.state === 'old';
-      return { check: CHECK, ok: isServed, warning: isServed, detail: `${title}. ${detail}` };
+      return { check: CHECK_NAME, ok: isServed, warning: isServed, detail: `${title}. ${detail}` };
     });
-    return [...seen, ...unseen];
-  } catch (thrown) {
+    return [...outdatedFindings, ...unseenFindings];
+  } catch (error) {
     // The API's own checks report the failure.
-    return [{ check: CHECK, ok: true, warning: true, detail: `cannot be checked: ${messageOf(thrown)}` }];
+    return [{ check: CHECK_NAME, ok: true, warning: true, detail: `cannot be checked: ${messageOf(error)}` }];
   }
 }
 
 /** Mergers forget what they saw when they restart, so during a rotation an idle master may have either key. */
-function examineUnseen(site: Installation, uses: readonly BridgeKeyUse[]): Finding[] {
+function checkUnseenMasters(site: Installation, uses: readonly BridgeKeyUse[]): Finding[] {
   if (!site.secrets.has(OLD_BRIDGE_KEY)) return [];
-  return sealedMastersOf(site)
+  return listSealedMasters(site)
     .filter((id) => !uses.some(({ master }) => master === id))
     .map((id) => ({
-      check: CHECK,
+      check: CHECK_NAME,
       ok: true,
       warning: true,
       detail: `${id} has not used the new key yet. Before you remove the old key, update this master and run "salt-run pillar.show_pillar MINION" on it (docs/salt/sealed-bridge.md#rotate-the-key).`,
@@ -74,32 +77,38 @@ export async function mastersLosingKey(
   renewed: readonly string[],
 ): Promise<string[]> {
   const { secrets } = site;
-  const kept = idsOf(KEY_FILES.filter((name) => !renewed.includes(name)).map((name) => secrets.find(name)));
-  const mergers = installed.filter(({ part }) => part === 'pillar-merger');
-  const dropped = idsOf(mergers.flatMap(({ files }) => KEY_FILES.map((name) => files[name]))).difference(
-    kept,
+  const keptKeyIds = toKeyIds(
+    KEY_FILES.filter((name) => !renewed.includes(name)).map((name) => secrets.find(name)),
   );
-  if (dropped.size === 0) return [];
+  const mergers = installed.filter(({ part }) => part === 'pillar-merger');
+  const droppedKeyIds = toKeyIds(
+    mergers.flatMap(({ files }) => KEY_FILES.map((name) => files[name])),
+  ).difference(keptKeyIds);
+  if (droppedKeyIds.size === 0) return [];
   const uses = await findApi(site)
-    .then(async (api) => readUses(await asDoctor(site, api), api))
-    .catch((thrown): BridgeKeyUse[] => {
-      site.say(`warning: cannot tell which bridge key each master uses: ${messageOf(thrown)}`);
+    .then(async (api) => fetchKeyUses(await asDoctor(site, api), api))
+    .catch((error): BridgeKeyUse[] => {
+      site.say(`warning: cannot tell which bridge key each master uses: ${messageOf(error)}`);
       return [];
     });
-  const mastersOn = (ids: ReadonlySet<string>) =>
+  const findMastersUsing = (ids: ReadonlySet<string>) =>
     new Set(uses.filter(({ key_id }) => ids.has(key_id)).map(({ master }) => master));
-  return [...new Set(sealedMastersOf(site)).difference(mastersOn(kept)).union(mastersOn(dropped))].sort();
+  return [
+    ...new Set(listSealedMasters(site))
+      .difference(findMastersUsing(keptKeyIds))
+      .union(findMastersUsing(droppedKeyIds)),
+  ].sort();
 }
 
 /** A recovered folder has no colonnade.conf, so such a master is assumed to be sealed. */
-function sealedMastersOf({ secrets }: Installation): string[] {
+function listSealedMasters({ secrets }: Installation): string[] {
   return mastersIn(secrets).filter((id) => {
     const conf = secrets.find(`masters/${id}/colonnade.conf`);
     return conf === undefined || setsBridgeKey(conf);
   });
 }
 
-function idsOf(privateKeys: readonly (string | undefined)[]): Set<string> {
+function toKeyIds(privateKeys: readonly (string | undefined)[]): Set<string> {
   const valid = privateKeys.map((text = '') => text.trim()).filter(isBridgeKey);
   return new Set(valid.map((key) => bridgeKeyId(publicBridgeKey(key, BRIDGE_KEY))));
 }

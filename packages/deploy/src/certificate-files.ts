@@ -34,17 +34,20 @@ export function splitListing(listing: string, dir: string): CertificateFile[] {
  * renewal is overdue, unless it is a CA, which someone has to replace by hand
  */
 export function checkCertificates(files: readonly CertificateFile[], warnDays: number): string {
-  const all = files
-    .flatMap((file) => listCertificatesInUse(file.pem).map((one) => ({ ...one, file })))
+  const certificates = files
+    .flatMap((file) => listCertificatesInUse(file.pem).map((certificate) => ({ ...certificate, file })))
     .sort((a, b) => a.ends_at_ms - b.ends_at_ms);
-  if (all[0] === undefined) throw new Error('there are no certificates: run "colonnade deploy apply"');
+  if (certificates[0] === undefined)
+    throw new Error('there are no certificates: run "colonnade deploy apply"');
   const limits = { leftMs: warnDays * DAY_MS, leftShare: HEALTH_CHECKS.own_certificate.limits.leftShare };
-  const overdue = all.find(
-    (one) => Date.now() > nearsEndAt(one.ends_at_ms, one.is_ca ? undefined : one.lifetime_ms, limits),
+  const overdue = certificates.find(
+    (certificate) =>
+      Date.now() >
+      nearsEndAt(certificate.ends_at_ms, certificate.is_ca ? undefined : certificate.lifetime_ms, limits),
   );
-  const { name, file, is_ca, ends_at_ms } = overdue ?? all[0];
+  const { name, file, is_ca, ends_at_ms } = overdue ?? certificates[0];
   if (overdue === undefined) return `valid for ${daysUntil(new Date(ends_at_ms))} more days`;
-  const ofDeploy = is_ca ? `replace the CA (${REPLACE_CA_PAGE})` : 'deploy again to renew it';
-  const advice = file.isOwn ? 'replace that file and deploy again' : ofDeploy;
+  const deployAdvice = is_ca ? `replace the CA (${REPLACE_CA_PAGE})` : 'deploy again to renew it';
+  const advice = file.isOwn ? 'replace that file and deploy again' : deployAdvice;
   throw new Error(`${name} in ${file.name} is valid until ${new Date(ends_at_ms).toISOString()}: ${advice}`);
 }

@@ -9,7 +9,7 @@ import { messageOf } from './text.ts';
  * `ca` signs the certificates that clients verify. Each of the other CAs signs only the members of one NATS cluster, so
  * that no other part can join it.
  */
-type Authority = 'ca' | 'routes-ca' | 'exchange-routes-ca';
+type CaName = 'ca' | 'routes-ca' | 'exchange-routes-ca';
 
 const RENEW_DAYS = 60;
 const SERVER_EXTENSIONS = [
@@ -18,7 +18,7 @@ const SERVER_EXTENSIONS = [
   'authorityKeyIdentifier=keyid',
 ];
 
-const signerOf = (secrets: Secrets, ca: Authority): string[] => [
+const buildSignerArgs = (secrets: Secrets, ca: CaName): string[] => [
   '-CA',
   secrets.path(`${ca}.crt`),
   '-CAkey',
@@ -29,8 +29,8 @@ const signerOf = (secrets: Secrets, ca: Authority): string[] => [
 export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
 
 /** The certificate of a CA as PEM. A new CA is valid for ten years. */
-export function authority(secrets: Secrets, name: Authority = 'ca'): string {
-  return `${secrets.get(`${name}.crt`, () => signAuthority(secrets, name, name))}\n`;
+export function authority(secrets: Secrets, name: CaName = 'ca'): string {
+  return `${secrets.get(`${name}.crt`, () => signCa(secrets, name, name))}\n`;
 }
 
 /**
@@ -38,17 +38,17 @@ export function authority(secrets: Secrets, name: Authority = 'ca'): string {
  * remain valid until they are renewed.
  */
 export function renewAuthority(secrets: Secrets, name: string): void {
-  const old = secrets.find(`${name}.crt`) ?? '';
+  const previousPem = secrets.find(`${name}.crt`) ?? '';
   secrets.remove(`${name}.key`);
   // Clients look up the issuer by name, so the new CA needs a different one.
-  secrets.put(`${name}.crt`, `${signAuthority(secrets, name, `${name} ${Date.now()}`)}${old}`);
+  secrets.put(`${name}.crt`, `${signCa(secrets, name, `${name} ${Date.now()}`)}${previousPem}`);
 }
 
 /** Whether `deploy` made this CA. */
 export const isOwnAuthority = (pem: string): boolean =>
   new X509Certificate(pem).subject.startsWith('CN=Colonnade ');
 
-function signAuthority(secrets: Secrets, name: string, title: string): string {
+function signCa(secrets: Secrets, name: string, title: string): string {
   const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
   return sign(secrets, name, extensions, ['-days', '3650'], title);
 }
@@ -58,7 +58,7 @@ function signAuthority(secrets: Secrets, name: string, title: string): string {
  * days.
  * @throws ColonnadeError `misconfigured` if that requires a CA key that is missing, or if openssl fails
  */
-export function certificate(secrets: Secrets, name: string, hosts: readonly string[], ca: Authority = 'ca') {
+export function certificate(secrets: Secrets, name: string, hosts: readonly string[], ca: CaName = 'ca') {
   const caText = authority(secrets, ca);
   const file = `${name}.crt`;
   if (isDue(secrets, name, hosts, ca)) {
@@ -70,7 +70,7 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
       );
     }
     const extensions = [`subjectAltName=${names}`, ...SERVER_EXTENSIONS];
-    secrets.put(file, sign(secrets, name, extensions, [...signerOf(secrets, ca), '-days', '397']));
+    secrets.put(file, sign(secrets, name, extensions, [...buildSignerArgs(secrets, ca), '-days', '397']));
   }
   return {
     'ca.crt': caText,
@@ -84,54 +84,64 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
  * @returns undefined if the CA cannot sign, which matters only once a real certificate is due
  */
 export function issueSample(secrets: Secrets): string | undefined {
-  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-keyout', '/dev/null'];
+  const keyArgs = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-keyout', '/dev/null'];
   try {
-    return issue('a sample', 'sample', SERVER_EXTENSIONS, [...key, ...signerOf(secrets, 'ca')]);
+    return issue('a sample', 'sample', SERVER_EXTENSIONS, [...keyArgs, ...buildSignerArgs(secrets, 'ca')]);
   } catch {
     return undefined;
   }
 }
 
 /** Whether a certificate must be issued. Without the CA's key, the existing one is used until it expires. */
-export function isDue(
-  secrets: Secrets,
-  name: string,
-  hosts: readonly string[],
-  ca: Authority = 'ca',
-): boolean {
+export function isDue(secrets: Secrets, name: string, hosts: readonly string[], ca: CaName = 'ca'): boolean {
   const pem = secrets.find(`${name}.crt`);
   if (pem === undefined) return true;
-  const found = new X509Certificate(pem);
-  const names = (host: string) => (isIP(host) ? found.checkIP(host) : found.checkHost(host));
-  return !hosts.every(names) || daysUntil(found.validToDate) < (secrets.has(`${ca}.key`) ? RENEW_DAYS : 0);
+  const certificate = new X509Certificate(pem);
+  const coversHost = (host: string) => (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host));
+  return (
+    !hosts.every(coversHost) ||
+    daysUntil(certificate.validToDate) < (secrets.has(`${ca}.key`) ? RENEW_DAYS : 0)
+  );
 }
 
 function sign(
   secrets: Secrets,
   name: string,
   extensions: readonly string[],
-  more: readonly string[],
+  extraArgs: readonly string[],
   title = name,
 ): string {
   secrets.get(`${name}.key`, () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     return String(privateKey.export({ type: 'pkcs8', format: 'pem' }));
   });
-  return issue(`${name}.crt`, title, extensions, ['-key', secrets.path(`${name}.key`), ...more]);
+  return issue(`${name}.crt`, title, extensions, ['-key', secrets.path(`${name}.key`), ...extraArgs]);
 }
 
-function issue(what: string, title: string, extensions: readonly string[], more: readonly string[]): string {
+function issue(
+  label: string,
+  title: string,
+  extensions: readonly string[],
+  extraArgs: readonly string[],
+): string {
   const subject = ['-subj', `/CN=${`Colonnade ${title}`.slice(0, 64)}`];
-  const added = ['subjectKeyIdentifier=hash', ...extensions].flatMap((one) => ['-addext', one]);
+  const extensionArgs = ['subjectKeyIdentifier=hash', ...extensions].flatMap((extension) => [
+    '-addext',
+    extension,
+  ]);
   try {
-    return execFileSync('openssl', ['req', '-x509', '-config', '/dev/null', ...subject, ...added, ...more], {
-      encoding: 'utf8',
-      stdio: 'pipe',
-    });
-  } catch (thrown) {
+    return execFileSync(
+      'openssl',
+      ['req', '-x509', '-config', '/dev/null', ...subject, ...extensionArgs, ...extraArgs],
+      {
+        encoding: 'utf8',
+        stdio: 'pipe',
+      },
+    );
+  } catch (error) {
     throw new ColonnadeError(
       'misconfigured',
-      `${what} could not be issued; this needs OpenSSL 3: ${messageOf(thrown)}`,
+      `${label} could not be issued; this needs OpenSSL 3: ${messageOf(error)}`,
     );
   }
 }

@@ -5,12 +5,14 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { hashFile } from './hash-file.ts';
 
-const listIn = (dir: string) => path.join(dir, 'SHA256SUMS');
+const getChecksumsPath = (dir: string) => path.join(dir, 'SHA256SUMS');
 
 /** Maps file names to hashes. */
 function readChecksums(dir: string): Map<string, string> {
-  if (!existsSync(listIn(dir))) return new Map();
-  const lines = readFileSync(listIn(dir), 'utf8').matchAll(/^([0-9a-f]{64}) [ *](?:\.\/)?(.+)$/gimu);
+  if (!existsSync(getChecksumsPath(dir))) return new Map();
+  const lines = readFileSync(getChecksumsPath(dir), 'utf8').matchAll(
+    /^([0-9a-f]{64}) [ *](?:\.\/)?(.+)$/gimu,
+  );
   return new Map(Array.from(lines, ([, hash = '', name = '']) => [name, hash.toLowerCase()]));
 }
 
@@ -22,7 +24,7 @@ export async function writeChecksums(dir: string, names: readonly string[]): Pro
   const sums = readChecksums(dir);
   for (const name of names) sums.set(name, await hashFile(path.join(dir, name)));
   const present = [...sums].filter(([name]) => existsSync(path.join(dir, name)));
-  await replaceFile(listIn(dir), present.map(([name, hash]) => `${hash}  ${name}\n`).join(''), {
+  await replaceFile(getChecksumsPath(dir), present.map(([name, hash]) => `${hash}  ${name}\n`).join(''), {
     mode: 0o644,
   });
 }
@@ -35,12 +37,14 @@ export async function writeChecksums(dir: string, names: readonly string[]): Pro
 export async function checkedHashOf(archive: string, warn: (text: string) => void): Promise<string> {
   const dir = path.dirname(archive);
   const hash = await hashFile(archive);
-  const listed = readChecksums(dir).get(path.basename(archive));
-  if (listed === undefined && existsSync(listIn(dir)))
-    warn(`warning: ${listIn(dir)} does not list ${path.basename(archive)}, so the archive is not checked`);
-  if (listed === undefined || listed === hash) return hash;
+  const expectedHash = readChecksums(dir).get(path.basename(archive));
+  if (expectedHash === undefined && existsSync(getChecksumsPath(dir)))
+    warn(
+      `warning: ${getChecksumsPath(dir)} does not list ${path.basename(archive)}, so the archive is not checked`,
+    );
+  if (expectedHash === undefined || expectedHash === hash) return hash;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: ${archive} does not match its checksum in ${listIn(dir)}. Download both again`,
+    `nothing was changed: ${archive} does not match its checksum in ${getChecksumsPath(dir)}. Download both again`,
   );
 }

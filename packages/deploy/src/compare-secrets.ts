@@ -25,35 +25,36 @@ const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isAuthorit
 export function heldCredentials(site: Installation, installed: readonly Installed[]): Credential[] {
   return installed
     .filter(({ part, host }) => partsOn(site, host).includes(part))
-    .flatMap((one) => credentialsIn(one, one.files))
+    .flatMap((instance) => credentialsIn(instance, instance.files))
     .filter(({ name }) => site.description.exchange || name !== 'exchange-key')
     .filter(({ name }) => name !== (isRetiring(site) ? 'admin-token' : DOCTOR_KEY));
 }
 
-export function compareSecrets(site: Installation, held: readonly Credential[]): Comparison {
+export function compareSecrets(site: Installation, credentials: readonly Credential[]): Comparison {
   const { secrets } = site;
-  const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
-  const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
+  const toSortedNames = (subset: readonly Credential[]) =>
+    [...new Set(subset.map(({ name }) => name))].sort();
+  const missing = toSortedNames(credentials.filter(({ name }) => !secrets.has(name)));
   // `checkMastersKept` handles deleted masters, and a root key is compared as a whole, not file by file. The client
   // secret and the old bridge key may be removed on purpose.
-  const mayGo = (name: string) =>
+  const canBeMissing = (name: string) =>
     name.startsWith('masters/') ||
     isOfRootKey(name) ||
     name === CLIENT_SECRET ||
     name === OLD_BRIDGE_KEY ||
     isLeafCertificate(name);
-  const keyIds = heldKeyIds(held);
+  const keyIds = heldKeyIds(credentials);
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isRotationRequested(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !isOfRootKey(name) && !fits(secrets.get(name));
   // The secret may have been lost, or the client may now be public, so ask the operator.
   const dropsClientSecret = missing.includes(CLIENT_SECRET) && site.description.sign_in?.people !== undefined;
-  const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
+  const buildNoteIfMissing = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   return {
-    lost: [...missing.filter((name) => !mayGo(name)), ...(isKeyLost ? ['root-key'] : [])],
+    lost: [...missing.filter((name) => !canBeMissing(name)), ...(isKeyLost ? ['root-key'] : [])],
     changed: [
-      ...namesOf(held.filter(differs)),
+      ...toSortedNames(credentials.filter(differs)),
       ...(isKeyChanged ? ['root-key'] : []),
       ...(dropsClientSecret ? [CLIENT_SECRET] : []),
     ],
@@ -64,14 +65,17 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
       ...missing
         .filter(isLeafCertificate)
         .flatMap((name) =>
-          lacks(name, name === OUTSIDE_CA ? 'the hosts stop using it' : 'it is issued again'),
+          buildNoteIfMissing(name, name === OUTSIDE_CA ? 'the hosts stop using it' : 'it is issued again'),
         ),
-      ...lostAuthorityKeys(site, held).flatMap((name) =>
-        lacks(name, 'no certificate can be renewed. Restore the file, or run "colonnade deploy recover"'),
+      ...lostAuthorityKeys(site, credentials).flatMap((name) =>
+        buildNoteIfMissing(
+          name,
+          'no certificate can be renewed. Restore the file, or run "colonnade deploy recover"',
+        ),
       ),
       ...mastersIn(secrets).flatMap((id) =>
         ['token', 'redis-password', 'ca.crt', 'colonnade.conf'].flatMap((file) =>
-          lacks(
+          buildNoteIfMissing(
             `masters/${id}/${file}`,
             `the master keeps using its own copy. "colonnade deploy master ${id}" writes a new one`,
           ),
@@ -84,9 +88,11 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
 /**
  * Lists the missing keys of CAs that `deploy` created. Operators who supply their own CA may keep its key elsewhere.
  */
-export function lostAuthorityKeys({ secrets }: Installation, held: readonly Credential[]): string[] {
-  const own = held.filter(({ name, text }) => isAuthority(name) && isOwnAuthority(text ?? ''));
-  return [...new Set(own.map(({ name }) => name.replace(/crt$/u, 'key')))].filter(
+export function lostAuthorityKeys({ secrets }: Installation, credentials: readonly Credential[]): string[] {
+  const generatedCas = credentials.filter(
+    ({ name, text }) => isAuthority(name) && isOwnAuthority(text ?? ''),
+  );
+  return [...new Set(generatedCas.map(({ name }) => name.replace(/crt$/u, 'key')))].filter(
     (name) => !secrets.has(name),
   );
 }

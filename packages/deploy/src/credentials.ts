@@ -28,7 +28,7 @@ const ROOT_KEY_FILES = Object.fromEntries(
 );
 
 /** Maps each service's files to their names in `secrets`. */
-const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> = {
+const SECRET_FILES_BY_SERVICE: Readonly<Record<Service, Readonly<Record<string, string>>>> = {
   'audit-sink': {},
   'hook-runner': {},
   'crypto-kms': { ...ADMIN_TOKEN, ...ROOT_KEY_FILES },
@@ -48,63 +48,71 @@ const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> =
 
 /** Whether a file name in a service's folder belongs to one of its credentials. */
 export const isCredentialOf = (service: Service, file: string): boolean =>
-  Object.hasOwn(OF_SERVICES[service], file);
+  Object.hasOwn(SECRET_FILES_BY_SERVICE[service], file);
 
 const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
 
 /** The credentials in the configuration folder of a process. */
 export function credentialsIn({ part, host }: Instance, files: Files): Credential[] {
   if (isService(part)) {
-    const names = { 'nats-nkey-seed': `${part}.nk`, 'nats-ca': 'ca.crt', ...OF_SERVICES[part] };
-    const held = Object.entries(names).flatMap(([file, name]) => verbatimCredential(name, files[file]));
+    const names = { 'nats-nkey-seed': `${part}.nk`, 'nats-ca': 'ca.crt', ...SECRET_FILES_BY_SERVICE[part] };
+    const credentials = Object.entries(names).flatMap(([file, name]) =>
+      toVerbatimCredential(name, files[file]),
+    );
     if (files['store-ca'] !== files['nats-ca'])
-      held.push(...verbatimCredential(OUTSIDE_CA, files['store-ca']));
-    return part === 'crypto-kms' ? [...held, ...doctorKeyIn(files['sign-in'])] : held;
+      credentials.push(...toVerbatimCredential(OUTSIDE_CA, files['store-ca']));
+    return part === 'crypto-kms' ? [...credentials, ...extractDoctorKey(files['sign-in'])] : credentials;
   }
   const find = (file: string, pattern: RegExp) => pattern.exec(files[file] ?? '')?.[1];
-  const routes = part === 'nats' ? '' : 'exchange-';
+  const routesPrefix = part === 'nats' ? '' : 'exchange-';
   return [
-    ...verbatimCredential('ca.crt', files['ca.crt']),
-    ...verbatimCredential(`${part}-${host}.crt`, files['tls.crt']),
-    ...verbatimCredential(
+    ...toVerbatimCredential('ca.crt', files['ca.crt']),
+    ...toVerbatimCredential(`${part}-${host}.crt`, files['tls.crt']),
+    ...toVerbatimCredential(
       `${part}-${host}.key`,
       files['tls.key'] ?? KEY_PEM.exec(files['tls.pem'] ?? '')?.[0],
     ),
-    ...verbatimCredential(`${routes}routes-ca.crt`, files['routes-ca.crt']),
-    ...verbatimCredential(`${routes}route-${host}.crt`, files['route.crt']),
-    ...verbatimCredential(`${routes}route-${host}.key`, files['route.key']),
-    ...verbatimCredential(`${part}-routes`, find('nats.conf', /user: "route", password: "([^"]+)"/u)),
-    ...verbatimCredential('mongodb-members', files['members.key']),
-    ...verbatimCredential('redis-replica', find('redis.conf', /^masterauth (.+)/mu)),
-    ...verbatimCredential('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
-    ...verbatimCredential('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
+    ...toVerbatimCredential(`${routesPrefix}routes-ca.crt`, files['routes-ca.crt']),
+    ...toVerbatimCredential(`${routesPrefix}route-${host}.crt`, files['route.crt']),
+    ...toVerbatimCredential(`${routesPrefix}route-${host}.key`, files['route.key']),
+    ...toVerbatimCredential(`${part}-routes`, find('nats.conf', /user: "route", password: "([^"]+)"/u)),
+    ...toVerbatimCredential('mongodb-members', files['members.key']),
+    ...toVerbatimCredential('redis-replica', find('redis.conf', /^masterauth (.+)/mu)),
+    ...toVerbatimCredential('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
+    ...toVerbatimCredential('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
     // This password is stored only in MongoDB's own data, so it cannot be compared.
     ...(part === 'mongodb' ? [{ name: 'mongodb-admin', text: undefined, fits: () => true }] : []),
-    ...(part === 'nats' ? publicKeysIn(files['nats.conf'] ?? '') : []),
-    ...(part === 'redis' ? redisUsersIn(files['users.acl'] ?? '') : []),
+    ...(part === 'nats' ? extractNatsKeys(files['nats.conf'] ?? '') : []),
+    ...(part === 'redis' ? extractRedisUsers(files['users.acl'] ?? '') : []),
   ];
 }
 
 /** The digests of the root keys that the processes hold, plain or protected. There are two during a rotation. */
-export function heldKeyIds(held: readonly Credential[]): string[] {
-  return held.flatMap(({ name, text = '' }) => {
+export function heldKeyIds(credentials: readonly Credential[]): string[] {
+  return credentials.flatMap(({ name, text = '' }) => {
     if (name === 'root-key') return digest(text);
     return name === 'root-key.id' ? text : [];
   });
 }
 
-function verbatimCredential(name: string, text: string | undefined): Credential[] {
+function toVerbatimCredential(name: string, text: string | undefined): Credential[] {
   return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
 }
 
-function doctorKeyIn(signInFile: string | undefined): Credential[] {
+function extractDoctorKey(signInFile: string | undefined): Credential[] {
   const settings = readRetiringSettings(signInFile);
   if (settings === undefined) return [];
-  const held = settings.ci?.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
-  return [{ name: DOCTOR_KEY, text: undefined, fits: (key) => publicKeyOf(Buffer.from(key)) === held }];
+  const installedPublicKey = settings.ci?.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
+  return [
+    {
+      name: DOCTOR_KEY,
+      text: undefined,
+      fits: (key) => publicKeyOf(Buffer.from(key)) === installedPublicKey,
+    },
+  ];
 }
 
-function publicKeysIn(config: string): Credential[] {
+function extractNatsKeys(config: string): Credential[] {
   return [...config.matchAll(/# (\S+)\s+\{\s+nkey: "?(\w+)/gu)].map(([, user, publicKey]) => ({
     name: `${user}.nk`,
     text: undefined,
@@ -112,16 +120,18 @@ function publicKeysIn(config: string): Credential[] {
   }));
 }
 
-function redisUsersIn(acl: string): Credential[] {
-  const own = [...acl.matchAll(/^user (?:colonnade|pillar)-(\w+) .*?#(\w+)/gmu)].map(([, user, hash]) => ({
-    name: `redis-${user}`,
-    text: undefined,
-    fits: (password: string) => sha256(password) === hash,
-  }));
-  const masters = [...acl.matchAll(/^user master-([\w.-]+) .*/gmu)].flatMap(([line, id]) =>
-    verbatimCredential(`masters/${id}/users.acl`, line),
+function extractRedisUsers(acl: string): Credential[] {
+  const serviceUsers = [...acl.matchAll(/^user (?:colonnade|pillar)-(\w+) .*?#(\w+)/gmu)].map(
+    ([, user, hash]) => ({
+      name: `redis-${user}`,
+      text: undefined,
+      fits: (password: string) => sha256(password) === hash,
+    }),
   );
-  return [...own, ...masters];
+  const masters = [...acl.matchAll(/^user master-([\w.-]+) .*/gmu)].flatMap(([line, id]) =>
+    toVerbatimCredential(`masters/${id}/users.acl`, line),
+  );
+  return [...serviceUsers, ...masters];
 }
 
 export const isAuthority = (name: string): boolean =>

@@ -117,47 +117,53 @@ const zFields = z.strictObject({
   settings: z.partialRecord(z.enum(['all', ...SERVICES]), zVariables).default({}),
 });
 
-const zDescription = zFields
-  .refine((d) => !d.hosts !== !d.kubernetes, 'needs either "hosts" or "kubernetes"')
+const zDeployConfig = zFields
+  .refine((config) => !config.hosts !== !config.kubernetes, 'needs either "hosts" or "kubernetes"')
   .refine(
-    (d) => !(d.root_key?.tpm && d.image),
+    (config) => !(config.root_key?.tpm && config.image),
     'root_key: "tpm" needs systemd. With containers, use "wrap" and "unwrap"',
   )
   .refine(
-    (d) => !(d.root_key?.devices && d.image),
+    (config) => !(config.root_key?.devices && config.image),
     'root_key: "devices" needs systemd. Containers can only reach an HSM over the network',
   )
   .refine(
-    (d) => !d.sign_in?.retire_bootstrap_token || (d.sign_in.people && d.root_key),
+    (config) => !config.sign_in?.retire_bootstrap_token || (config.sign_in.people && config.root_key),
     'sign_in: "retire_bootstrap_token" needs "people" and "root_key", or nobody could sign in',
   )
   .refine(
-    (d) => !d.sign_in?.retire_bootstrap_token || d.sign_in.ci.every(({ name }) => name !== DOCTOR_RULE),
+    (config) =>
+      !config.sign_in?.retire_bootstrap_token || config.sign_in.ci.every(({ name }) => name !== DOCTOR_RULE),
     `sign_in.ci: with "retire_bootstrap_token", the name ${DOCTOR_RULE} is reserved`,
   )
   .refine(
-    (d) => d.mongodb === undefined || d.hosts?.length !== 1,
+    (config) => config.mongodb === undefined || config.hosts?.length !== 1,
     '"mongodb" needs at least three "hosts": a single host uses SQLite',
   )
   .refine(
-    (d) => d.open_files === undefined || (d.hosts && d.image),
+    (config) => config.open_files === undefined || (config.hosts && config.image),
     '"open_files" is only for containers on hosts, so it needs "hosts" and "image"',
   )
-  .refine((d) => !(d.release && d.image), 'takes "release" (systemd) or "image" (containers), not both')
   .refine(
-    (d) => !d.kubernetes || Object.keys(d.ports).length === 0,
+    (config) => !(config.release && config.image),
+    'takes "release" (systemd) or "image" (containers), not both',
+  )
+  .refine(
+    (config) => !config.kubernetes || Object.keys(config.ports).length === 0,
     '"ports" is for hosts: in Kubernetes, set the port at your ingress',
   )
-  .superRefine((d, context) => {
-    const ports = portsOf(d.ports);
+  .superRefine((config, context) => {
+    const ports = portsOf(config.ports);
     const names = Object.entries(PORT_NAMES);
     for (const [port, users] of Map.groupBy(names, ([, part]) => ports[part])) {
-      const all = [...users.map(([name]) => name), ...(port === 22 ? ['SSH'] : [])];
-      if (all.length > 1) context.addIssue(`ports: ${all.join(' and ')} would have the same port, ${port}`);
+      const portUsers = [...users.map(([name]) => name), ...(port === 22 ? ['SSH'] : [])];
+      if (portUsers.length > 1)
+        context.addIssue(`ports: ${portUsers.join(' and ')} would have the same port, ${port}`);
     }
   })
   .refine(
-    (d) => Object.entries(d.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !d.image)),
+    (config) =>
+      Object.entries(config.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !config.image)),
     'ports: only "api" can be below 1024, and not with "image"',
   )
   .superRefine(({ instances = {}, hosts, ports, size }, context) => {
@@ -166,15 +172,21 @@ const zDescription = zFields
       if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
     }
   })
-  .superRefine((d, context) => {
+  .superRefine((config, context) => {
     for (const key of Object.keys(KUBERNETES_KEYS))
-      if (d.hosts && key in d)
+      if (config.hosts && key in config)
         context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
   })
-  .refine((d) => !d.outside?.exchange || d.exchange, 'outside: "exchange" needs "exchange: true"')
-  .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
+  .refine(
+    (config) => !config.outside?.exchange || config.exchange,
+    'outside: "exchange" needs "exchange: true"',
+  )
+  .refine(
+    (config) => !config.kubernetes || (config.image && config.url),
+    '"kubernetes" needs "image" and "url"',
+  );
 
-export type Description = z.infer<typeof zDescription>;
+export type Description = z.infer<typeof zDeployConfig>;
 
 /**
  * Reads colonnade.yaml.
@@ -182,20 +194,20 @@ export type Description = z.infer<typeof zDescription>;
  */
 export function readDescription(file: string): Description {
   const text = readText(file);
-  const result = zDescription.safeParse(parseYaml(file, text) ?? {}, { error: explainIssue });
+  const result = zDeployConfig.safeParse(parseYaml(file, text) ?? {}, { error: explainIssue });
   if (result.success) return result.data;
-  refuseSlip(file, text);
-  const faults = result.error.issues.map(({ path, message }) =>
+  assertNoYamlMistake(file, text);
+  const problems = result.error.issues.map(({ path, message }) =>
     path.length > 0 ? `${path.join('.')}: ${message}` : message,
   );
-  throw new ColonnadeError('misconfigured', `${file}: ${faults.join('; ')}`);
+  throw new ColonnadeError('misconfigured', `${file}: ${problems.join('; ')}`);
 }
 
 /** Explains the common typos for which a field has no message of its own. */
 function explainIssue(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'unrecognized_keys') {
-    const known = keysOf(issue.inst);
-    return issue.keys.map((key) => describeUnknownKey(key, known)).join('; ');
+    const knownKeys = listSchemaKeys(issue.inst);
+    return issue.keys.map((key) => describeUnknownKey(key, knownKeys)).join('; ');
   }
   if (issue.code !== 'invalid_type') return undefined;
   if (issue.input === undefined) return 'is missing';
@@ -205,23 +217,23 @@ function explainIssue(issue: z.core.$ZodRawIssue): string | undefined {
     : undefined;
 }
 
-function keysOf(schema: unknown): string[] {
+function listSchemaKeys(schema: unknown): string[] {
   if (schema instanceof z.ZodObject) return Object.keys(schema.shape);
   return schema instanceof z.ZodRecord && schema.keyType instanceof z.ZodEnum
     ? schema.keyType.options.map(String)
     : [];
 }
 
-function describeUnknownKey(key: string, known: readonly string[]): string {
-  const meant = closest(key, known);
-  return `unknown key "${key}" (${meant === undefined ? `known: ${known.join(', ')}` : `did you mean "${meant}"?`})`;
+function describeUnknownKey(key: string, knownKeys: readonly string[]): string {
+  const suggestion = closest(key, knownKeys);
+  return `unknown key "${key}" (${suggestion === undefined ? `known: ${knownKeys.join(', ')}` : `did you mean "${suggestion}"?`})`;
 }
 
 function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code !== 'ENOENT') throw unreadable(file, messageOf(thrown));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw createReadError(file, messageOf(error));
     throw new ColonnadeError('misconfigured', `${file} does not exist. Here is an example: ${EXAMPLE}`);
   }
 }
@@ -230,19 +242,19 @@ function parseYaml(file: string, text: string): unknown {
   try {
     // Parse every scalar as a string, so that a value such as 1.10 is kept as written.
     return parse(text, { schema: 'failsafe' });
-  } catch (thrown) {
-    refuseSlip(file, text, (thrown as Partial<YAMLError>).pos?.[0]);
-    throw unreadable(file, messageOf(thrown));
+  } catch (error) {
+    assertNoYamlMistake(file, text, (error as Partial<YAMLError>).pos?.[0]);
+    throw createReadError(file, messageOf(error));
   }
 }
 
 /** Throws if the file has a mistake that is hard to see, because the errors that follow from it would mislead. */
-function refuseSlip(file: string, text: string, errorOffset?: number): void {
-  const slip = findYamlSlip(text, errorOffset);
-  if (slip !== undefined)
-    throw unreadable(file, `${slip.what} (line ${text.slice(0, slip.offset).split('\n').length})`);
+function assertNoYamlMistake(file: string, text: string, errorOffset?: number): void {
+  const mistake = findYamlSlip(text, errorOffset);
+  if (mistake !== undefined)
+    throw createReadError(file, `${mistake.what} (line ${text.slice(0, mistake.offset).split('\n').length})`);
 }
 
-function unreadable(file: string, why: string): ColonnadeError {
-  return new ColonnadeError('misconfigured', `${file} cannot be read: ${why.split('\n')[0]}`);
+function createReadError(file: string, reason: string): ColonnadeError {
+  return new ColonnadeError('misconfigured', `${file} cannot be read: ${reason.split('\n')[0]}`);
 }

@@ -42,33 +42,33 @@ import { checkTokenLifetimes, type ListedToken } from './token-cap.ts';
 type Master = { id: string; token_ids: string[] };
 
 const DAY_MS = 86_400_000;
-const CERTIFICATE_DAYS = HEALTH_CHECKS.own_certificate.limits.doctorMs / DAY_MS;
-const TOKEN_DAYS = HEALTH_CHECKS.token.limits.doctorMs / DAY_MS;
+const CERTIFICATE_WARNING_DAYS = HEALTH_CHECKS.own_certificate.limits.doctorMs / DAY_MS;
+const TOKEN_WARNING_DAYS = HEALTH_CHECKS.token.limits.doctorMs / DAY_MS;
 const MAX_FILL_PERCENT = 100 * HEALTH_CHECKS.stream.limits.doctorShare;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
-export async function examine(described: Installation, timeoutMs: number): Promise<Finding[]> {
-  const { secrets } = described;
-  if (isRetiring(described)) doctorKeyOf(secrets);
+export async function examine(originalSite: Installation, timeoutMs: number): Promise<Finding[]> {
+  const { secrets } = originalSite;
+  if (isRetiring(originalSite)) doctorKeyOf(secrets);
   else secrets.adminToken();
-  const site = { ...described, timeoutMs, missing: await findMissingHosts(described) };
+  const site = { ...originalSite, timeoutMs, missing: await findMissingHosts(originalSite) };
   const runners = reachable(site, hostsOf(site, 'hook-runner'));
-  const ownCertificates = () =>
+  const readLocalCertificates = () =>
     readdirSync(secrets.path(''))
       .filter((name) => name.endsWith('.crt'))
       .map((name) => ({ name: secrets.path(name), pem: secrets.get(name) }));
   const streams = listAllStreams(site);
   const findings = await Promise.all([
-    [...site.missing].map(([host, why]) => ({
+    [...site.missing].map(([host, reason]) => ({
       check: `host ${host}`,
       ok: false,
-      detail: `unreachable (${why}): bring it back, or see docs/operate/install.md#replace-a-lost-host`,
+      detail: `unreachable (${reason}): bring it back, or see docs/operate/install.md#replace-a-lost-host`,
     })),
     examinePaths(site),
-    ...instancesOf(site).map((one) => examineProcess(site, one, timeoutMs)),
-    examineStreams(site, streams),
+    ...instancesOf(site).map((instance) => checkProcess(site, instance, timeoutMs)),
+    checkStreams(site, streams),
     runCheck('storage of nats', () => checkStoring(site)),
-    examineAccess(site),
+    checkAccess(site),
     examineOutsideMongodb(site),
     examineSealing(site),
     examineStandbys(site),
@@ -81,77 +81,80 @@ export async function examine(described: Installation, timeoutMs: number): Promi
       runCheck(`rights on ${host}`, () => checkRights(site, host)),
       examineSwap(site, host),
       runCheck(`certificates on ${host}`, async () =>
-        checkCertificates(await readHostCertificates(site, host), CERTIFICATE_DAYS),
+        checkCertificates(await readHostCertificates(site, host), CERTIFICATE_WARNING_DAYS),
       ),
     ]),
     site.description.kubernetes
-      ? runCheck('certificates', () => checkCertificates(ownCertificates(), CERTIFICATE_DAYS))
+      ? runCheck('certificates', () => checkCertificates(readLocalCertificates(), CERTIFICATE_WARNING_DAYS))
       : [],
-    examineBackups(site, streams),
+    checkBackups(site, streams),
     examinePlainKeys(site),
     examineProtector(site),
   ]);
   return findings.flat();
 }
 
-async function examineProcess(site: Installation, one: Instance, timeoutMs: number): Promise<Finding[]> {
-  const { part, host } = one;
-  const check = `${nameOf(one)} on ${host}`;
+async function checkProcess(site: Installation, instance: Instance, timeoutMs: number): Promise<Finding[]> {
+  const { part, host } = instance;
+  const check = `${nameOf(instance)} on ${host}`;
   if (site.missing.has(host)) return [{ check, ok: false, detail: 'its host is unreachable' }];
   const startMs = performance.now();
-  const probed = await runCheck(check, () => probe(site, one));
-  const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
+  const probeFinding = await runCheck(check, () => probe(site, instance));
+  const finding = withDuration(probeFinding, performance.now() - startMs, timeoutMs);
   if (!finding.ok && !site.description.kubernetes)
-    return [{ ...finding, detail: `${finding.detail}. ${await explainOnHost(site, one)}` }];
+    return [{ ...finding, detail: `${finding.detail}. ${await describeProcessState(site, instance)}` }];
   if (!isNats(part) || !finding.ok) return [finding];
   const version = await runCheck(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
   // "deploy apply" accepts an old server, so this is only a warning.
   return [finding, version.ok ? version : { ...version, ok: true, warning: true }];
 }
 
-async function explainOnHost(site: Installation, one: Instance): Promise<string> {
+async function describeProcessState(site: Installation, instance: Instance): Promise<string> {
   // If SSH fails, `readLog` reports it.
-  const [runs, log] = await Promise.all([isRunning(site, one).catch(() => true), readLog(site, one)]);
-  return `${runs ? '' : 'It is not running, so start it with "colonnade deploy apply". '}Its log: ${log}`;
+  const [isUp, log] = await Promise.all([
+    isRunning(site, instance).catch(() => true),
+    readLog(site, instance),
+  ]);
+  return `${isUp ? '' : 'It is not running, so start it with "colonnade deploy apply". '}Its log: ${log}`;
 }
 
-async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
+async function checkStreams(site: Installation, streamsPromise: Promise<StreamInfo[]>): Promise<Finding[]> {
   try {
-    const streams = await listed;
+    const streams = await streamsPromise;
     return await Promise.all(
-      streams.map((one) => runCheck(`stream ${one.config.name}`, () => checkStream(site, one))),
+      streams.map((stream) => runCheck(`stream ${stream.config.name}`, () => checkStream(site, stream))),
     );
-  } catch (thrown) {
+  } catch (error) {
     return [
       {
         check: 'streams',
         ok: false,
-        detail: `cannot be listed from here (${messageOf(thrown)}). Check that a majority of the NATS servers are running`,
+        detail: `cannot be listed from here (${messageOf(error)}). Check that a majority of the NATS servers are running`,
       },
     ];
   }
 }
 
 export function checkStream(site: Installation, stream: StreamInfo): string {
-  const [copies, wanted] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
+  const [copies, expectedCopies] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
   const fill = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
   const percent = Math.round((100 * fill.bytes) / fill.maxBytes);
-  const text = `${copies} of ${quantity(wanted, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;
-  if (copies < wanted) throw new Error(text);
+  const text = `${copies} of ${quantity(expectedCopies, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;
+  if (copies < expectedCopies) throw new Error(text);
   const problem = judgeFill([fill], undefined)[0]?.problem;
   if (problem && percent > MAX_FILL_PERCENT) throw new Error(`${text}. ${problem.detail}`);
   return text;
 }
 
-async function examineAccess(site: Installation): Promise<Finding[]> {
+async function checkAccess(site: Installation): Promise<Finding[]> {
   const api = site.description.kubernetes
     ? `http://${addressesOf(site, 'pillar-api')[0]}`
     : await findApi(site);
-  const reader = asDoctor(site, api);
-  const masters = reader.then((doctor) => listApi<Master>(doctor, `${api}/masters`));
-  const issuers = examineIssuers(site, api, reader);
-  const bridgeKeys = examineBridgeKeys(api, reader);
-  const problems = listHealthProblems(api, reader);
+  const signedInSite = asDoctor(site, api);
+  const masters = signedInSite.then((doctor) => listApi<Master>(doctor, `${api}/masters`));
+  const issuers = examineIssuers(site, api, signedInSite);
+  const bridgeKeys = examineBridgeKeys(api, signedInSite);
+  const problems = listHealthProblems(api, signedInSite);
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
     ...reachable(site, hostsOf(site, 'redis')).map((host) =>
@@ -161,7 +164,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
     ),
     runCheck('tokens', async () => {
       const registered = await masters;
-      tokens = await listApi<ListedToken>(await reader, `${api}/tokens`);
+      tokens = await listApi<ListedToken>(await signedInSite, `${api}/tokens`);
       return checkTokens(site, registered, tokens);
     }),
   ]);
@@ -193,20 +196,27 @@ function checkTokens(
   masters: readonly Master[],
   tokens: readonly ListedToken[],
 ): string {
-  const ending = tokens
+  const expiring = tokens
     .filter(({ created_at, expires_at }) => {
-      const left = expires_at === null ? TOKEN_DAYS : daysUntil(new Date(expires_at));
-      return left >= 0 && left < TOKEN_DAYS && left - daysUntil(new Date(created_at)) > 2 * TOKEN_DAYS;
+      const daysLeft = expires_at === null ? TOKEN_WARNING_DAYS : daysUntil(new Date(expires_at));
+      return (
+        daysLeft >= 0 &&
+        daysLeft < TOKEN_WARNING_DAYS &&
+        daysLeft - daysUntil(new Date(created_at)) > 2 * TOKEN_WARNING_DAYS
+      );
     })
     .map(({ sub }) => sub);
-  for (const { id, token_ids } of masters.filter((one) => secrets.has(`masters/${one.id}/token`))) {
+  for (const { id, token_ids } of masters.filter((master) => secrets.has(`masters/${master.id}/token`))) {
     const [, claims = ''] = secrets.get(`masters/${id}/token`).split('.');
     const { jti, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString());
-    if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < TOKEN_DAYS) ending.push(`master ${id}`);
+    if (token_ids.includes(jti) && daysUntil(new Date(exp * 1000)) < TOKEN_WARNING_DAYS)
+      expiring.push(`master ${id}`);
   }
-  if (ending.length > 0)
-    throw new Error(`replace the tokens that expire within ${TOKEN_DAYS} days: ${ending.join(', ')}`);
-  return `none expires within ${TOKEN_DAYS} days`;
+  if (expiring.length > 0)
+    throw new Error(
+      `replace the tokens that expire within ${TOKEN_WARNING_DAYS} days: ${expiring.join(', ')}`,
+    );
+  return `none expires within ${TOKEN_WARNING_DAYS} days`;
 }
 
 /** Warns if a protected root key still has a plain copy in `secrets`. */
@@ -221,17 +231,22 @@ export function examinePlainKeys(site: Installation): Finding[] {
 }
 
 /** If there is no backup yet, uses the age of the installation, taken from its oldest stream. */
-async function examineBackups({ secrets }: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
-  const streams = await listed.catch(() => []);
+async function checkBackups(
+  { secrets }: Installation,
+  streamsPromise: Promise<StreamInfo[]>,
+): Promise<Finding[]> {
+  const streams = await streamsPromise.catch(() => []);
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
-  const judge = (check: string, file: string, command: string): Finding => {
-    const last = secrets.find(file);
-    const sinceMs = last ? Date.parse(last) : installedMs;
+  const checkAge = (check: string, file: string, command: string): Finding => {
+    const lastBackupAt = secrets.find(file);
+    const sinceMs = lastBackupAt ? Date.parse(lastBackupAt) : installedMs;
     const days = Math.max(0, Math.floor((Date.now() - sinceMs) / DAY_MS));
-    const ok = judgeBackup({ exists: Boolean(last), sinceMs })[0]?.problem === undefined;
-    const seen = last ? `the last one is from ${last}, ${quantity(days, 'day')} old` : 'none yet';
-    if (ok && last) return { check, ok, detail: seen };
-    return { check, ok, warning: ok, detail: `${seen}: run "colonnade backup ${command}"` };
+    const ok = judgeBackup({ exists: Boolean(lastBackupAt), sinceMs })[0]?.problem === undefined;
+    const summary = lastBackupAt
+      ? `the last one is from ${lastBackupAt}, ${quantity(days, 'day')} old`
+      : 'none yet';
+    if (ok && lastBackupAt) return { check, ok, detail: summary };
+    return { check, ok, warning: ok, detail: `${summary}: run "colonnade backup ${command}"` };
   };
-  return [judge('backup', LAST_BACKUP, 'create'), judge('proven backup', LAST_PROVEN, 'drill')];
+  return [checkAge('backup', LAST_BACKUP, 'create'), checkAge('proven backup', LAST_PROVEN, 'drill')];
 }

@@ -18,37 +18,39 @@ export const listFormerAuthorities = (secrets: Secrets, file: string): string[] 
 
 /** The names of the certificates that those CAs issued. */
 export function listIssuedByFormer(secrets: Secrets, file: string): string[] {
-  const former = listFormerAuthorities(secrets, file).map((pem) => new X509Certificate(pem));
+  const previousCas = listFormerAuthorities(secrets, file).map((pem) => new X509Certificate(pem));
   return globSync('*.crt', { cwd: secrets.path('') }).filter((name) => {
     const [leaf] = splitCertificates(secrets.get(name)).map((pem) => new X509Certificate(pem));
-    return leaf?.ca === false && former.some((ca) => leaf.checkIssued(ca));
+    return leaf?.ca === false && previousCas.some((ca) => leaf.checkIssued(ca));
   });
 }
 
 /** Removes the certificates of replaced CAs so that they are reissued or, if there are none, removes those CAs. */
 export function retireFormerAuthorities(secrets: Secrets, file: string): void {
-  const issued = listIssuedByFormer(secrets, file);
-  for (const name of issued) secrets.remove(name);
-  if (issued.length > 0) return;
-  const former = listFormerAuthorities(secrets, file);
-  const kept = splitCertificates(secrets.get(file)).filter(
-    (pem, index) => index === 0 || !former.includes(pem),
+  const issuedFiles = listIssuedByFormer(secrets, file);
+  for (const name of issuedFiles) secrets.remove(name);
+  if (issuedFiles.length > 0) return;
+  const previousCas = listFormerAuthorities(secrets, file);
+  const remainingCas = splitCertificates(secrets.get(file)).filter(
+    (pem, index) => index === 0 || !previousCas.includes(pem),
   );
-  secrets.put(file, kept.join('\n'));
+  secrets.put(file, remainingCas.join('\n'));
 }
 
 /** @throws ColonnadeError `misconfigured` if the hosts have not completed the previous step */
 export function requireLastStepApplied(
   secrets: Secrets,
   renewed: readonly string[],
-  held: readonly Credential[],
+  credentials: readonly Credential[],
 ): void {
   if (!renewed.some(isAuthorityCertificate)) return;
-  const behind = held.find(({ name, fits }) => name.endsWith('.crt') && !fits(secrets.find(name) ?? ''));
-  if (behind === undefined) return;
+  const outdatedCredential = credentials.find(
+    ({ name, fits }) => name.endsWith('.crt') && !fits(secrets.find(name) ?? ''),
+  );
+  if (outdatedCredential === undefined) return;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: a host does not have the current ${behind.name} yet. Run "colonnade deploy apply" without --renew first`,
+    `nothing was changed: a host does not have the current ${outdatedCredential.name} yet. Run "colonnade deploy apply" without --renew first`,
   );
 }
 

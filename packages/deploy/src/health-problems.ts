@@ -6,15 +6,18 @@ import { messageOf } from './text.ts';
 
 /**
  * Repeats the report of `colonnade health` as warnings, so that it does not change doctor's exit code.
- * @param reader the installation with a token for the API
+ * @param signedInSite the installation with a token for the API
  */
-export async function listHealthProblems(api: string, reader: Promise<Installation>): Promise<Finding[]> {
-  const details = await reader
+export async function listHealthProblems(
+  api: string,
+  signedInSite: Promise<Installation>,
+): Promise<Finding[]> {
+  const details = await signedInSite
     .then((doctor) => callApi<HealthReport>(doctor, `${api}/health`))
     .then(({ problems, warnings = [] }) => [
-      ...problems.map((one) => `${one.urgency}: ${describeProblem(one)}`),
+      ...problems.map((problem) => `${problem.urgency}: ${describeProblem(problem)}`),
       ...warnings,
     ])
-    .catch((thrown: unknown) => [`unknown, because pillar-api gave no report: ${messageOf(thrown)}`]);
+    .catch((error: unknown) => [`unknown, because pillar-api gave no report: ${messageOf(error)}`]);
   return details.map((detail) => ({ check: 'health', ok: true, warning: true, detail }));
 }

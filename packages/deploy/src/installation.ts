@@ -17,7 +17,7 @@ import { openSecrets, type Secrets } from './secrets.ts';
 import type { Pin } from './shipped/pins.ts';
 
 /** The context that the calling command provides. */
-type Caller = {
+type CallerContext = {
   /** The CLI's version. The CLI writes the services' permissions, so it can only install its own version. */
   version: string;
   signal: AbortSignal;
@@ -33,7 +33,7 @@ type Caller = {
 };
 
 /** A parsed colonnade.yaml, its secrets, and the values derived from them. */
-export type Installation = Caller & {
+export type Installation = CallerContext & {
   description: Description;
   /** The folder that contains colonnade.yaml. */
   dir: string;
@@ -98,15 +98,18 @@ export const isSameInstance = (a: Instance, b: Instance): boolean =>
  * Reads colonnade.yaml without writing anything.
  * @throws ColonnadeError `misconfigured`
  */
-export function openInstallation(file: string, caller: Caller & { createSecrets: boolean }): Installation {
-  const description = readDescription(file);
-  const ports = portsOf(description.ports);
-  const { hosts = [], url = `https://${hosts[0]}:${ports.proxy}` } = description;
+export function openInstallation(
+  file: string,
+  caller: CallerContext & { createSecrets: boolean },
+): Installation {
+  const config = readDescription(file);
+  const ports = portsOf(config.ports);
+  const { hosts = [], url = `https://${hosts[0]}:${ports.proxy}` } = config;
   const dir = path.dirname(path.resolve(file));
-  const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets, description.kubernetes);
+  const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets, config.kubernetes);
   return {
     ...caller,
-    description,
+    description: config,
     dir,
     secrets,
     openedKeys: new Map(),
@@ -114,7 +117,7 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
     ports,
     facts: new Map(),
     missing: new Map(),
-    isCluster: hosts.length !== 1 && description.size !== 'small',
+    isCluster: hosts.length !== 1 && config.size !== 'small',
     url: url.replace(/\/+$/u, ''),
   };
 }
@@ -131,30 +134,33 @@ export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pil
 const DEFAULT_COUNTS: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
 
 /** The host of each process of a part, so a host with several mergers appears several times. */
-function placementOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
+function getPlacement({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
   if (part === 'exchange' && !description.exchange) return [];
   if (part === 'mongodb' && description.mongodb !== undefined) return [];
   if (part === 'sentinel' && !isCluster) return [];
-  const given = isService(part) ? description.instances?.[part] : undefined;
-  const usual = isCluster ? (DEFAULT_COUNTS[part] ?? 3) : 1;
-  const length = typeof given === 'number' ? given : usual;
+  const configured = isService(part) ? description.instances?.[part] : undefined;
+  const defaultCount = isCluster ? (DEFAULT_COUNTS[part] ?? 3) : 1;
+  const length = typeof configured === 'number' ? configured : defaultCount;
   if (description.kubernetes !== undefined) {
     if (part === 'proxy') return [];
     const service = `${part}.${description.kubernetes}.svc`;
     return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
   }
-  if (given !== undefined) return spread(given, hosts);
+  if (configured !== undefined) return spread(configured, hosts);
   if (!isCluster) return part === 'mongodb' ? [] : hosts;
   return isStateless(part) ? hosts : hosts.slice(0, length);
 }
 
-function placeEvents({ description: { kubernetes, instances }, hosts }: Installation): readonly string[] {
+function getEventsPlacement({
+  description: { kubernetes, instances },
+  hosts,
+}: Installation): readonly string[] {
   return kubernetes ? [`${EVENTS}.${kubernetes}.svc`] : spread(instances?.events ?? [], hosts);
 }
 
 /** The distinct hosts that run a part, not counting the processes for events. */
 export const hostsOf = (site: Installation, part: Part): readonly string[] => [
-  ...new Set(placementOf(site, part)),
+  ...new Set(getPlacement(site, part)),
 ];
 
 /** The fewest pods that a service has in Kubernetes. An autoscaler may add more. */
@@ -191,23 +197,27 @@ export function ownVariablesOf(site: Installation, instance: Instance): Record<s
 
 /** `host:port` of each process of a part. */
 export const addressesOf = (site: Installation, part: Part): string[] =>
-  instancesOf(site, [part]).map((one) => `${one.host}:${portOf(site, one)}`);
+  instancesOf(site, [part]).map((instance) => `${instance.host}:${portOf(site, instance)}`);
 
 /** Lists every process of the given parts, in order. */
 export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
   workloadsOf(site, parts).flatMap((workload) =>
-    (workload === EVENTS ? placeEvents(site) : placementOf(site, workload)).map((host, index, all) => {
-      const copy = all.slice(0, index + 1).filter((other) => other === host).length;
-      return { part: partOf(workload), host, ...((copy > 1 || workload === EVENTS) && { copy }) };
-    }),
+    (workload === EVENTS ? getEventsPlacement(site) : getPlacement(site, workload)).map(
+      (host, index, hosts) => {
+        const copy = hosts.slice(0, index + 1).filter((other) => other === host).length;
+        return { part: partOf(workload), host, ...((copy > 1 || workload === EVENTS) && { copy }) };
+      },
+    ),
   );
 
 /** Filters out unreachable hosts, or their processes. Configuration files still name every host. */
-export const reachable = <T extends string | { host: string }>(site: Installation, all: readonly T[]): T[] =>
-  all.filter((one) => !site.missing.has(typeof one === 'string' ? one : one.host));
+export const reachable = <T extends string | { host: string }>(
+  site: Installation,
+  targets: readonly T[],
+): T[] => targets.filter((target) => !site.missing.has(typeof target === 'string' ? target : target.host));
 
 export const partsOn = (site: Installation, host: string): Part[] =>
-  PARTS.filter((part) => instancesOf(site, [part]).some((one) => one.host === host));
+  PARTS.filter((part) => instancesOf(site, [part]).some((instance) => instance.host === host));
 
 /**
  * The part whose account and state folder this part uses. A merger shares pillar-api's, because even SQLite readers

@@ -15,8 +15,8 @@ import { messageOf, quote } from './text.ts';
 
 /** Lists the issuers in colonnade.yaml that no host has yet. */
 export function newIssuersOf(site: Installation, installed: readonly Installed[]): string[] {
-  const known = installed.flatMap(({ files }) => issuersOf(readHostSettings(files['sign-in'])));
-  return issuersOf(site.description.sign_in).filter((issuer) => !known.includes(issuer));
+  const installedIssuers = installed.flatMap(({ files }) => issuersOf(readHostSettings(files['sign-in'])));
+  return issuersOf(site.description.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
 }
 
 /**
@@ -29,44 +29,44 @@ export async function tryNewIssuers(
   release: Release,
   installed: readonly Installed[],
 ): Promise<void> {
-  const added = newIssuersOf(site, installed);
-  if (added.length === 0) return;
+  const newIssuers = newIssuersOf(site, installed);
+  if (newIssuers.length === 0) return;
   await markNewHosts(site);
   await uploadRelease(site, release);
-  const script = `exec node ${bundleOf('provision')} try-issuer ${added.map(quote).join(' ')}\n`;
+  const script = `exec node ${bundleOf('provision')} try-issuer ${newIssuers.map(quote).join(' ')}\n`;
   for (const part of ['pillar-api', 'crypto-kms'] as const) {
     for (const host of reachable(site, hostsOf(site, part))) {
       await runTrial(site, { part, host }, release, serviceFiles(site, part, host, script)).catch((cause) => {
         site.signal.throwIfAborted();
-        const why = `${part} cannot use the new issuer. ${messageOf(cause)}. ${ISSUER_ADVICE}`;
-        throw new ColonnadeError('misconfigured', `nothing was restarted: ${why}`, { cause });
+        const reason = `${part} cannot use the new issuer. ${messageOf(cause)}. ${ISSUER_ADVICE}`;
+        throw new ColonnadeError('misconfigured', `nothing was restarted: ${reason}`, { cause });
       });
-      site.say(`${host}: ${part} can use ${added.join(', ')}`);
+      site.say(`${host}: ${part} can use ${newIssuers.join(', ')}`);
     }
   }
 }
 
 /**
  * Reports what the running services last found when they checked each issuer in colonnade.yaml.
- * @param reader the installation with a token for the API
+ * @param signedInSite the installation with a token for the API
  */
 export async function examineIssuers(
   site: Installation,
   api: string,
-  reader: Promise<Installation>,
+  signedInSite: Promise<Installation>,
 ): Promise<Finding[]> {
   let report: Promise<HealthReport> | undefined;
-  const examineOne = (issuer: string) =>
+  const checkIssuer = (issuer: string) =>
     runCheck(`issuer ${issuer}`, async () => {
-      report ??= reader.then((doctor) => callApi<HealthReport>(doctor, `${api}/health`));
+      report ??= signedInSite.then((doctor) => callApi<HealthReport>(doctor, `${api}/health`));
       const { issuers } = await report;
       if (issuers === undefined) return 'not checked, because pillar-api is older than 0.4.0';
-      const states = issuers.filter((one) => one.issuer === issuer);
+      const states = issuers.filter((state) => state.issuer === issuer);
       if (states.length === 0)
         throw new Error('no running service has checked it: apply colonnade.yaml, or try again in a moment');
       const failing = states.filter(({ fault }) => fault !== null);
       if (failing.length > 0) throw new Error(`${describeIssuerFaults(failing)}. ${ISSUER_ADVICE}`);
       return `${[...new Set(states.map(({ service }) => service))].sort().join(' and ')} can read its keys`;
     });
-  return await Promise.all(issuersOf(site.description.sign_in).map(examineOne));
+  return await Promise.all(issuersOf(site.description.sign_in).map(checkIssuer));
 }

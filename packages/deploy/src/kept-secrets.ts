@@ -8,7 +8,7 @@ import { renewSecrets, requireRenewable } from './renew.ts';
 import { findKeyId, hasRootKey, isRotationRequested } from './root-key/keys.ts';
 
 /** Lists the file names, one per line. */
-const LIST = '.used';
+const USED_SECRETS_FILE = '.used';
 
 /** Holds the ID of a new root key until a run has written files with it. */
 export const UNUSED_KEY = '.unused-root-key-id';
@@ -24,7 +24,7 @@ export const isKeyUnused = (site: Installation): boolean =>
 export function requireKeptRootKey(site: Installation, wasWritten: boolean): void {
   const { secrets } = site;
   // If the previous run already had an old key, a missing root key was lost rather than renamed for a rotation.
-  const hadOldKey = secrets.find(LIST)?.split('\n').includes('old-root-key.id');
+  const hadOldKey = secrets.find(USED_SECRETS_FILE)?.split('\n').includes('old-root-key.id');
   if (hasRootKey(site, 'root-key') || (isRotationRequested(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
   const key = site.description.root_key === undefined ? 'root-key' : 'root-key.age';
@@ -38,21 +38,21 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
 }
 
 /**
- * Runs `make`, which creates missing secrets.
+ * Runs `generate`, which creates missing secrets.
  * @throws ColonnadeError `misconfigured` if that would replace a secret that was lost
  */
-export function withKeptSecrets<T>(site: Installation, renewed: readonly string[], make: () => T): T {
+export function withKeptSecrets<T>(site: Installation, renewed: readonly string[], generate: () => T): T {
   const { secrets, say } = site;
-  const list = () => globSync('*', { cwd: secrets.path('') });
-  const used = secrets.find(LIST)?.split('\n');
-  const before = list();
+  const listSecrets = () => globSync('*', { cwd: secrets.path('') });
+  const used = secrets.find(USED_SECRETS_FILE)?.split('\n');
+  const before = listSecrets();
   requireRenewable(secrets, renewed, [...before, ...(used ?? [])]);
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
   renewSecrets(secrets, renewed);
-  // Otherwise `make` would continue without this optional file, and cut off every sealed master.
+  // Otherwise `generate` would continue without this optional file, and cut off every sealed master.
   if (lost.includes(BRIDGE_KEY)) secrets.get(BRIDGE_KEY, createBridgeKey);
-  const made = make();
-  const created = list().filter((name) => !before.includes(name));
+  const result = generate();
+  const created = listSecrets().filter((name) => !before.includes(name));
   const replaced = created.filter(
     (name) => lost.includes(name) && (isAuthority(name) || !name.endsWith('.crt')),
   );
@@ -68,6 +68,6 @@ export function withKeptSecrets<T>(site: Installation, renewed: readonly string[
     say(
       `warning: these secrets are new: ${created.join(', ')}. If the installation already has its own, do not use these files`,
     );
-  secrets.put(LIST, list().join('\n'));
-  return made;
+  secrets.put(USED_SECRETS_FILE, listSecrets().join('\n'));
+  return result;
 }

@@ -19,8 +19,8 @@ async function signIn(site: Installation, api: string, rule: string, secret: Uin
  */
 export async function asDoctor(site: Installation, api: string): Promise<Installation> {
   if (!isRetiring(site)) return site;
-  const { token } = await signIn(site, api, DOCTOR_RULE, doctorKeyOf(site.secrets)).catch((thrown) => {
-    throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${messageOf(thrown)}`);
+  const { token } = await signIn(site, api, DOCTOR_RULE, doctorKeyOf(site.secrets)).catch((error) => {
+    throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${messageOf(error)}`);
   });
   return { ...site, apiToken: token };
 }
@@ -37,10 +37,10 @@ export async function signInWithRootKey(site: Installation, api?: string) {
       `colonnade.yaml does not set retire_bootstrap_token: use ${site.secrets.path('admin-token')}, or replace it with --renew admin-token`,
     );
   const url = api ?? (await findApi(site));
-  const withKey = (key: string) => signIn(site, url, ROOT_KEY_RULE, Buffer.from(key, 'base64'));
+  const signInWithKey = (key: string) => signIn(site, url, ROOT_KEY_RULE, Buffer.from(key, 'base64'));
   const { key, oldKey } = openRootKeys(site);
   // During a root key rotation, the services may not know the new key yet.
-  return await withKey(key).catch((thrown) =>
-    oldKey === undefined ? Promise.reject(thrown) : withKey(oldKey),
+  return await signInWithKey(key).catch((error) =>
+    oldKey === undefined ? Promise.reject(error) : signInWithKey(oldKey),
   );
 }

@@ -10,10 +10,10 @@ const zName = z
   .regex(/^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/u, 'must be a Kubernetes name, in lowercase');
 const zNames = z.array(zName, 'must be a list of names, such as [one, two]');
 const zStrings = z.record(z.string(), z.string());
-const LABEL_WORD = '[A-Za-z0-9](?:[\\w.-]{0,61}[A-Za-z0-9])?';
-const DNS_WORD = '[a-z0-9](?:[a-z0-9-]*[a-z0-9])?';
-const LABEL_NAME = new RegExp(`^(?:(?=.{1,253}/)${DNS_WORD}(?:\\.${DNS_WORD})*/)?${LABEL_WORD}$`, 'u');
-const LABEL_VALUE = new RegExp(`^(?:${LABEL_WORD})?$`, 'u');
+const LABEL_SEGMENT = '[A-Za-z0-9](?:[\\w.-]{0,61}[A-Za-z0-9])?';
+const DNS_LABEL = '[a-z0-9](?:[a-z0-9-]*[a-z0-9])?';
+const LABEL_NAME = new RegExp(`^(?:(?=.{1,253}/)${DNS_LABEL}(?:\\.${DNS_LABEL})*/)?${LABEL_SEGMENT}$`, 'u');
+const LABEL_VALUE = new RegExp(`^(?:${LABEL_SEGMENT})?$`, 'u');
 const zLabels = z.record(
   z.string().regex(LABEL_NAME),
   z
@@ -31,15 +31,15 @@ const zRanges = z.array(
   z.union([z.cidrv4(), z.cidrv6()], 'must be a range such as 10.1.0.0/16, or 10.1.2.3/32 for one address'),
   'must be a list of ranges, such as [10.1.0.0/16]',
 );
-const zWhole = z.string().regex(/^\d+$/u, 'must be a whole number').transform(Number);
+const zWholeNumber = z.string().regex(/^\d+$/u, 'must be a whole number').transform(Number);
 
-const zEntrance = z
+const zGatewayEndpoint = z
   .strictObject({
     address: z
       .string()
       .toLowerCase()
       .regex(/^[a-z0-9][a-z0-9.-]*$/u, 'must be a host name or an IPv4 address. A port goes in "port"'),
-    port: zWhole.pipe(z.number().min(1).max(65_535)).optional(),
+    port: zWholeNumber.pipe(z.number().min(1).max(65_535)).optional(),
     allow: zRanges.min(1, 'needs a range, or nobody could connect'),
     type: z.enum(['LoadBalancer', 'NodePort', 'ExternalIP']).default('LoadBalancer'),
     annotations: zStrings.optional(),
@@ -58,7 +58,7 @@ const zToleration = z.strictObject({
   operator: z.enum(['Equal', 'Exists']).optional(),
   value: z.string().optional(),
   effect: z.enum(['NoSchedule', 'PreferNoSchedule', 'NoExecute']).optional(),
-  tolerationSeconds: zWhole.optional(),
+  tolerationSeconds: zWholeNumber.optional(),
 });
 
 const zPods = z.strictObject({
@@ -97,7 +97,9 @@ const zTlsRotator = z.strictObject({
 
 export const KUBERNETES_KEYS = {
   size: z.enum(['small', 'standard'], 'must be small or standard').optional(),
-  outside: z.strictObject({ bridge: zEntrance.optional(), exchange: zEntrance.optional() }).optional(),
+  outside: z
+    .strictObject({ bridge: zGatewayEndpoint.optional(), exchange: zGatewayEndpoint.optional() })
+    .optional(),
   pods: zPods.optional(),
   tls_rotator: zTlsRotator.optional(),
 };

@@ -8,21 +8,21 @@ export type Finding = { check: string; ok: boolean; warning?: boolean; detail: s
 const SLOW_MS = 3000;
 
 /** Runs a check, which either returns a description of what it found or throws. */
-export async function runCheck(check: string, see: () => Promise<string> | string): Promise<Finding> {
+export async function runCheck(check: string, run: () => Promise<string> | string): Promise<Finding> {
   try {
-    return { check, ok: true, detail: await see() };
-  } catch (thrown) {
-    return { check, ok: false, detail: messageOf(thrown) };
+    return { check, ok: true, detail: await run() };
+  } catch (error) {
+    return { check, ok: false, detail: messageOf(error) };
   }
 }
 
 /** Adds a note if a process was slow to answer or timed out. Being slow is not a failure. */
-export function withDuration(finding: Finding, tookMs: number, timeoutMs: number): Finding {
-  const seconds = Math.round(tookMs / 1000);
-  if (finding.ok && tookMs >= SLOW_MS)
+export function withDuration(finding: Finding, elapsedMs: number, timeoutMs: number): Finding {
+  const seconds = Math.round(elapsedMs / 1000);
+  if (finding.ok && elapsedMs >= SLOW_MS)
     return { ...finding, detail: `${finding.detail}, but responding slowly (${seconds} s)` };
   // A timer may fire a moment early.
-  if (finding.ok || tookMs < 0.95 * timeoutMs) return finding;
+  if (finding.ok || elapsedMs < 0.95 * timeoutMs) return finding;
   const detail = `no answer within ${seconds} s: it is down or very slow; use --timeout to wait longer (${finding.detail})`;
   return { ...finding, detail };
 }

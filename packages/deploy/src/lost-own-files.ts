@@ -17,16 +17,18 @@ export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): 
   const hooks = hooksIn(files);
   // `start` quotes the operator's settings, but not those that point to a generated file. A quoted setting therefore
   // shows that the operator supplied the file, even if it is named like a credential, such as `exchange-key`.
-  const isGiven = (file: string) => files.start?.includes(`export ${settingOf(file)}='`);
-  const isOurs = (file: string) =>
+  const isOperatorSupplied = (file: string) => files.start?.includes(`export ${settingOf(file)}='`);
+  const isGenerated = (file: string) =>
     file === 'start' ||
     (part === 'hook-runner' && /^hook-\d+$/u.test(file)) ||
-    (isCredentialOf(part, file) && !isGiven(file)) ||
+    (isCredentialOf(part, file) && !isOperatorSupplied(file)) ||
     files.start?.includes(`=${configDir(part)}/${file}\n`);
   // An interrupted write leaves a draft whose name ends with a number.
-  const others = Object.entries(files).filter(([file]) => !isOurs(file.replace(/\.\d+$/u, '')));
+  const operatorFiles = Object.entries(files).filter(([file]) => !isGenerated(file.replace(/\.\d+$/u, '')));
   return new Map<string, OwnFile>([
-    ...others.map(([file, text]) => [file, { name: ownPathOf(part, file), text, mode: '600' }] as const),
+    ...operatorFiles.map(
+      ([file, text]) => [file, { name: ownPathOf(part, file), text, mode: '600' }] as const,
+    ),
     ...[...hooks].map(([file, hook]) => [file, { ...hook, name: `${HOOKS}/${hook.name}` }] as const),
   ]);
 }
@@ -35,8 +37,8 @@ export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): 
  * Lists the operator's files that are on the hosts but no longer in the folder. `apply` removes them from the hosts.
  */
 export function lostOwnFiles({ dir }: Installation, installed: readonly Installed[]): OwnFile[] {
-  const held = installed.flatMap((one) => [...ownFilesIn(one).values()]);
-  return [...new Map(held.map((file) => [file.name, file])).values()].filter(
+  const installedFiles = installed.flatMap((instance) => [...ownFilesIn(instance).values()]);
+  return [...new Map(installedFiles.map((file) => [file.name, file])).values()].filter(
     // The names come from a host, so guard against path traversal.
     ({ name }) => !name.split('/').includes('..') && !existsSync(path.join(dir, name)),
   );

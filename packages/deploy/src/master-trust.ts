@@ -6,18 +6,18 @@ import { bridgeCertificateOf, mastersIn } from './config/redis.ts';
 import { listIssuedByFormer } from './former-authorities.ts';
 import { type Installation, instancesOf } from './installation.ts';
 
-const authoritiesIn = (pem: string): string[] =>
-  splitCertificates(pem).map((one) => new X509Certificate(one).fingerprint256);
+const listCaFingerprints = (pem: string): string[] =>
+  splitCertificates(pem).map((certificate) => new X509Certificate(certificate).fingerprint256);
 
 /** The masters for which `deploy master` has not written the current CA. */
 export function mastersWithOldCa({ secrets }: Installation): string[] {
-  const [present, ...earlier] = authoritiesIn(secrets.find('ca.crt') ?? '');
-  if (present === undefined) return [];
+  const [currentCa, ...previousCas] = listCaFingerprints(secrets.find('ca.crt') ?? '');
+  if (currentCa === undefined) return [];
   return mastersIn(secrets).filter((id) => {
     const copy = secrets.find(`masters/${id}/ca.crt`);
     // A recovered folder has no copy of the master's `ca.crt`, so assume that it is outdated if the CA has ever been
     // renewed.
-    return copy === undefined ? earlier.length > 0 : !authoritiesIn(copy).includes(present);
+    return copy === undefined ? previousCas.length > 0 : !listCaFingerprints(copy).includes(currentCa);
   });
 }
 
@@ -35,7 +35,7 @@ export function warnOfOldCa(site: Installation): void {
  */
 export function mastersCutOff(site: Installation, renewed: readonly string[]): string[] {
   const reissued = renewed.includes('ca.crt') ? listIssuedByFormer(site.secrets, 'ca.crt') : [];
-  const isIssued = instancesOf(site, ['redis', 'sentinel']).some((instance) => {
+  const willReissue = instancesOf(site, ['redis', 'sentinel']).some((instance) => {
     const { name, hosts } = bridgeCertificateOf(instance);
     return (
       [...renewed, ...reissued].includes(`${name}.crt`) ||
@@ -43,6 +43,6 @@ export function mastersCutOff(site: Installation, renewed: readonly string[]): s
       isDue(site.secrets, name, hosts)
     );
   });
-  if (!isIssued) return [];
+  if (!willReissue) return [];
   return renewed.includes('ca.key') ? mastersIn(site.secrets) : mastersWithOldCa(site);
 }

@@ -17,8 +17,8 @@ import { provisionRedis } from './servers/redis.ts';
 import { warnOfRejectedCa } from './strict-ca.ts';
 import { toYaml } from './text.ts';
 
-const ON_MASTER = '/etc/salt/colonnade';
-const CREDENTIALS = ['token', 'redis-password', 'users.acl'];
+const MASTER_CONFIG_DIR = '/etc/salt/colonnade';
+const CREDENTIAL_FILES = ['token', 'redis-password', 'users.acl'];
 
 /**
  * Registers a Salt master and adds its user to every Redis. A second run only creates missing files.
@@ -31,10 +31,10 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   const { secrets } = site;
   const bridgeKey = bridgeKeyOf(site, id);
   await noteMissingHosts(site);
-  if (!site.description.kubernetes) await checkUsersKept(site, id);
-  const isComplete = CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`));
+  if (!site.description.kubernetes) await assertOtherUsersUnchanged(site, id);
+  const isComplete = CREDENTIAL_FILES.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
-  if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
+  if (!isComplete || !site.description.kubernetes) await ensureCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   warnOfRejectedCa(site);
   // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
@@ -42,7 +42,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     site.say(
       `${id} uses the sealed bridge, so it needs this release's Salt module: earlier ones reject bridge_key`,
     );
-  secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id, bridgeKey));
+  secrets.put(`masters/${id}/colonnade.conf`, renderSaltConfig(site, id, bridgeKey));
   if (site.description.kubernetes) {
     site.say(
       'Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply", within about two minutes',
@@ -64,23 +64,23 @@ export async function addMaster(site: Installation, id: string): Promise<string>
  * Checks that it is safe to send all the users in this folder to every Redis server.
  * @throws ColonnadeError `misconfigured` if that would change another user
  */
-async function checkUsersKept(site: Installation, id: string): Promise<void> {
-  const held = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
-  await checkMastersKept(site, held);
-  const { lost, changed } = compareSecrets(site, held);
+async function assertOtherUsersUnchanged(site: Installation, id: string): Promise<void> {
+  const credentials = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
+  await checkMastersKept(site, credentials);
+  const { lost, changed } = compareSecrets(site, credentials);
   // Otherwise the master would get a key that no merger has, or no key at all.
   if ([...lost, ...changed].includes(BRIDGE_KEY))
     throw new ColonnadeError(
       'misconfigured',
       `nothing was changed: the mergers' key differs from ${site.secrets.path(BRIDGE_KEY)}. Restore the current file, or run "colonnade deploy apply" first`,
     );
-  const others = changed.filter(
+  const otherChangedFiles = changed.filter(
     (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
   );
-  if (others.length === 0) return;
+  if (otherChangedFiles.length === 0) return;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the passwords in Redis differ from ${others.join(', ')} in ${site.secrets.path('')}. Restore the current files, or run "colonnade deploy apply" first`,
+    `nothing was changed: the passwords in Redis differ from ${otherChangedFiles.join(', ')} in ${site.secrets.path('')}. Restore the current files, or run "colonnade deploy apply" first`,
   );
 }
 
@@ -88,8 +88,8 @@ async function checkUsersKept(site: Installation, id: string): Promise<void> {
  * Registers a master, or creates the credentials that the folder lacks for a registered one. Existing credentials stay
  * valid.
  */
-async function makeCredentials(site: Installation, id: string): Promise<void> {
-  const at = (file: string) => `masters/${id}/${file}`;
+async function ensureCredentials(site: Installation, id: string): Promise<void> {
+  const toSecretName = (file: string) => `masters/${id}/${file}`;
   const { secrets } = site;
   const url = `${await findApi(site)}/masters`;
   const registered = (await listApi<{ id: string; token_ids: string[] }>(site, url)).find(
@@ -97,25 +97,28 @@ async function makeCredentials(site: Installation, id: string): Promise<void> {
   );
   if (registered === undefined) {
     const { token, bridge } = await callApi<z.infer<typeof zMasterCreated>>(site, url, { id });
-    secrets.put(at('token'), token.token);
-    secrets.put(at('redis-password'), bridge.redis_password);
-    secrets.remove(at('users.acl'));
+    secrets.put(toSecretName('token'), token.token);
+    secrets.put(toSecretName('redis-password'), bridge.redis_password);
+    secrets.remove(toSecretName('users.acl'));
   }
-  if (registered !== undefined && !hasTokenOf(site, id, registered.token_ids))
-    secrets.put(at('token'), (await callApi<{ token: string }>(site, `${url}/${id}/tokens`, {})).token);
-  if (secrets.has(at('redis-password')) && secrets.has(at('users.acl'))) return;
-  const password = secrets.find(at('redis-password')) ?? randomBytes(32).toString('base64url');
+  if (registered !== undefined && !hasRegisteredToken(site, id, registered.token_ids))
+    secrets.put(
+      toSecretName('token'),
+      (await callApi<{ token: string }>(site, `${url}/${id}/tokens`, {})).token,
+    );
+  if (secrets.has(toSecretName('redis-password')) && secrets.has(toSecretName('users.acl'))) return;
+  const password = secrets.find(toSecretName('redis-password')) ?? randomBytes(32).toString('base64url');
   const rules = masterAclRules(id, password);
-  const earlier = secrets.find(at('users.acl'))?.match(/#\w{64}/gu) ?? [];
+  const previousHashes = secrets.find(toSecretName('users.acl'))?.match(/#\w{64}/gu) ?? [];
   secrets.put(
-    at('users.acl'),
-    `user ${masterRedisUser(id)} ${[...new Set([...rules, ...earlier])].join(' ')}`,
+    toSecretName('users.acl'),
+    `user ${masterRedisUser(id)} ${[...new Set([...rules, ...previousHashes])].join(' ')}`,
   );
-  secrets.put(at('redis-password'), password);
+  secrets.put(toSecretName('redis-password'), password);
 }
 
 /** Whether the master's token in `secrets` has one of these IDs. If not, it was revoked or is newer than the backup. */
-function hasTokenOf({ secrets }: Installation, id: string, tokenIds: readonly string[]): boolean {
+function hasRegisteredToken({ secrets }: Installation, id: string, tokenIds: readonly string[]): boolean {
   const claims = String(Buffer.from(secrets.find(`masters/${id}/token`)?.split('.')[1] ?? '', 'base64url'));
   return tokenIds.some((jti) => claims.includes(JSON.stringify(jti)));
 }
@@ -126,26 +129,29 @@ export function listMastersToRenew(
   masters: readonly { id: string; tokenIds: readonly string[] }[],
 ): string[] {
   return masters.flatMap(({ id, tokenIds }) => {
-    const run = `Run "colonnade deploy master ${id}".`;
+    const instruction = `Run "colonnade deploy master ${id}".`;
     if (!site.secrets.has(`masters/${id}/users.acl`))
-      return `The master ${id} gets no pillars yet. ${run} On the master, replace token, redis-password and ca.crt in ${ON_MASTER}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`;
-    if (hasTokenOf(site, id, tokenIds)) return [];
-    return `The backup does not recognize the token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${run} On the master, replace ${ON_MASTER}/token.`;
+      return `The master ${id} gets no pillars yet. ${instruction} On the master, replace token, redis-password and ca.crt in ${MASTER_CONFIG_DIR}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`;
+    if (hasRegisteredToken(site, id, tokenIds)) return [];
+    return `The backup does not recognize the token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${instruction} On the master, replace ${MASTER_CONFIG_DIR}/token.`;
   });
 }
 
 /** @throws ColonnadeError `misconfigured` if applying these secrets would remove a registered master's Redis user */
-export async function checkMastersKept(site: Installation, held: readonly Credential[]): Promise<void> {
-  const dropped = held.flatMap(({ name }) =>
+export async function checkMastersKept(
+  site: Installation,
+  credentials: readonly Credential[],
+): Promise<void> {
+  const droppedIds = credentials.flatMap(({ name }) =>
     site.secrets.has(name) ? [] : (/^masters\/([^/]+)/u.exec(name)?.[1] ?? []),
   );
-  if (dropped.length === 0) return;
+  if (droppedIds.length === 0) return;
   const masters = await listApi<{ id: string }>(site, `${await findApi(site)}/masters`);
-  const inUse = masters.find(({ id }) => dropped.includes(id));
-  if (inUse === undefined) return;
+  const activeMaster = masters.find(({ id }) => droppedIds.includes(id));
+  if (activeMaster === undefined) return;
   throw new ColonnadeError(
     'misconfigured',
-    `${site.secrets.path(`masters/${inUse.id}/users.acl`)} is missing, so that master would be locked out: restore the file, run "colonnade deploy recover", or delete the master`,
+    `${site.secrets.path(`masters/${activeMaster.id}/users.acl`)} is missing, so that master would be locked out: restore the file, run "colonnade deploy recover", or delete the master`,
   );
 }
 
@@ -156,9 +162,9 @@ export async function checkMastersKept(site: Installation, held: readonly Creden
  */
 export function bridgeKeyOf({ secrets, description }: Installation, master: string): string | undefined {
   const publicKey = findPublicBridgeKey(secrets);
-  const earlier = secrets.find(`masters/${master}/colonnade.conf`);
-  if (earlier === undefined) return publicKey;
-  if (!setsBridgeKey(earlier)) return undefined;
+  const existingConf = secrets.find(`masters/${master}/colonnade.conf`);
+  if (existingConf === undefined) return publicKey;
+  if (!setsBridgeKey(existingConf)) return undefined;
   if (publicKey !== undefined) return publicKey;
   throw new ColonnadeError(
     'misconfigured',
@@ -166,23 +172,23 @@ export function bridgeKeyOf({ secrets, description }: Installation, master: stri
   );
 }
 
-function bridgeAddressOf(site: Installation): object {
-  const outside = entrancesOf(site).find(({ name }) => name === 'bridge');
-  if (outside) return { host: outside.address, port: outside.port };
+function getBridgeAddress(site: Installation): object {
+  const endpoint = entrancesOf(site).find(({ name }) => name === 'bridge');
+  if (endpoint) return { host: endpoint.address, port: endpoint.port };
   return site.isCluster
     ? { sentinel: { hosts: addressesOf(site, 'sentinel'), service: BRIDGE } }
     : { host: hostsOf(site, 'redis')[0], port: site.ports.redis };
 }
 
-function saltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
+function renderSaltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
   const colonnade = {
     master,
-    ...bridgeAddressOf(site),
+    ...getBridgeAddress(site),
     username: `master-${master}`,
-    password_file: `${ON_MASTER}/redis-password`,
-    token_file: `${ON_MASTER}/token`,
+    password_file: `${MASTER_CONFIG_DIR}/redis-password`,
+    token_file: `${MASTER_CONFIG_DIR}/token`,
     ...(bridgeKey !== undefined && { bridge_key: bridgeKey }),
-    tls: { ca: `${ON_MASTER}/ca.crt`, server_name: BRIDGE },
+    tls: { ca: `${MASTER_CONFIG_DIR}/ca.crt`, server_name: BRIDGE },
   };
   return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });
 }

@@ -15,7 +15,7 @@ export function findUrlError(url: string): string | undefined {
   try {
     checkMongoPlace(parseMongoUrl(url));
     return undefined;
-  } catch (thrown) {
-    return messageOf(thrown);
+  } catch (error) {
+    return messageOf(error);
   }
 }

@@ -5,7 +5,7 @@ import path from 'node:path';
  * Maps the old paths under `docs` that released alerts and messages name to their current locations. Never remove a
  * key: when a page or a heading moves again, change the value. `npm run verify` fails if a value is a broken link.
  */
-const MOVED: Readonly<Record<string, string>> = {
+const MOVED_PAGES: Readonly<Record<string, string>> = {
   'access.md': 'docs/security/access.md',
   'access.md#create-and-revoke-a-token': 'docs/security/access.md#create-and-revoke-a-token',
   'audit.md': 'docs/security/audit.md',
@@ -46,18 +46,18 @@ const MOVED: Readonly<Record<string, string>> = {
 };
 
 /** The page has a heading for each old anchor, so that existing links still land on the right topic. */
-function forwardingPage(page: string, moved: string): string {
+function renderForwardingPage(page: string, newPath: string): string {
   const link = (to: string) => `[${to}](${path.posix.relative(path.posix.dirname(`docs/${page}`), to)})`;
-  const sections = Object.entries(MOVED)
+  const sections = Object.entries(MOVED_PAGES)
     .filter(([from]) => from.startsWith(`${page}#`))
     .map(([from, to]) => `## ${from.slice(page.length + 1).replaceAll('-', ' ')}\n\nSee ${link(to)}.\n`);
-  return [`This page has moved to ${link(moved)}.\n`, ...sections].join('\n');
+  return [`This page has moved to ${link(newPath)}.\n`, ...sections].join('\n');
 }
 
 /** Returns each forwarding page by its path in the package. The repository doesn't have these pages. */
 export function forwardingPages(): Map<string, string> {
-  const pages = Object.entries(MOVED).filter(([from]) => !from.includes('#'));
-  return new Map(pages.map(([page, moved]) => [`docs/${page}`, forwardingPage(page, moved)]));
+  const pages = Object.entries(MOVED_PAGES).filter(([from]) => !from.includes('#'));
+  return new Map(pages.map(([page, newPath]) => [`docs/${page}`, renderForwardingPage(page, newPath)]));
 }
 
 export function writeForwardingPages(root: string): void {

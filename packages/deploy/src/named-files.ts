@@ -8,12 +8,12 @@ import type { Installation } from './installation.ts';
 import { configDir, SERVICES, type Service } from './parts.ts';
 
 /** The files that `deploy` writes into a service's folder, other than its credentials. */
-const WRITTEN = /^(?:nats-nkey-seed|(?:nats|store|redis|exchange)-ca|sign-in|start)$/u;
+const GENERATED_FILE_PATTERN = /^(?:nats-nkey-seed|(?:nats|store|redis|exchange)-ca|sign-in|start)$/u;
 
 /** Lists the paths under `files` that colonnade.yaml refers to but that do not exist. */
 export function missingNamedFiles(site: Installation): string[] {
   return SERVICES.flatMap((service) =>
-    ownFilesNamed(site, service).filter((name) => !existsSync(path.join(site.dir, name))),
+    listReferencedFiles(site, service).filter((name) => !existsSync(path.join(site.dir, name))),
   );
 }
 
@@ -27,12 +27,12 @@ export function requireNamedFiles(site: Installation, advice: string): void {
     );
 }
 
-function ownFilesNamed({ description }: Installation, service: Service): string[] {
+function listReferencedFiles({ description }: Installation, service: Service): string[] {
   // Skip names that continue with a shell variable, which cannot be resolved here.
   const pattern = new RegExp(`(?<=${configDir(service)}/)[\\w.-]+(?![\\w.$-])`, 'gu');
-  const given = { ...description.settings.all, ...description.settings[service] };
-  const isOurs = (file: string) =>
-    (WRITTEN.test(file) || isCredentialOf(service, file)) && !(settingOf(file) in given);
-  const named = [...new Set(JSON.stringify(description).match(pattern))];
-  return named.filter((file) => !isOurs(file)).map((file) => ownPathOf(service, file));
+  const settings = { ...description.settings.all, ...description.settings[service] };
+  const isGenerated = (file: string) =>
+    (GENERATED_FILE_PATTERN.test(file) || isCredentialOf(service, file)) && !(settingOf(file) in settings);
+  const referencedFiles = [...new Set(JSON.stringify(description).match(pattern))];
+  return referencedFiles.filter((file) => !isGenerated(file)).map((file) => ownPathOf(service, file));
 }

@@ -8,22 +8,22 @@ import { SERVICES } from './parts.ts';
 import { writePrivate } from './secrets.ts';
 import { quote, toYaml } from './text.ts';
 
-const HEAD = '# Written by "colonnade deploy apply".';
+const HEADER = '# Written by "colonnade deploy apply".';
 
 /** Writes `cli.env` for a shell, and `prometheus.yaml` for `scrape_config_files`. Neither holds a secret. */
 export function writeOperatorFiles(site: Installation): void {
-  writePrivate(path.join(site.dir, 'cli.env'), cliEnv(site));
+  writePrivate(path.join(site.dir, 'cli.env'), renderCliEnv(site));
   const file = path.join(site.dir, 'prometheus.yaml');
-  if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEAD))
+  if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEADER))
     site.say(`${file} was not written by Colonnade, so it is left unchanged`);
   else replaceFileSync(file, scrapeFile(site), { mode: 0o644 });
 }
 
-function cliEnv(site: Installation): string {
-  const others = addressesOf(site, 'proxy').map((address) => `https://${address}`);
+function renderCliEnv(site: Installation): string {
+  const proxyUrls = addressesOf(site, 'proxy').map((address) => `https://${address}`);
   const variables = {
     URL: site.url,
-    URLS: [...new Set([site.url, ...others])].join(','),
+    URLS: [...new Set([site.url, ...proxyUrls])].join(','),
     // Export an empty value rather than omitting it, so that the profile's sign-in applies even in a shell that sourced
     // an earlier `cli.env`.
     TOKEN_FILE: isRetiring(site) ? '' : site.secrets.path('admin-token'),
@@ -54,15 +54,15 @@ export function scrapeFile(site: Installation): string {
       static_configs: [{ targets }, ...(isApi ? listEventTargets(site) : [])],
     };
   });
-  return `${HEAD} docs/operate/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
+  return `${HEADER} docs/operate/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
 }
 
 /** These processes share their proxy's address, so a parameter selects one, and each needs its own `instance`. */
 function listEventTargets(site: Installation): object[] {
   return instancesOf(site, ['pillar-api'])
     .filter(({ copy }) => copy !== undefined)
-    .map((one) => ({
-      targets: [`${one.host}:${site.ports.proxy}`],
-      labels: { __param_events: String(one.copy), instance: `${one.host}/${nameOf(one)}` },
+    .map((instance) => ({
+      targets: [`${instance.host}:${site.ports.proxy}`],
+      labels: { __param_events: String(instance.copy), instance: `${instance.host}/${nameOf(instance)}` },
     }));
 }

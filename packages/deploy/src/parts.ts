@@ -57,12 +57,12 @@ export const PORT_NAMES = {
   'hook-runner': 'hook-runner',
 } as const satisfies Record<string, keyof Ports>;
 
-export function portsOf(given: Partial<Record<keyof typeof PORT_NAMES, number>>): Ports {
-  const changed = Object.entries(given).map(([name, port]) => [
+export function portsOf(overrides: Partial<Record<keyof typeof PORT_NAMES, number>>): Ports {
+  const entries = Object.entries(overrides).map(([name, port]) => [
     PORT_NAMES[name as keyof typeof PORT_NAMES],
     port,
   ]);
-  return { ...DEFAULT_PORTS, ...Object.fromEntries(changed) };
+  return { ...DEFAULT_PORTS, ...Object.fromEntries(entries) };
 }
 
 export { LEAST_CLUSTER_NATS } from '@colonnade/contracts';

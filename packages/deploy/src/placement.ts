@@ -5,17 +5,18 @@ import { EVENTS, type Part, PORT_NAMES, type Ports, partOf, SERVICES, type Workl
 const MAX_COUNT = 100;
 /** A service's processes on one host have ports this far apart. */
 const PORT_STEP = 100;
-const EXPECTED = 'must be a count of 1 or more, or a list of hosts such as [a.example, b.example]';
+const INVALID_PLACEMENT_MESSAGE =
+  'must be a count of 1 or more, or a list of hosts such as [a.example, b.example]';
 
-const countOf = (placement: number | readonly string[]) =>
+const countInstances = (placement: number | readonly string[]) =>
   typeof placement === 'number' ? placement : placement.length;
 
 const zCount = z.string().regex(/^\d+$/u).transform(Number);
 const zPlacement = z
-  .union([zCount, z.array(z.string().toLowerCase())], EXPECTED)
-  .refine((placement) => countOf(placement) >= 1, EXPECTED)
+  .union([zCount, z.array(z.string().toLowerCase())], INVALID_PLACEMENT_MESSAGE)
+  .refine((placement) => countInstances(placement) >= 1, INVALID_PLACEMENT_MESSAGE)
   .refine(
-    (placement) => countOf(placement) <= MAX_COUNT,
+    (placement) => countInstances(placement) <= MAX_COUNT,
     `a service can have at most ${MAX_COUNT} instances`,
   );
 
@@ -50,34 +51,38 @@ export function findPlacementError(
   if (placement === undefined) return undefined;
   if (hosts === undefined && typeof placement !== 'number')
     return 'must be a count in a Kubernetes installation. To choose nodes, use "pods: {node_selector: …}"';
-  const count = countOf(placement);
+  const count = countInstances(placement);
   if (service === 'audit-sink' && isSmall) return count === 1 ? undefined : 'the small size has exactly one';
   if (service === 'audit-sink' && hosts?.length !== 1 && count !== 2)
     return 'a cluster needs exactly two, one for the audit log and one for its copy';
   if (hosts === undefined) return undefined;
-  const placed = spread(placement, hosts);
-  const unknown = placed.find((host) => !hosts.includes(host));
-  if (unknown !== undefined) return `${unknown} is not in "hosts" (${hosts.join(', ')})`;
-  const mergers = listExtraPorts(
+  const assignedHosts = spread(placement, hosts);
+  const unknownHost = assignedHosts.find((host) => !hosts.includes(host));
+  if (unknownHost !== undefined) return `${unknownHost} is not in "hosts" (${hosts.join(', ')})`;
+  const mergerPorts = listExtraPorts(
     'pillar-merger',
     spread(instances['pillar-merger'] ?? [], hosts),
     ports,
   ).slice(1);
-  if (service === 'pillar-merger') return findPortClash(mergers, [], ports);
-  if (service === 'events') return findPortClash(listExtraPorts(EVENTS, placed, ports), mergers, ports);
-  const repeated = placed.find((host, index) => placed.indexOf(host) < index);
-  if (repeated === undefined) return undefined;
-  const why =
+  if (service === 'pillar-merger') return findPortClash(mergerPorts, [], ports);
+  if (service === 'events')
+    return findPortClash(listExtraPorts(EVENTS, assignedHosts, ports), mergerPorts, ports);
+  const repeatedHost = assignedHosts.find((host, index) => assignedHosts.indexOf(host) < index);
+  if (repeatedHost === undefined) return undefined;
+  const reason =
     typeof placement === 'number'
       ? `${count} instances need ${count} hosts, but "hosts" lists ${hosts.length}`
-      : `${repeated} would run it twice`;
-  return `${why}. Only pillar-merger and events can run more than once on a host`;
+      : `${repeatedHost} would run it twice`;
+  return `${reason}. Only pillar-merger and events can run more than once on a host`;
 }
 
 type NamedPort = { name: string; port: number };
 
-function listExtraPorts(workload: Workload, placed: readonly string[], ports: Ports): NamedPort[] {
-  const length = Math.max(0, ...placed.map((host) => placed.filter((other) => other === host).length));
+function listExtraPorts(workload: Workload, assignedHosts: readonly string[], ports: Ports): NamedPort[] {
+  const length = Math.max(
+    0,
+    ...assignedHosts.map((host) => assignedHosts.filter((other) => other === host).length),
+  );
   return Array.from({ length }, (_, index) => ({
     name: `${workload}-${index + 1}`,
     port: extraPortOf(ports, partOf(workload), index + 1),
@@ -85,16 +90,19 @@ function listExtraPorts(workload: Workload, placed: readonly string[], ports: Po
 }
 
 function findPortClash(
-  wanted: readonly NamedPort[],
-  others: readonly NamedPort[],
+  requestedPorts: readonly NamedPort[],
+  otherPorts: readonly NamedPort[],
   ports: Ports,
 ): string | undefined {
-  const used = [...Object.entries(PORT_NAMES).map(([name, key]) => ({ name, port: ports[key] })), ...others];
-  for (const { name, port } of wanted) {
-    const taken = used.find((one) => one.port === port);
-    if (taken === undefined && port <= 65_535) continue;
-    const why = taken === undefined ? 'is too high' : `belongs to ${taken.name}`;
-    return `${name} would use port ${port}, which ${why}. Change "ports"`;
+  const used = [
+    ...Object.entries(PORT_NAMES).map(([name, key]) => ({ name, port: ports[key] })),
+    ...otherPorts,
+  ];
+  for (const { name, port } of requestedPorts) {
+    const conflict = used.find((candidate) => candidate.port === port);
+    if (conflict === undefined && port <= 65_535) continue;
+    const reason = conflict === undefined ? 'is too high' : `belongs to ${conflict.name}`;
+    return `${name} would use port ${port}, which ${reason}. Change "ports"`;
   }
   return undefined;
 }

@@ -3,45 +3,52 @@ import type { Finding } from './look.ts';
 import { readMetrics } from './servers/http.ts';
 import { messageOf } from './text.ts';
 
-const CHECK = 'sealed bridge';
-const LAST_PLAIN =
+const CHECK_NAME = 'sealed bridge';
+const LAST_PLAIN_REQUEST_METRIC =
   /^colonnade_merger_last_plain_request_timestamp_seconds\{.*?master="([^"]+)".*\} (\S+)$/gmu;
-const SALT_BOX = /^colonnade_merger_salt_box_enabled(?:\{.*\})? 1$/mu;
+const SALT_BOX_ENABLED_METRIC = /^colonnade_merger_salt_box_enabled(?:\{.*\})? 1$/mu;
 /** Only warn about recent plain requests, so that a master drops off the list once it is sealed. */
 const RECENT_MS = 86_400_000;
 
 /** Warns about masters whose tokens and pillars Redis can still read. */
 export async function examineSealing(site: Installation): Promise<Finding[]> {
-  const asked = reachable(site, instancesOf(site, ['pillar-merger'])).map((merger) =>
+  const requests = reachable(site, instancesOf(site, ['pillar-merger'])).map((merger) =>
     readMetrics(site, merger),
   );
-  const answers = await Promise.allSettled(asked);
-  const metrics = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-  const failed = answers.find((one) => one.status === 'rejected');
+  const results = await Promise.allSettled(requests);
+  const metrics = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const failure = results.find((result) => result.status === 'rejected');
   const findings = judgeSealing(metrics.join('\n'), Date.now());
-  if (failed === undefined) return findings;
+  if (failure === undefined) return findings;
   // The merger's own check reports the failure.
-  const detail = `cannot be checked on every merger: ${messageOf(failed.reason)}`;
-  return [...findings.filter(({ warning }) => warning), { check: CHECK, ok: true, warning: true, detail }];
+  const detail = `cannot be checked on every merger: ${messageOf(failure.reason)}`;
+  return [
+    ...findings.filter(({ warning }) => warning),
+    { check: CHECK_NAME, ok: true, warning: true, detail },
+  ];
 }
 
 /** @param metrics the metrics of all mergers, in Prometheus text format */
 export function judgeSealing(metrics: string, nowMs: number): Finding[] {
   const lastMs = new Map<string, number>();
-  for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN))
+  for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN_REQUEST_METRIC))
     lastMs.set(master, Math.max(lastMs.get(master) ?? 0, 1000 * Number(seconds)));
   const recent = [...lastMs].filter(([, atMs]) => nowMs - atMs < RECENT_MS).sort();
   const warnings = recent.map(
     ([master, atMs]) =>
       `${master} sends plain requests, the last at ${new Date(atMs).toISOString()}: see docs/salt/sealed-bridge.md to seal them`,
   );
-  if (SALT_BOX.test(metrics))
+  if (SALT_BOX_ENABLED_METRIC.test(metrics))
     warnings.push(
       "Salt.Box's channel is on, and its Redis can read the pillars: move its masters to the sealed bridge, then unset SALT_BOX_REDIS_URL",
     );
   if (warnings.length === 0)
     return [
-      { check: CHECK, ok: true, detail: 'no plain requests in the last day (or since the mergers started)' },
+      {
+        check: CHECK_NAME,
+        ok: true,
+        detail: 'no plain requests in the last day (or since the mergers started)',
+      },
     ];
-  return warnings.map((detail) => ({ check: CHECK, ok: true, warning: true, detail }));
+  return warnings.map((detail) => ({ check: CHECK_NAME, ok: true, warning: true, detail }));
 }

@@ -78,21 +78,21 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   await noteMissingHosts(site);
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
-  requireNewHosts(site, installed);
+  assertNewHostsReachable(site, installed);
   requireSuccessors(site, installed);
   await checkOutsideEstate(site, installed, renewed);
   keepKnownAddresses(site, installed);
   checkAuditRoles(site, installed);
   await checkNewRunners(site, installed);
   await checkRetirement(site, renewed, installed);
-  const held = heldCredentials(site, installed);
+  const credentials = heldCredentials(site, installed);
   requireRenewable(
     site.secrets,
     renewed,
-    held.map(({ name }) => name),
+    credentials.map(({ name }) => name),
   );
-  requireLastStepApplied(site.secrets, renewed, held);
-  const { lost, changed, notes } = compareSecrets(site, held);
+  requireLastStepApplied(site.secrets, renewed, credentials);
+  const { lost, changed, notes } = compareSecrets(site, credentials);
   const missing = lost.filter((name) => !renewed.includes(name));
   if (missing.length > 0) {
     throw new ColonnadeError(
@@ -107,13 +107,13 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
     'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
   );
   reportLostOwnFiles(site, installed);
-  await checkMastersKept(site, held);
+  await checkMastersKept(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];
   warnOfOldCa(site);
   warnOfRejectedCa(site);
   await warnOfPlacement(site, installed);
   const dropped = droppedHosts(site, installed);
-  const cutOff = mastersCutOff(site, renewed);
+  const mastersLosingTrust = mastersCutOff(site, renewed);
   const losingKey = await mastersLosingKey(site, installed, renewed);
   const abandonedLogs = surplusOf(site, installed).flatMap(({ part, host }) =>
     part === 'audit-sink' ? host : [],
@@ -125,23 +125,23 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
     replaced,
     dropped,
     abandonedLogs,
-    cutOff,
+    cutOff: mastersLosingTrust,
     losingKey,
     interrupted: [],
   };
-  return { ...plan, interrupted: await interruptedServers(site, plan) };
+  return { ...plan, interrupted: await listInterruptedServers(site, plan) };
 }
 
 /**
  * Checks that all new hosts are reachable. Only installed hosts can be skipped, because a new name that does not
  * respond may be a typo.
  */
-function requireNewHosts({ missing }: Installation, installed: readonly Installed[]): void {
-  for (const [host, why] of missing) {
+function assertNewHostsReachable({ missing }: Installation, installed: readonly Installed[]): void {
+  for (const [host, reason] of missing) {
     if (knownHosts(installed).includes(host)) continue;
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: ${host}: ${why} ("ssh ${host}" must work without prompting)`,
+      `nothing was changed: ${host}: ${reason} ("ssh ${host}" must work without prompting)`,
     );
   }
 }
@@ -152,16 +152,16 @@ function requireNewHosts({ missing }: Installation, installed: readonly Installe
  */
 export function requireSuccessors(site: Installation, installed: readonly Installed[]): void {
   for (const { part, host } of surplusOf(site, installed)) {
-    const wanted = hostsOf(site, part);
-    if (!isService(part) || reachable(site, wanted).length > 0) continue;
+    const desiredHosts = hostsOf(site, part);
+    if (!isService(part) || reachable(site, desiredHosts).length > 0) continue;
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: ${part} would stop on ${host} and could not start on ${wanted.join(' or ')}. Add a reachable host to instances.${part}`,
+      `nothing was changed: ${part} would stop on ${host} and could not start on ${desiredHosts.join(' or ')}. Add a reachable host to instances.${part}`,
     );
   }
 }
 
-async function interruptedServers(site: Installation, plan: Plan): Promise<string[]> {
+async function listInterruptedServers(site: Installation, plan: Plan): Promise<string[]> {
   if (!hostsOf(site, 'nats').some((host) => site.missing.has(host))) return [];
   const restarts = (await listChanges(site, plan)).filter(({ change }) => change.startsWith('restart'));
   return SERVERS.filter((part) => restarts.some(({ what }) => what === part));
@@ -208,16 +208,16 @@ export type Change = { where: string; what: string; change: string };
  * Lists a plan's changes in the order that `apply` makes them. New secrets are created in a temporary copy of the
  * folder.
  */
-export async function listChanges(real: Installation, plan: Plan): Promise<Change[]> {
+export async function listChanges(realSite: Installation, plan: Plan): Promise<Change[]> {
   await using copy = await scratch();
-  if (existsSync(real.secrets.path('')))
-    cpSync(real.secrets.path(''), copy.dir, { recursive: true, dereference: true });
-  const site = { ...real, secrets: openSecrets(copy.dir, true) };
+  if (existsSync(realSite.secrets.path('')))
+    cpSync(realSite.secrets.path(''), copy.dir, { recursive: true, dereference: true });
+  const site = { ...realSite, secrets: openSecrets(copy.dir, true) };
   renewSecrets(site.secrets, plan.renewed);
   prepareSecrets(site);
-  const processes = listProcessChanges(site, plan);
+  const processChanges = listProcessChanges(site, plan);
   const created = readdirSync(copy.dir).filter(
-    (name) => !name.startsWith('.') && !real.secrets.has(name) && !plan.replaced.includes(name),
+    (name) => !name.startsWith('.') && !realSite.secrets.has(name) && !plan.replaced.includes(name),
   );
   return [
     ...created.map((what) => ({ where: 'secrets', what, change: 'create' })),
@@ -233,9 +233,9 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
       what: 'bridge_key',
       change: 'may still use a key that is being dropped (asks first)',
     })),
-    ...pendingUploads(site).map((one) => ({
-      where: one.host,
-      what: `${RUNTIME_ROOT}/${folderOf(one)}`,
+    ...pendingUploads(site).map((upload) => ({
+      where: upload.host,
+      what: `${RUNTIME_ROOT}/${folderOf(upload)}`,
       change: 'unpack',
     })),
     ...(await hostsWithout(site, plan.release)).map((where) => ({
@@ -243,13 +243,13 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
       what: plan.release.folder,
       change: 'unpack',
     })),
-    ...processes,
-    ...surplusOf(site, plan.installed).map((one) => ({
-      where: one.host,
-      what: nameOf(one),
-      change: removalOf(one.part),
+    ...processChanges,
+    ...surplusOf(site, plan.installed).map((instance) => ({
+      where: instance.host,
+      what: nameOf(instance),
+      change: describeRemoval(instance.part),
     })),
-    ...[...plainKeysOf(real), ...retiredSecretsOf(real)].map((what) => ({
+    ...[...plainKeysOf(realSite), ...retiredSecretsOf(realSite)].map((what) => ({
       where: 'secrets',
       what,
       change: 'delete',
@@ -262,8 +262,8 @@ function listProcessChanges(
   { installed, release }: Pick<Plan, 'installed' | 'release'>,
 ): Change[] {
   return reachable(site, instancesOf(site)).flatMap((instance) => {
-    const found = findInstalled(installed, instance);
-    const change = changeOf(wantedOf(site, instance, release, found), found);
+    const current = findInstalled(installed, instance);
+    const change = changeOf(wantedOf(site, instance, release, current), current);
     return change === undefined ? [] : { where: instance.host, what: nameOf(instance), change };
   });
 }
@@ -274,7 +274,7 @@ export const isUpToDate = (site: Installation, plan: Plan): boolean =>
     ({ length }) => length === 0,
   );
 
-function removalOf(part: Part): string {
+function describeRemoval(part: Part): string {
   if (part === 'crypto-kms') return 'remove, and delete its copy of the keys';
   return isStateless(part) ? 'remove' : 'remove; its data stays';
 }
@@ -284,28 +284,33 @@ const SETTINGS_FILES = ['start', 'sign-in'];
 
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
 export function changeOf(
-  { files, wanted, reloads }: Wanted,
-  found: Installed | undefined,
+  { files, wanted: desiredDigest, reloads }: Wanted,
+  current: Installed | undefined,
 ): string | undefined {
-  if (found === undefined) return 'install';
-  const [next, last] = [byOwnNames({ ...found, files }), byOwnNames(found)];
-  const changed = Object.keys(next).filter((name) => next[name] !== last[name]);
-  const removed = Object.keys(last).filter((name) => !Object.hasOwn(next, name));
-  if (found.started === wanted)
+  if (current === undefined) return 'install';
+  const [desiredFiles, currentFiles] = [
+    keyByOperatorPaths({ ...current, files }),
+    keyByOperatorPaths(current),
+  ];
+  const changed = Object.keys(desiredFiles).filter((name) => desiredFiles[name] !== currentFiles[name]);
+  const removed = Object.keys(currentFiles).filter((name) => !Object.hasOwn(desiredFiles, name));
+  if (current.started === desiredDigest)
     return changed.length + removed.length > 0 ? `update ${[...changed, ...removed].join(', ')}` : undefined;
   if (reloads)
     return `reload: its ${changed.some((name) => name.endsWith('.crt')) ? 'certificate' : 'rights'} changed`;
-  const described = new Set(changed.map((name) => (SETTINGS_FILES.includes(name) ? 'its settings' : name)));
-  const reasons = Object.entries({ changed: [...described], removed }).flatMap(([how, names]) =>
-    names.length > 0 ? `${names.join(', ')} ${how}` : [],
+  const changedLabels = new Set(
+    changed.map((name) => (SETTINGS_FILES.includes(name) ? 'its settings' : name)),
+  );
+  const reasons = Object.entries({ changed: [...changedLabels], removed }).flatMap(([verb, names]) =>
+    names.length > 0 ? `${names.join(', ')} ${verb}` : [],
   );
   return `restart: ${reasons.join('; ') || 'its release or unit changed'}`;
 }
 
 /** Returns a process's files, with the operator's files under their paths relative to colonnade.yaml. */
-function byOwnNames(one: Installed): Files {
-  const own = ownFilesIn(one);
+function keyByOperatorPaths(instance: Installed): Files {
+  const operatorFiles = ownFilesIn(instance);
   return Object.fromEntries(
-    Object.entries(one.files).map(([file, text]) => [own.get(file)?.name ?? file, text]),
+    Object.entries(instance.files).map(([file, text]) => [operatorFiles.get(file)?.name ?? file, text]),
   );
 }

@@ -12,13 +12,13 @@ export type Program = { input: Writable; output: Readable; ended: Promise<void> 
 
 /**
  * Starts a program on this machine.
- * @param explain builds the error message from the tail of its standard error
+ * @param formatError builds the error message from the tail of its standard error
  */
 export function startProgram(
   name: string,
   args: readonly string[],
   options: { cwd?: string; signal?: AbortSignal },
-  explain = (why: string, _code: number) => `${name}: ${why}`,
+  formatError = (reason: string, _code: number) => `${name}: ${reason}`,
 ): Program {
   const child = spawn(name, args, options);
   // A program may exit before reading its input. Its exit code reports the reason.
@@ -26,12 +26,12 @@ export function startProgram(
   const ended = Promise.all([once(child, 'close'), text(child.stderr)]).then(
     ([[code], errors]) => {
       if (code === 0) return;
-      const why = errors.trim().split(/\r?\n/u).slice(-4).join(' ') || `exit code ${code}`;
-      throw new ColonnadeError('unavailable', explain(why, code));
+      const reason = errors.trim().split(/\r?\n/u).slice(-4).join(' ') || `exit code ${code}`;
+      throw new ColonnadeError('unavailable', formatError(reason, code));
     },
-    (thrown) => {
-      const why = thrown.code === 'ENOENT' ? 'not found on this machine' : messageOf(thrown);
-      throw new ColonnadeError('unavailable', `${name}: ${why}`);
+    (error) => {
+      const reason = error.code === 'ENOENT' ? 'not found on this machine' : messageOf(error);
+      throw new ColonnadeError('unavailable', `${name}: ${reason}`);
     },
   );
   return { input: child.stdin, output: child.stdout, ended };
@@ -47,14 +47,14 @@ export const startTar = ({ signal }: { signal: AbortSignal }, ...args: string[])
  */
 export async function readOutput(
   { input, output, ended }: Program,
-  given: Readable | string = '',
+  stdin: Readable | string = '',
 ): Promise<string> {
-  const source = typeof given === 'string' ? Readable.from([given]) : given;
+  const source = typeof stdin === 'string' ? Readable.from([stdin]) : stdin;
   source.pipe(input);
   source.on('error', () => input.destroy());
-  const [printed] = await Promise.all([text(output), ended]);
+  const [stdout] = await Promise.all([text(output), ended]);
   if (source.errored) throw source.errored;
-  return printed.trim();
+  return stdout.trim();
 }
 
 /**

@@ -18,35 +18,37 @@ export async function recoverFiles(
   requireHosts(site);
   const { secrets } = site;
   // Read the hosts that have both keys first, because during a root key rotation only they have the new one.
-  const hasBoth = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
-  const installed = (await readInstalled(site)).toSorted((a, b) => hasBoth(b.files) - hasBoth(a.files));
-  const held = heldCredentials(site, installed);
-  const heldIds = heldKeyIds(held);
-  if (heldIds.length === 0)
+  const hasBothKeys = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
+  const installed = (await readInstalled(site)).toSorted(
+    (a, b) => hasBothKeys(b.files) - hasBothKeys(a.files),
+  );
+  const credentials = heldCredentials(site, installed);
+  const installedKeyIds = heldKeyIds(credentials);
+  if (installedKeyIds.length === 0)
     throw new ColonnadeError(
       'misconfigured',
       `crypto-kms is not installed on ${site.hosts.join(', ')}: there is nothing to recover`,
     );
-  const ownIds = keyIdsOf(site);
-  if (ownIds.length > 0 && !heldIds.some((id) => ownIds.includes(id)))
+  const localKeyIds = keyIdsOf(site);
+  if (localKeyIds.length > 0 && !installedKeyIds.some((id) => localKeyIds.includes(id)))
     throw new ColonnadeError(
       'misconfigured',
       `${secrets.path('root-key')} is the key of another installation: use an empty folder`,
     );
   const recovered: string[] = [];
-  for (const { name, text } of held) {
+  for (const { name, text } of credentials) {
     if (text === undefined || secrets.has(name)) continue;
     // After an interrupted `apply`, some hosts still hold the plain file of a protected key.
     if (secrets.has(`${name}.id`)) continue;
     secrets.put(name, text);
     recovered.push(name);
   }
-  const own = lostOwnFiles(site, installed);
-  writeOwnFiles(site, own);
-  for (const { name } of own) {
+  const operatorFiles = lostOwnFiles(site, installed);
+  writeOwnFiles(site, operatorFiles);
+  for (const { name } of operatorFiles) {
     site.say(`recovered ${name}`);
     recovered.push(name);
   }
-  const { lost, changed } = compareSecrets(site, held);
-  return { recovered: recovered.sort(), lost: [...lost, ...lostAuthorityKeys(site, held)], changed };
+  const { lost, changed } = compareSecrets(site, credentials);
+  return { recovered: recovered.sort(), lost: [...lost, ...lostAuthorityKeys(site, credentials)], changed };
 }

@@ -6,7 +6,7 @@ import { bundleOf, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/s
 import { writeForwardingPages } from './moved-pages.ts';
 
 /** npm adds these to the list in package.json. */
-const ALWAYS = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
+const ALWAYS_INCLUDED = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
 
 /** The package's files, as sorted relative paths. A checkout normally lacks the forwarding pages. */
 export function packageFiles(): string[] {
@@ -17,9 +17,11 @@ export function packageFiles(): string[] {
     const withContents = patterns.flatMap((pattern) => [pattern, `${pattern}/**`]);
     return globSync(withContents, { cwd: PACKAGE_ROOT });
   };
-  const leftOut = files.flatMap((one) => (one.startsWith('!') ? [one.slice(1), `${one.slice(1)}/**`] : []));
-  return [...new Set(find([...ALWAYS, ...files.filter((one) => !one.startsWith('!'))]))]
-    .filter((file) => !leftOut.some((pattern) => path.matchesGlob(file, pattern)))
+  const excludePatterns = files.flatMap((entry) =>
+    entry.startsWith('!') ? [entry.slice(1), `${entry.slice(1)}/**`] : [],
+  );
+  return [...new Set(find([...ALWAYS_INCLUDED, ...files.filter((entry) => !entry.startsWith('!'))]))]
+    .filter((file) => !excludePatterns.some((pattern) => path.matchesGlob(file, pattern)))
     .filter((file) => statSync(path.join(PACKAGE_ROOT, file), { throwIfNoEntry: false })?.isFile())
     .sort();
 }
@@ -44,9 +46,9 @@ export function writeRelease(folder: string): void {
 
 /**
  * Writes a release as an archive with a top-level `colonnade` folder.
- * @param draft an empty working folder
+ * @param stagingDir an empty working folder
  */
-export function packRelease(archive: string, draft: string): void {
-  writeRelease(path.join(draft, 'colonnade'));
-  execFileSync('tar', ['-C', draft, '-czf', archive, 'colonnade']);
+export function packRelease(archive: string, stagingDir: string): void {
+  writeRelease(path.join(stagingDir, 'colonnade'));
+  execFileSync('tar', ['-C', stagingDir, '-czf', archive, 'colonnade']);
 }

@@ -21,19 +21,20 @@ export function requireRenewable(
   used: readonly string[],
 ): void {
   for (const name of renewed) {
-    const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
+    const createRefusal = (reason: string) =>
+      new ColonnadeError('misconfigured', `--renew ${name}: ${reason}`);
     if (isOfRootKey(name))
-      throw refuse(
+      throw createRefusal(
         'a new root key could not decrypt any secret. See docs/security/keys.md for how to change it',
       );
     if (/^masters(?:\/|$)/u.test(name))
-      throw refuse('"colonnade deploy master" writes the files of a master');
+      throw createRefusal('"colonnade deploy master" writes the files of a master');
     if (isAuthorityCertificate(name)) {
       const key = name.replace(/crt$/u, 'key');
       if (listFormerAuthorities(secrets, name).length === 0)
-        throw refuse(`it holds no replaced CA. To create a new CA, renew ${key} instead`);
-      if (renewed.includes(key)) throw refuse(`renew ${key} first, in a run of its own`);
-      if (!secrets.has(key)) throw refuse(`${key} is not there, so no certificate can be issued`);
+        throw createRefusal(`it holds no replaced CA. To create a new CA, renew ${key} instead`);
+      if (renewed.includes(key)) throw createRefusal(`renew ${key} first, in a run of its own`);
+      if (!secrets.has(key)) throw createRefusal(`${key} is not there, so no certificate can be issued`);
     }
     // Allowed even if unused, because an installation has no admin token once it is retired.
     if (name === 'admin-token') continue;
@@ -44,9 +45,9 @@ export function requireRenewable(
       !secrets.has(signer) &&
       !renewed.includes(signer)
     )
-      throw refuse(`${signer} is not there, so no certificate can be issued`);
+      throw createRefusal(`${signer} is not there, so no certificate can be issued`);
     if (!used.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
-      throw refuse(
+      throw createRefusal(
         'the installation uses no such file. Give the name of a file in "secrets", such as redis-merger',
       );
   }

@@ -7,7 +7,7 @@ import { type Installation, isRetiring } from './installation.ts';
 import { callApi, findApi } from './servers/http.ts';
 import { messageOf } from './text.ts';
 
-const TOKEN = 'admin-token';
+const ADMIN_TOKEN_FILE = 'admin-token';
 
 /**
  * Checks that a run would neither lock people out nor bring the bootstrap token back by accident. Changes nothing.
@@ -22,16 +22,16 @@ export async function checkRetirement(
   const { secrets } = site;
   const hasBegun = hasRetired(site, installed);
   if (!isRetiring(site)) {
-    if (!hasBegun || renewed.includes(TOKEN)) return;
-    throw refuse(
+    if (!hasBegun || renewed.includes(ADMIN_TOKEN_FILE)) return;
+    throw createRefusal(
       'the bootstrap token is retired. Put "retire_bootstrap_token: true" back into sign_in, or add --renew admin-token for a new one',
     );
   }
-  if (renewed.includes(TOKEN))
-    throw refuse('with retire_bootstrap_token, there is no admin-token: run "colonnade deploy login"');
+  if (renewed.includes(ADMIN_TOKEN_FILE))
+    throw createRefusal('with retire_bootstrap_token, there is no admin-token: run "colonnade deploy login"');
   // After an interruption, the API may be down until this run finishes.
   if (hasBegun) return;
-  if (installed?.some(({ files }) => 'bootstrap-token' in files) ?? secrets.has(TOKEN))
+  if (installed?.some(({ files }) => 'bootstrap-token' in files) ?? secrets.has(ADMIN_TOKEN_FILE))
     await requireAdminPerson(site);
 }
 
@@ -42,17 +42,18 @@ export async function checkRetirement(
  */
 export function checkStaysRetired(site: Installation, installed?: readonly Installed[]): void {
   if (isRetiring(site) || !hasRetired(site, installed)) return;
-  throw refuse(
+  throw createRefusal(
     'the bootstrap token is retired. Put "retire_bootstrap_token: true" back into sign_in. After the restore, --renew admin-token can make a new one',
   );
 }
 
 function hasRetired({ secrets }: Installation, installed: readonly Installed[] | undefined): boolean {
-  if (installed === undefined) return secrets.has('root-key.pub') && !secrets.has(TOKEN);
+  if (installed === undefined) return secrets.has('root-key.pub') && !secrets.has(ADMIN_TOKEN_FILE);
   return installed.some(({ files }) => readRetiringSettings(files['sign-in']) !== undefined);
 }
 
-const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
+const createRefusal = (reason: string) =>
+  new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
 
 async function requireAdminPerson(site: Installation): Promise<void> {
   try {
@@ -62,15 +63,15 @@ async function requireAdminPerson(site: Installation): Promise<void> {
     );
     if (identity?.kind !== 'person') throw new Error(`${sub} is not a person: run "colonnade login"`);
     if (!roles.includes('admin')) throw new Error(`${sub} is not an admin`);
-  } catch (thrown) {
-    throw refuse(
-      `only a signed-in admin can retire the bootstrap token, but ${messageOf(thrown)}. If people cannot sign in yet, deploy without retire_bootstrap_token first`,
+  } catch (error) {
+    throw createRefusal(
+      `only a signed-in admin can retire the bootstrap token, but ${messageOf(error)}. If people cannot sign in yet, deploy without retire_bootstrap_token first`,
     );
   }
 }
 
 export const retiredSecretsOf = (site: Installation): string[] =>
-  isRetiring(site) && site.secrets.has(TOKEN) ? [TOKEN] : [];
+  isRetiring(site) && site.secrets.has(ADMIN_TOKEN_FILE) ? [ADMIN_TOKEN_FILE] : [];
 
 /**
  * Deletes the operator's copy of the token, as the last step.

@@ -3,8 +3,8 @@ import { poll, retry as retryFor } from '@colonnade/service-kit/retry';
 import type { Installation } from './installation.ts';
 import { messageOf } from './text.ts';
 
-const LIMIT_MS = 180_000;
-const TELL_MS = 20_000;
+const TIMEOUT_MS = 180_000;
+const REPORT_INTERVAL_MS = 20_000;
 
 /**
  * Retries for up to three minutes, and periodically reports what it is waiting for.
@@ -12,27 +12,27 @@ const TELL_MS = 20_000;
  */
 export async function retry<T>(
   { say, signal }: Installation,
-  what: string,
+  label: string,
   work: () => Promise<T>,
-  tellMore = async () => '',
+  getDetails = async () => '',
 ): Promise<T> {
-  const explain = async (thrown: unknown) => `waiting for ${what}: ${messageOf(thrown)}${await tellMore()}`;
-  let toldMs = performance.now();
-  const onFailure = async (thrown: unknown): Promise<void> => {
-    if (performance.now() - toldMs < TELL_MS) return;
-    say(await explain(thrown));
-    toldMs = performance.now();
+  const explain = async (error: unknown) => `waiting for ${label}: ${messageOf(error)}${await getDetails()}`;
+  let lastReportMs = performance.now();
+  const onFailure = async (error: unknown): Promise<void> => {
+    if (performance.now() - lastReportMs < REPORT_INTERVAL_MS) return;
+    say(await explain(error));
+    lastReportMs = performance.now();
   };
   try {
-    return await retryFor({ limitMs: LIMIT_MS, pause: 500, signal, isTransient, onFailure }, () => work());
-  } catch (thrown) {
-    if (!isTransient(thrown) || signal.aborted) throw thrown;
-    throw new ColonnadeError('unavailable', `gave up ${await explain(thrown)}`);
+    return await retryFor({ limitMs: TIMEOUT_MS, pause: 500, signal, isTransient, onFailure }, () => work());
+  } catch (error) {
+    if (!isTransient(error) || signal.aborted) throw error;
+    throw new ColonnadeError('unavailable', `gave up ${await explain(error)}`);
   }
 }
 
-function isTransient(thrown: unknown): boolean {
-  return !(thrown instanceof ColonnadeError && thrown.code === 'misconfigured');
+function isTransient(error: unknown): boolean {
+  return !(error instanceof ColonnadeError && error.code === 'misconfigured');
 }
 
 /**
@@ -43,13 +43,13 @@ export async function tryFor(
   { signal }: Installation,
   limitMs: number,
   work: () => Promise<unknown>,
-  everyMs = 500,
+  intervalMs = 500,
 ): Promise<string | undefined> {
-  let fault: string | undefined;
+  let failure: string | undefined;
   // The last attempt begins after the limit, so that `work` gets all of that time.
-  await poll({ limitMs: limitMs + everyMs, pause: everyMs, signal }, async () => {
-    fault = await work().then(() => undefined, messageOf);
-    return fault === undefined;
+  await poll({ limitMs: limitMs + intervalMs, pause: intervalMs, signal }, async () => {
+    failure = await work().then(() => undefined, messageOf);
+    return failure === undefined;
   });
-  return fault;
+  return failure;
 }

@@ -26,7 +26,7 @@ export type Rollout = {
 };
 
 /** How long a running process may take to recover by itself, such as after an election. */
-const RECOVERY_MS = 45_000;
+const RECOVERY_TIMEOUT_MS = 45_000;
 
 /**
  * Starts all stopped processes at once, then replaces the running ones one at a time to preserve a majority.
@@ -36,30 +36,31 @@ export async function rollOut(
   site: Installation,
   instances: readonly Instance[],
   rollout: Rollout,
-  onceStarted?: () => Promise<void>,
+  onStarted?: () => Promise<void>,
 ): Promise<void> {
-  const all = reachable(site, instances);
-  const failing = await select(all, async (one) => !(await isWorking(site, one)));
+  const targets = reachable(site, instances);
+  const failing = await filterAsync(targets, async (instance) => !(await isWorking(site, instance)));
   const servers = failing.filter(({ part }) => isNats(part) || part === 'mongodb');
-  const full = await select(servers, (one) => hasFullDisk(site, one));
-  const unready = failing.filter((one) => !full.includes(one));
+  const outOfSpace = await filterAsync(servers, (instance) => hasFullDisk(site, instance));
+  const unready = failing.filter((instance) => !outOfSpace.includes(instance));
   // Only a restart needs a second look. Everything else that is unready is simply started, or waited for.
-  const suspects = await select(
+  const suspects = await filterAsync(
     unready,
-    async (one) =>
-      findInstalled(rollout.installed, one) !== undefined &&
-      (isOutdated(site, one, rollout) || (await mayNeedRepair(site, one))) &&
-      (await isRunning(site, one)),
+    async (instance) =>
+      findInstalled(rollout.installed, instance) !== undefined &&
+      (isOutdated(site, instance, rollout) || (await isRepairCandidate(site, instance))) &&
+      (await isRunning(site, instance)),
   );
-  const stopped = unready.filter((one) => !suspects.includes(one));
+  const stopped = unready.filter((instance) => !suspects.includes(instance));
   await startTogether(site, stopped, rollout.release);
   const stuck = await restartStuck(site, suspects, rollout);
   // No restart helps a full disk, but the other processes come first, because a majority may depend on them.
-  if (full[0] !== undefined) throw fullDiskError(site, full[0]);
-  await onceStarted?.();
+  if (outOfSpace[0] !== undefined) throw createFullDiskError(site, outOfSpace[0]);
+  await onStarted?.();
   const started = [...stopped, ...stuck];
   for (const instance of started) await untilReady(site, instance);
-  for (const instance of all.filter((one) => !started.includes(one))) await replace(site, instance, rollout);
+  for (const instance of targets.filter((target) => !started.includes(target)))
+    await updateAndWait(site, instance, rollout);
 }
 
 /**
@@ -69,29 +70,29 @@ export async function rollOut(
 export async function untilReady(site: Installation, instance: Instance): Promise<void> {
   await retry(
     site,
-    describe(instance),
+    describeInstance(instance),
     () => probe(site, instance),
     async () => `. Its log: ${await readLog(site, instance)}`,
   );
 }
 
-function fullDiskError(site: Installation, instance: Instance): ColonnadeError {
-  const why = `the disk of ${stateDir(site, instance.part)} is full`;
+function createFullDiskError(site: Installation, instance: Instance): ColonnadeError {
+  const reason = `the disk of ${stateDir(site, instance.part)} is full`;
   return new ColonnadeError(
     'unavailable',
-    `${describe(instance)} does not work, and ${why}. Free some space, then apply again`,
+    `${describeInstance(instance)} does not work, and ${reason}. Free some space, then apply again`,
   );
 }
 
 async function startTogether(site: Installation, stopped: readonly Instance[], release: Release) {
   await Promise.all(
-    [...Map.groupBy(stopped, ({ host }) => host)].map(async ([host, ofHost]) => {
+    [...Map.groupBy(stopped, ({ host }) => host)].map(async ([host, hostInstances]) => {
       const started: string[] = [];
-      for (const instance of ofHost)
+      for (const instance of hostInstances)
         if (await install(site, instance, wantedOf(site, instance, release))) started.push(nameOf(instance));
-      const others = ofHost.map(nameOf).filter((name) => !started.includes(name));
+      const unchanged = hostInstances.map(nameOf).filter((name) => !started.includes(name));
       if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
-      if (others.length > 0) site.say(`${host}: starting or waiting for ${others.join(', ')}`);
+      if (unchanged.length > 0) site.say(`${host}: starting or waiting for ${unchanged.join(', ')}`);
     }),
   );
 }
@@ -102,56 +103,60 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
  * @returns the restarted processes
  */
 async function restartStuck(site: Installation, suspects: readonly Instance[], rollout: Rollout) {
-  const limitMs = rollout.replacesCredentials ? 0 : RECOVERY_MS;
-  if (suspects.length > 0 && limitMs > 0) site.say(`waiting for ${suspects.map(describe).join(', ')}`);
-  const faults = await Promise.all(suspects.map((one) => tryFor(site, limitMs, () => check(site, one))));
-  const stuck = suspects.filter((_, index) => faults[index] !== undefined);
+  const limitMs = rollout.replacesCredentials ? 0 : RECOVERY_TIMEOUT_MS;
+  if (suspects.length > 0 && limitMs > 0)
+    site.say(`waiting for ${suspects.map(describeInstance).join(', ')}`);
+  const failures = await Promise.all(
+    suspects.map((instance) => tryFor(site, limitMs, () => assertWorking(site, instance))),
+  );
+  const stuck = suspects.filter((_, index) => failures[index] !== undefined);
   for (const instance of stuck) {
-    const wanted = wantedOf(site, instance, rollout.release);
-    if (!(await install(site, instance, wanted))) await restart(site, instance);
-    const fault = faults[suspects.indexOf(instance)];
+    const desired = wantedOf(site, instance, rollout.release);
+    if (!(await install(site, instance, desired))) await restart(site, instance);
+    const failure = failures[suspects.indexOf(instance)];
     site.say(
-      `${instance.host}: restarted ${nameOf(instance)} out of turn, because it stayed unready (${fault})`,
+      `${instance.host}: restarted ${nameOf(instance)} out of turn, because it stayed unready (${failure})`,
     );
   }
   return stuck;
 }
 
 /** If this machine cannot even connect, then the fault may be its own, and would restart all servers at once. */
-async function mayNeedRepair(site: Installation, { part, host }: Instance): Promise<boolean> {
+async function isRepairCandidate(site: Installation, { part, host }: Instance): Promise<boolean> {
   return isNats(part) && (await canReachNats(site, part, host));
 }
 
 /** Updates a working process. Services reconnect after a server restarts, so this also waits for them. */
-async function replace(site: Installation, instance: Instance, rollout: Rollout): Promise<void> {
-  const found = findInstalled(rollout.installed, instance);
-  const wanted = wantedOf(site, instance, rollout.release, found);
+async function updateAndWait(site: Installation, instance: Instance, rollout: Rollout): Promise<void> {
+  const current = findInstalled(rollout.installed, instance);
+  const desired = wantedOf(site, instance, rollout.release, current);
   const waitsForServices =
-    !isService(instance.part) && !rollout.replacesCredentials && found?.started !== wanted.wanted;
+    !isService(instance.part) && !rollout.replacesCredentials && current?.started !== desired.wanted;
   const services = waitsForServices ? reachable(site, instancesOf(site, SERVICES)) : [];
-  const working = await select(services, (one) => isWorking(site, one));
-  const done = await update(site, instance, wanted, found);
-  if (done === undefined) return;
+  const working = await filterAsync(services, (service) => isWorking(site, service));
+  const action = await update(site, instance, desired, current);
+  if (action === undefined) return;
   await untilReady(site, instance);
-  site.say(`${instance.host}: ${done} ${nameOf(instance)}`);
+  site.say(`${instance.host}: ${action} ${nameOf(instance)}`);
   await Promise.all(
-    working.map(async (one) => {
-      const fault = await tryFor(site, RECOVERY_MS, () => probe(site, one));
-      if (fault !== undefined) site.say(`warning: ${describe(one)} has not recovered yet (${fault})`);
+    working.map(async (service) => {
+      const failure = await tryFor(site, RECOVERY_TIMEOUT_MS, () => probe(site, service));
+      if (failure !== undefined)
+        site.say(`warning: ${describeInstance(service)} has not recovered yet (${failure})`);
     }),
   );
 }
 
 /** A lone NATS server that has stopped storing messages still passes its probe. */
-async function check(site: Installation, instance: Instance): Promise<void> {
+async function assertWorking(site: Installation, instance: Instance): Promise<void> {
   await probe(site, instance);
   if (instance.part === 'nats' && !site.isCluster) await checkStoring(site);
 }
 
 /** Checks twice, so that one slow response does not make a working process look down. */
 function isWorking(site: Installation, instance: Instance): Promise<boolean> {
-  return check(site, instance)
-    .catch(() => check(site, instance))
+  return assertWorking(site, instance)
+    .catch(() => assertWorking(site, instance))
     .then(
       () => true,
       () => false,
@@ -162,12 +167,12 @@ function isOutdated(site: Installation, instance: Instance, { release, installed
   return findInstalled(installed, instance)?.started !== wantedOf(site, instance, release).wanted;
 }
 
-async function select(
+async function filterAsync(
   instances: readonly Instance[],
-  test: (one: Instance) => Promise<boolean>,
+  predicate: (instance: Instance) => Promise<boolean>,
 ): Promise<Instance[]> {
-  const passed = await Promise.all(instances.map(test));
+  const passed = await Promise.all(instances.map(predicate));
   return instances.filter((_, index) => passed[index]);
 }
 
-const describe = (instance: Instance): string => `${nameOf(instance)} on ${instance.host}`;
+const describeInstance = (instance: Instance): string => `${nameOf(instance)} on ${instance.host}`;

@@ -33,40 +33,40 @@ export const orRecover = (kubernetes: string | undefined): string =>
   kubernetes === undefined ? ', or run "colonnade deploy recover"' : '';
 
 /**
- * @param mayCreate false for commands that only use an installation, where a new secret would be useless
+ * @param canCreate false for commands that only use an installation, where a new secret would be useless
  * @param kubernetes the installation's namespace, if it has one
  */
-export function openSecrets(dir: string, mayCreate: boolean, kubernetes?: string): Secrets {
-  const at = (name: string) => path.join(dir, name);
-  const has = (name: string) => existsSync(at(name));
+export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string): Secrets {
+  const getPath = (name: string) => path.join(dir, name);
+  const has = (name: string) => existsSync(getPath(name));
   const put = (name: string, text: string) => {
-    writePrivate(at('.gitignore'), '*\n');
-    writePrivate(at(name), isBinary(name) ? Buffer.from(text, 'base64') : `${text.trim()}\n`);
+    writePrivate(getPath('.gitignore'), '*\n');
+    writePrivate(getPath(name), isBinary(name) ? Buffer.from(text, 'base64') : `${text.trim()}\n`);
   };
   const get = (name: string, create = () => randomBytes(32).toString('hex')) => {
-    if (!has(name) && !mayCreate) {
+    if (!has(name) && !canCreate) {
       throw new ColonnadeError(
         'misconfigured',
-        `${at(name)} is missing: restore the folder that "colonnade deploy" wrote${orRecover(kubernetes)}`,
+        `${getPath(name)} is missing: restore the folder that "colonnade deploy" wrote${orRecover(kubernetes)}`,
       );
     }
     if (!has(name)) put(name, create());
-    const bytes = readFileSync(at(name));
+    const bytes = readFileSync(getPath(name));
     if (isBinary(name)) return bytes.toString('base64');
     if (name.endsWith('root-key') && bytes.length < 32)
       throw new ColonnadeError(
         'misconfigured',
-        `${at(name)} is too short for a root key: restore the complete file`,
+        `${getPath(name)} is too short for a root key: restore the complete file`,
       );
     // crypto-kms also accepts a root key as 32 raw bytes.
     return name.endsWith('root-key') && bytes.length === 32 ? bytes.toString('base64') : String(bytes).trim();
   };
   return {
-    path: at,
+    path: getPath,
     has,
     get,
     put,
-    remove: (name) => rmSync(at(name), { force: true }),
+    remove: (name) => rmSync(getPath(name), { force: true }),
     find: (name) => (has(name) ? get(name) : undefined),
     nkey: (user) => readUserNkey(get(`${user}.nk`, () => createUserNkey().seed)),
     adminToken: () =>
@@ -78,7 +78,7 @@ export function openSecrets(dir: string, mayCreate: boolean, kubernetes?: string
       if (has('root-key') || !['root-key.id', 'root-key.age'].some(has)) return get('root-key', makeRootKey);
       throw new ColonnadeError(
         'misconfigured',
-        `${at('root-key')} is protected: run "colonnade deploy apply --recovery-key FILE"`,
+        `${getPath('root-key')} is protected: run "colonnade deploy apply --recovery-key FILE"`,
       );
     },
   };

@@ -8,42 +8,43 @@ import { hostsOf, type Installation, instancesOf } from './installation.ts';
 import type { Secrets } from './secrets.ts';
 
 /** The checks of Python's `ssl.create_default_context`. Expiry is left out, because it has a check of its own. */
-const LIKE_PYTHON = '-x509_strict -partial_chain -auth_level 2 -purpose sslserver -no_check_time'.split(' ');
-const OWN_SUBJECT = /^CN=Colonnade ca(?: \d+)?$/u;
+const PYTHON_VERIFY_FLAGS =
+  '-x509_strict -partial_chain -auth_level 2 -purpose sslserver -no_check_time'.split(' ');
+const GENERATED_CA_SUBJECT = /^CN=Colonnade ca(?: \d+)?$/u;
 
 /** Warns if Salt 3008 would reject the operator's CA, or a supplied certificate of a server that masters connect to. */
 export function warnOfRejectedCa(site: Installation): void {
   const { secrets } = site;
   const authorities = splitCertificates(secrets.find('ca.crt') ?? '');
-  if (authorities.every((pem) => OWN_SUBJECT.test(new X509Certificate(pem).subject))) return;
+  if (authorities.every((pem) => GENERATED_CA_SUBJECT.test(new X509Certificate(pem).subject))) return;
   const servers = [
     ...instancesOf(site, ['redis', 'sentinel']).map((instance) => bridgeCertificateOf(instance).name),
     ...hostsOf(site, 'proxy').map((host) => `proxy-${host}`),
   ];
-  const faults = new Set([
+  const problems = new Set([
     // OpenSSL checks a CA strictly only as part of a chain, and the first run has not issued anything yet.
-    ...findFaults(secrets, 'ca.crt', issueSample(secrets)),
-    ...servers.flatMap((name) => findFaults(secrets, `${name}.crt`, secrets.find(`${name}.crt`))),
+    ...findChainProblems(secrets, 'ca.crt', issueSample(secrets)),
+    ...servers.flatMap((name) => findChainProblems(secrets, `${name}.crt`, secrets.find(`${name}.crt`))),
   ]);
-  if (faults.size > 0)
+  if (problems.size > 0)
     site.say(
-      `warning: masters with Salt 3008 will get no pillars, because its Python rejects these files in ${secrets.path('')}: ${[...faults].join('; ')}. Reissue them as described in docs/operate/install.md#certificates`,
+      `warning: masters with Salt 3008 will get no pillars, because its Python rejects these files in ${secrets.path('')}: ${[...problems].join('; ')}. Reissue them as described in docs/operate/install.md#certificates`,
     );
 }
 
 /** @param file the file to blame for faults of the server's certificate or its intermediates */
-function findFaults(secrets: Secrets, file: string, pem: string | undefined): string[] {
+function findChainProblems(secrets: Secrets, file: string, pem: string | undefined): string[] {
   if (pem === undefined) return [];
-  const trust = ['-trusted', secrets.path('ca.crt'), '-untrusted', secrets.path(file)];
-  const { stderr, error } = spawnSync('openssl', ['verify', ...LIKE_PYTHON, ...trust], {
+  const trustArgs = ['-trusted', secrets.path('ca.crt'), '-untrusted', secrets.path(file)];
+  const { stderr, error } = spawnSync('openssl', ['verify', ...PYTHON_VERIFY_FLAGS, ...trustArgs], {
     input: pem,
     encoding: 'utf8',
   });
   // Operators who supply every certificate don't need openssl.
   if (error !== undefined) return [];
-  const sent = splitCertificates(pem).length || 1;
+  const chainLength = splitCertificates(pem).length || 1;
   return Array.from(
     stderr.matchAll(/^error \d+ at (\d+) depth lookup: ?(.+)$/gmu),
-    ([, depth, cause]) => `${Number(depth) < sent ? file : 'ca.crt'}: ${cause}`,
+    ([, depth, cause]) => `${Number(depth) < chainLength ? file : 'ca.crt'}: ${cause}`,
   );
 }

@@ -9,8 +9,8 @@ export type Files = Readonly<Record<string, string>>;
 export const below = (dir: string, files: Files): Files =>
   Object.fromEntries(Object.entries(files).map(([name, text]) => [path.join(dir, name), text]));
 
-export const isAtLeast = (version: string, least: string): boolean =>
-  version.localeCompare(least, 'en', { numeric: true }) >= 0;
+export const isAtLeast = (version: string, minVersion: string): boolean =>
+  version.localeCompare(minVersion, 'en', { numeric: true }) >= 0;
 
 /** Quotes a string as a single POSIX shell word. */
 export const quote = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
@@ -24,8 +24,8 @@ export const digest = (value: unknown): string => sha256(JSON.stringify(value)).
 export const toYaml = (value: unknown): string =>
   stringify(value, { version: '1.1', aliasDuplicateObjects: false, lineWidth: 0 });
 
-export const messageOf = (thrown: unknown): string =>
-  (thrown instanceof Error && thrown.message) || String(thrown);
+export const messageOf = (error: unknown): string =>
+  (error instanceof Error && error.message) || String(error);
 
 /** Joins log lines into one, and drops the stack traces that would bury the error messages. */
 export const briefLog = (log: string): string =>

@@ -7,12 +7,16 @@ export type ListedToken = { id: string; sub: string; created_at: string; expires
 /** Lists the API tokens whose lifetime exceeds the current cap. They stay valid, so this is only a warning. */
 export function checkTokenLifetimes(tokens: readonly ListedToken[], maxDays: number, nowMs: number): Finding {
   const check = 'lives of tokens';
-  const over = tokens.filter(({ sub, created_at, expires_at }) => {
-    const endMs = expires_at === null ? Number.POSITIVE_INFINITY : Date.parse(expires_at);
-    return sub !== BOOTSTRAP_SUB && endMs > nowMs && endMs - Date.parse(created_at) > maxDays * 86_400_000;
+  const longLivedTokens = tokens.filter(({ sub, created_at, expires_at }) => {
+    const expiresAtMs = expires_at === null ? Number.POSITIVE_INFINITY : Date.parse(expires_at);
+    return (
+      sub !== BOOTSTRAP_SUB &&
+      expiresAtMs > nowMs &&
+      expiresAtMs - Date.parse(created_at) > maxDays * 86_400_000
+    );
   });
-  if (over.length === 0) return { check, ok: true, detail: 'all are within max_token_days' };
-  const names = over.map(({ id, sub }) => `${sub} (${id})`).join(', ');
+  if (longLivedTokens.length === 0) return { check, ok: true, detail: 'all are within max_token_days' };
+  const names = longLivedTokens.map(({ id, sub }) => `${sub} (${id})`).join(', ');
   return {
     check,
     ok: true,

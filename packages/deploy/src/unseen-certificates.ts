@@ -5,18 +5,21 @@ import type { Part } from './parts.ts';
 
 /** Lists the certificates in use that no service ever sees, so that they can be recorded for `colonnade health`. */
 export function listUnseenCertificates(site: Installation): Vitals['certificates'] {
-  const filesOf = (part: Part, prefix: string = part) =>
+  const listFiles = (part: Part, prefix: string = part) =>
     hostsOf(site, part).map((host) => `${prefix}-${host}`);
-  const routesOf = (part: Part, prefix: string) =>
-    hostsOf(site, part).length > 1 ? [`${prefix}s-ca`, ...filesOf(part, prefix)] : [];
+  const listRouteFiles = (part: Part, prefix: string) =>
+    hostsOf(site, part).length > 1 ? [`${prefix}s-ca`, ...listFiles(part, prefix)] : [];
   const files = [
-    ...filesOf('proxy'),
+    ...listFiles('proxy'),
     // In a cluster, the mergers are configured with only the Sentinels' addresses, so they don't check these.
-    ...(site.isCluster ? filesOf('redis') : []),
-    ...routesOf('nats', 'route'),
-    ...routesOf('exchange', 'exchange-route'),
+    ...(site.isCluster ? listFiles('redis') : []),
+    ...listRouteFiles('nats', 'route'),
+    ...listRouteFiles('exchange', 'exchange-route'),
   ];
   return files.flatMap((name) =>
-    listCertificatesInUse(site.secrets.find(`${name}.crt`) ?? '').map((one) => ({ ...one, name })),
+    listCertificatesInUse(site.secrets.find(`${name}.crt`) ?? '').map((certificate) => ({
+      ...certificate,
+      name,
+    })),
   );
 }

@@ -18,9 +18,9 @@ import { writePrivate } from './secrets.ts';
 import { warnOfRejectedCa } from './strict-ca.ts';
 import { below, type Files } from './text.ts';
 
-const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
+const GITIGNORE_ALL = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
 /** This file gets committed too, so that a clone without `secrets` is not taken for a new installation. */
-const IGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS} is free of secrets.\n/*\n!/.gitignore\n!/${GITOPS}/\n`;
+const GITIGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS} is free of secrets.\n/*\n!/.gitignore\n!/${GITOPS}/\n`;
 
 /**
  * Writes a kustomization, or a folder for each host, without contacting any host.
@@ -29,14 +29,15 @@ const IGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS} is
  * @throws ColonnadeError `misconfigured`, including for a folder that has unrelated files
  */
 export function writeFiles(site: Installation, dir: string, renewed: readonly string[] = []): number {
-  const mark = path.join(dir, '.gitignore');
-  const isOurs =
-    existsSync(mark) && [IGNORE, IGNORE_SECRETS].includes(readFileSync(mark, 'utf8').replaceAll('\r', ''));
-  if (!isOurs && existsSync(dir) && readdirSync(dir).length > 0) {
+  const gitignoreFile = path.join(dir, '.gitignore');
+  const isGenerated =
+    existsSync(gitignoreFile) &&
+    [GITIGNORE_ALL, GITIGNORE_SECRETS].includes(readFileSync(gitignoreFile, 'utf8').replaceAll('\r', ''));
+  if (!isGenerated && existsSync(dir) && readdirSync(dir).length > 0) {
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
   const { kubernetes } = site.description;
-  requireKeptRootKey(site, isOurs);
+  requireKeptRootKey(site, isGenerated);
   checkRootKeys(site);
   const isNew = isKeyUnused(site) || !ROOT_KEYS.some((name) => hasRootKey(site, name));
   // Create the root key first, so that a failed first run does not look like a lost key.
@@ -52,10 +53,12 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
     seedBridgeKey(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
     if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
-    return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
+    return Object.entries(
+      kubernetes === undefined ? buildHostFiles(site) : kubernetesFiles(site, kubernetes),
+    );
   });
-  if (kubernetes !== undefined) warnOfOtherKey(site, path.join(dir, GITOPS));
-  writePrivate(mark, kubernetes === undefined ? IGNORE : IGNORE_SECRETS);
+  if (kubernetes !== undefined) warnAboutUnknownKey(site, path.join(dir, GITOPS));
+  writePrivate(gitignoreFile, kubernetes === undefined ? GITIGNORE_ALL : GITIGNORE_SECRETS);
   // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
   const services = SERVICES.flatMap((service) => [
     `*${configDir(service)}`,
@@ -75,7 +78,7 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
 }
 
 /** Call this after building the manifests, which records the current keys, and before replacing the earlier ones. */
-function warnOfOtherKey(site: Installation, gitops: string): void {
+function warnAboutUnknownKey(site: Installation, gitops: string): void {
   const file = path.join(gitops, 'crypto-kms.yaml');
   if (!existsSync(file)) return;
   const id = /secretName: ["']?crypto-kms-(\w+)/u.exec(readFileSync(file, 'utf8'))?.[1];
@@ -85,10 +88,10 @@ function warnOfOtherKey(site: Installation, gitops: string): void {
   );
 }
 
-function hostFiles(site: Installation): Files {
-  const folders = instancesOf(site).flatMap((one) => [
-    below(one.host + configDir(one.part), filesOf(site, one)),
-    below(one.host, runtimeOf(site, one.host).files(one, '/opt/colonnade')),
+function buildHostFiles(site: Installation): Files {
+  const folders = instancesOf(site).flatMap((instance) => [
+    below(instance.host + configDir(instance.part), filesOf(site, instance)),
+    below(instance.host, runtimeOf(site, instance.host).files(instance, '/opt/colonnade')),
   ]);
   return Object.assign({}, ...folders);
 }

@@ -32,14 +32,14 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
 }, async () => {
   await using dir = await tempDir('certificate-files');
   const ca = makeCa(dir.path, 'ca');
-  const file = (name: string, from: number, to: number) => ({
+  const issueFile = (name: string, from: number, to: number) => ({
     name,
     pem: ca.issue(name, { notBefore: inDays(from), notAfter: inDays(to) }).cert,
   });
-  const onSchedule = file('weekly', -4, 3);
+  const onSchedule = issueFile('weekly', -4, 3);
   assert.match(checkCertificates([onSchedule], 30), /^valid for [23] more days$/u);
-  assert.throws(() => checkCertificates([file('late', -6, 1)], 30), /CN=late/u);
-  assert.throws(() => checkCertificates([onSchedule, file('yearly', -340, 25)], 30), /CN=yearly/u);
+  assert.throws(() => checkCertificates([issueFile('late', -6, 1)], 30), /CN=late/u);
+  assert.throws(() => checkCertificates([onSchedule, issueFile('yearly', -340, 25)], 30), /CN=yearly/u);
 });
 
 test('an expired CA fails only if it issued the certificate beside it', { skip }, async (t) => {

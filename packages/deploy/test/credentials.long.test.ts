@@ -32,37 +32,37 @@ const site = open('a.example, b.example, c.example, d.example');
 const { secrets } = site;
 seedBridgeKey(secrets);
 secrets.get('mongodb-admin');
-const installed: Installed[] = instancesOf(site).map((one) => ({
-  ...one,
-  files: filesOf(site, one),
+const installed: Installed[] = instancesOf(site).map((instance) => ({
+  ...instance,
+  files: filesOf(site, instance),
   started: '',
 }));
-const held = heldCredentials(site, installed);
+const credentials = heldCredentials(site, installed);
 const names = readdirSync(secrets.path('')).filter((name) => name !== '.gitignore');
-const NOTHING = { lost: [], changed: [], notes: [] };
+const NO_DIFFERENCES = { lost: [], changed: [], notes: [] };
 
 /** Runs the comparison with one file removed or changed. */
 function compareWith(name: string, text?: string) {
-  const kept = path.join(dir.path, 'kept');
-  renameSync(secrets.path(name), kept);
+  const backupFile = path.join(dir.path, 'kept');
+  renameSync(secrets.path(name), backupFile);
   try {
     if (text !== undefined) secrets.put(name, text);
-    return compareSecrets(site, held);
+    return compareSecrets(site, credentials);
   } finally {
-    renameSync(kept, secrets.path(name));
+    renameSync(backupFile, secrets.path(name));
   }
 }
 
 test('reports a missing credential as lost, and any other missing file in a note', () => {
-  assert.deepEqual(compareSecrets(site, held), NOTHING);
+  assert.deepEqual(compareSecrets(site, credentials), NO_DIFFERENCES);
   assert.ok(names.length > 60);
   for (const name of names) {
     const { lost, notes } = compareWith(name);
-    const canGoOn = /ca\.key$|\.example\.crt$/u.test(name);
-    assert.deepEqual(lost, canGoOn ? [] : [name]);
+    const isOptional = /ca\.key$|\.example\.crt$/u.test(name);
+    assert.deepEqual(lost, isOptional ? [] : [name]);
     assert.deepEqual(
       notes.map((note) => note.name),
-      canGoOn ? [name] : [],
+      isOptional ? [name] : [],
     );
   }
 });
@@ -74,21 +74,23 @@ test('an old bridge key and a client secret that the hosts still hold may be rem
     ...credentialsIn({ part: 'pillar-api', host }, { 'oidc-client-secret': 'former' }),
   ];
   assert.equal(removed.length, 2);
-  assert.deepEqual(compareSecrets(site, [...held, ...removed]), NOTHING);
+  assert.deepEqual(compareSecrets(site, [...credentials, ...removed]), NO_DIFFERENCES);
 });
 
 test('reports each changed credential that the hosts can detect', () => {
-  for (const name of names.filter((one) => !/ca\.key$|\.example\.crt$|^mongodb-admin$/u.test(one))) {
-    const other = name.endsWith('.nk') ? createUserNkey().seed : 'other'.repeat(9);
-    assert.deepEqual(compareWith(name, other).changed, [name]);
+  for (const name of names.filter(
+    (candidate) => !/ca\.key$|\.example\.crt$|^mongodb-admin$/u.test(candidate),
+  )) {
+    const otherValue = name.endsWith('.nk') ? createUserNkey().seed : 'other'.repeat(9);
+    assert.deepEqual(compareWith(name, otherValue).changed, [name]);
   }
 });
 
 test("recovers every file from the hosts, except the operator's and the CAs' keys", () => {
-  const whole = held.filter(({ text }) => text !== undefined);
-  for (const { name, text } of whole) assert.equal(text, secrets.get(name), name);
+  const recoverable = credentials.filter(({ text }) => text !== undefined);
+  for (const { name, text } of recoverable) assert.equal(text, secrets.get(name), name);
   assert.deepEqual(
-    names.filter((name) => !whole.some((one) => one.name === name)),
+    names.filter((name) => !recoverable.some((credential) => credential.name === name)),
     [
       'backup.nk',
       'ca.key',
@@ -111,13 +113,13 @@ test("finds a dropped host in the proxies' configuration", () => {
 
 test('explains why a file cannot be renewed', () => {
   requireRenewable(secrets, ['ca.key', 'redis-merger', 'proxy-a.example.key'], names);
-  for (const [name, why] of [
+  for (const [name, reason] of [
     ['old-root-key', /could not decrypt any secret/u],
     ['masters', /deploy master/u],
     ['routes-ca.crt', /renew routes-ca\.key instead/u],
     ['redis', /uses no such file/u],
   ] as const)
-    assert.throws(() => requireRenewable(secrets, [name], names), why);
+    assert.throws(() => requireRenewable(secrets, [name], names), reason);
   const withoutSigner = { ...secrets, has: (name: string) => name !== 'ca.key' };
   assert.throws(
     () => requireRenewable(withoutSigner, ['proxy-a.example.key'], names),
@@ -126,13 +128,13 @@ test('explains why a file cannot be renewed', () => {
 });
 
 test('a renewed CA file verifies both old and new certificates', () => {
-  const old = secrets.get('ca.crt');
+  const previousCa = secrets.get('ca.crt');
   renewSecrets(secrets, ['ca.key', 'proxy-a.example.key']);
   filesOf(site, { part: 'proxy', host: 'a.example' });
   const verify = (ca: string, name: string) =>
     execFileSync('openssl', ['verify', '-CAfile', secrets.path(ca), secrets.path(name)], { stdio: 'pipe' });
   verify('ca.crt', 'proxy-a.example.crt');
   verify('ca.crt', 'proxy-b.example.crt');
-  secrets.put('old.crt', old);
+  secrets.put('old.crt', previousCa);
   assert.throws(() => verify('old.crt', 'proxy-a.example.crt'));
 });

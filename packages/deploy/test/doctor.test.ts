@@ -16,14 +16,18 @@ import { judgeNatsVersion } from '../src/servers/nats.ts';
 import { checkTokenLifetimes } from '../src/token-cap.ts';
 
 test('reports a late answer as slow, and a timeout as possibly slow', () => {
-  const after = (ok: boolean, ms: number) => withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
-  assert.deepEqual(after(true, 4000), {
+  const buildTimedFinding = (ok: boolean, ms: number) =>
+    withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
+  assert.deepEqual(buildTimedFinding(true, 4000), {
     check: 'redis',
     ok: true,
     detail: 'said, but responding slowly (4 s)',
   });
-  assert.deepEqual([after(true, 100).detail, after(false, 100).detail], ['said', 'said']);
-  assert.match(after(false, 15_000).detail, /^no answer within 15 s.*--timeout/u);
+  assert.deepEqual(
+    [buildTimedFinding(true, 100).detail, buildTimedFinding(false, 100).detail],
+    ['said', 'said'],
+  );
+  assert.match(buildTimedFinding(false, 15_000).detail, /^no answer within 15 s.*--timeout/u);
 });
 
 test('gives only the reasons of a service that is not ready', () => {
@@ -89,14 +93,14 @@ test("warns while any merger answers on Salt.Box's channel", () => {
 });
 
 test('valid tokens that outlive the cap are listed, except the bootstrap token', () => {
-  const ends = {
+  const expiries = {
     'bootstrap-admin': null,
     endless: null,
     long: '2026-06-01',
     capped: '2026-04-01',
     over: '2026-01-05',
   };
-  const tokens = Object.entries(ends).map(([sub, expires_at], index) => ({
+  const tokens = Object.entries(expiries).map(([sub, expires_at], index) => ({
     id: String(index),
     sub,
     expires_at,
@@ -109,8 +113,8 @@ test('valid tokens that outlive the cap are listed, except the bootstrap token',
 
 test("health's problems are warnings, and so is the lack of a report", async () => {
   const problems = [{ urgency: 'now', title: 'It broke', detail: 'Fix it.', unknown: ['token'] }];
-  await using api = createServer((_, answer) =>
-    answer.end(JSON.stringify({ problems, warnings: ['It is slow.'] })),
+  await using api = createServer((_, response) =>
+    response.end(JSON.stringify({ problems, warnings: ['It is slow.'] })),
   );
   await once(api.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(api.address() as AddressInfo).port}`;
@@ -125,13 +129,13 @@ test("health's problems are warnings, and so is the lack of a report", async () 
 });
 
 test('names the hosts that cannot reach each other, and does not blame a path for a stopped proxy', () => {
-  const judge = (a: string, b: string, c: string) =>
+  const evaluate = (a: string, b: string, c: string) =>
     judgePaths(new Map(Object.entries({ a, b, c }).map(([host, reached]) => [host, [...reached]])));
-  assert.equal(judge('abc', 'abc', 'abc').detail, 'every host reaches the others');
-  assert.match(judge('ac', 'bc', 'abc').detail, /^a and b cannot reach each other: see /u);
-  assert.match(judge('abc', 'abc', 'bc').detail, /^c cannot reach a: /u);
-  assert.equal(judge('abc', 'abc', 'bc').ok, false);
-  assert.deepEqual(judge('ab', 'ab', 'ab'), {
+  assert.equal(evaluate('abc', 'abc', 'abc').detail, 'every host reaches the others');
+  assert.match(evaluate('ac', 'bc', 'abc').detail, /^a and b cannot reach each other: see /u);
+  assert.match(evaluate('abc', 'abc', 'bc').detail, /^c cannot reach a: /u);
+  assert.equal(evaluate('abc', 'abc', 'bc').ok, false);
+  assert.deepEqual(evaluate('ab', 'ab', 'ab'), {
     check: 'paths between hosts',
     ok: true,
     warning: true,

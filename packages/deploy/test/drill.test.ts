@@ -28,8 +28,8 @@ import { digest } from '../src/text.ts';
 const CREATED_AT = '2026-01-31T12:00:00.000Z';
 const needsNats = { skip: await skipWithout('nats') };
 
-/** Creates a proven backup of an empty estate. `spoil` changes the estate before the checksums are taken. */
-async function prepare(t: TestContext, spoil: (estate: string) => Promise<void> = async () => {}) {
+/** Creates a proven backup of an empty estate. `corrupt` changes the estate before the checksums are taken. */
+async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void> = async () => {}) {
   const temp = await tempDir('drill');
   const env = { ...process.env };
   t.after(async () => {
@@ -51,7 +51,7 @@ async function prepare(t: TestContext, spoil: (estate: string) => Promise<void> 
   const estate = path.join(dir, ESTATE);
   await mkdir(dir);
   await (await openSqliteStore({ path: estate }))[Symbol.asyncDispose]();
-  await spoil(estate);
+  await corrupt(estate);
   const root_key = digest(site.secrets.rootKey());
   await writeManifest(dir, { version: '0', created_at: CREATED_AT, root_key, streams: [] });
   site.secrets.put(LAST_PROVEN, CREATED_AT);
@@ -96,16 +96,16 @@ function runSql(estate: string, sql: string): void {
   database.exec(sql);
 }
 
-const SPOILED_ESTATES: Record<string, (estate: string) => Promise<void>> = {
+const ESTATE_CORRUPTIONS: Record<string, (estate: string) => Promise<void>> = {
   'is cut off': (estate) => truncate(estate, 8192),
   'is empty': (estate) => truncate(estate, 0),
   'lacks a table': async (estate) => runSql(estate, 'DROP TABLE pillars'),
   'lacks its clock': async (estate) => runSql(estate, 'DELETE FROM meta'),
 };
 
-for (const [what, spoil] of Object.entries(SPOILED_ESTATES)) {
-  test(`an estate that ${what} loses its proof`, needsNats, async (t) => {
-    const { site, dir, isProven } = await prepare(t, spoil);
+for (const [label, corrupt] of Object.entries(ESTATE_CORRUPTIONS)) {
+  test(`an estate that ${label} loses its proof`, needsNats, async (t) => {
+    const { site, dir, isProven } = await prepare(t, corrupt);
     await assert.rejects(drillBackup(site, dir), {
       code: 'unprocessable',
       message: /failed the check of the estate/u,
@@ -128,11 +128,14 @@ test('decrypts structured values and secrets with ordered keys', async () => {
   const estate = path.join(temp.path, ESTATE);
   const keys = fixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
   const mutations = ['outline', 'ordered'].map((name) => {
-    const place = { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv: 'base', name } as const;
-    const enc = encodeTree(zEnc, sealValue(keys, pillarAad(place), { a: 1n, b: 2n }));
+    const identity = { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv: 'base', name } as const;
+    const enc = encodeTree(zEnc, sealValue(keys, pillarAad(identity), { a: 1n, b: 2n }));
     const value =
       name === 'outline' ? joinOutline(enc, { value: 1n, hidden: true }) : joinOrder(enc, 'n 1,0');
-    return { kind: 'pillar.create', record: { pid: randomUUID(), ...place, value, isSecret: true } } as const;
+    return {
+      kind: 'pillar.create',
+      record: { pid: randomUUID(), ...identity, value, isSecret: true },
+    } as const;
   });
   {
     await using store = await openSqliteStore({ path: estate });
@@ -142,17 +145,17 @@ test('decrypts structured values and secrets with ordered keys', async () => {
 });
 
 test('counts a broken archive as damage, but not a full disk, a missing program or an unknown error', async () => {
-  const failureOf = (program: string) =>
-    readOutput(startProgram(program, ['-tzf', import.meta.filename], {})).catch((thrown: unknown) => thrown);
-  assert.equal(isDamage(await failureOf('tar')), true);
+  const captureError = (program: string) =>
+    readOutput(startProgram(program, ['-tzf', import.meta.filename], {})).catch((error: unknown) => error);
+  assert.equal(isDamage(await captureError('tar')), true);
   const emptySnapshot = new ColonnadeError('unavailable', 'NATS refuses a restore: restore failed: EOF');
   assert.equal(isDamage(emptySnapshot), true);
-  const others = [
-    await failureOf('no-such-program'),
+  const otherErrors = [
+    await captureError('no-such-program'),
     new ColonnadeError('unavailable', 'the disk that holds the estate file is full'),
     new ColonnadeError('unavailable', 'NATS refuses a restore: insufficient storage resources available'),
     new ColonnadeError('unavailable', 'tar: audit.log: Cannot write: No space left on device'),
     new Error('timeout'),
   ];
-  assert.deepEqual(others.filter(isDamage), []);
+  assert.deepEqual(otherErrors.filter(isDamage), []);
 });

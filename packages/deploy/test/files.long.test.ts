@@ -20,11 +20,11 @@ import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, type Service, STATE_ROOT } 
 import { writePrivate } from '../src/secrets.ts';
 import { digest, type Files } from '../src/text.ts';
 
-const ONE = 'hosts: [a.example]\nrelease: r.tar.gz\n';
-const THREE = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
+const ONE_HOST = 'hosts: [a.example]\nrelease: r.tar.gz\n';
+const THREE_HOSTS = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
 const host = 'a.example';
 
-async function siteOf(t: TestContext, text: string, createSecrets = true) {
+async function createSite(t: TestContext, text: string, createSecrets = true) {
   const dir = await tempDir('deploy');
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
@@ -36,8 +36,8 @@ async function siteOf(t: TestContext, text: string, createSecrets = true) {
  * Writes the files for a colonnade.yaml.
  * @returns a function that reads one of them
  */
-async function written(t: TestContext, text: string) {
-  const site = await siteOf(t, text);
+async function writeSite(t: TestContext, text: string) {
+  const site = await createSite(t, text);
   const dir = path.join(site.dir, 'out');
   writeFiles(site, dir);
   return (name: string) => readFileSync(path.join(dir, name), 'utf8');
@@ -46,12 +46,12 @@ async function written(t: TestContext, text: string) {
 test('rejects an invalid colonnade.yaml and says what is expected', async (t) => {
   const cases = {
     '': /needs either "hosts" or "kubernetes"/u,
-    [`${ONE}image: i`]: /"release" \(systemd\) or "image".*not both/u,
+    [`${ONE_HOST}image: i`]: /"release" \(systemd\) or "image".*not both/u,
     'hosts: ["fd77::14"]': /IPv6 address.*give an IPv4 address/u,
-    [`${ONE}ports: {http: 80}`]: /ports: .*"http".*known: api, /u,
-    [`${ONE}ports: {api: 8080}`]: /api and pillar-api would have the same port, 8080/u,
-    [`${ONE}ports: {api: 70000}`]: /ports.api/u,
-    [`${ONE}ports: {redis: 999}`]: /only "api" can be below 1024/u,
+    [`${ONE_HOST}ports: {http: 80}`]: /ports: .*"http".*known: api, /u,
+    [`${ONE_HOST}ports: {api: 8080}`]: /api and pillar-api would have the same port, 8080/u,
+    [`${ONE_HOST}ports: {api: 70000}`]: /ports.api/u,
+    [`${ONE_HOST}ports: {redis: 999}`]: /only "api" can be below 1024/u,
     'hosts: [a]\nimage: i\nopen_files: 16384': /open_files: must be at least 17000/u,
     'hosts: [a]\nimage: i\nopen_files: 20,000': /open_files: must be a number/u,
     'hosts: [a]\nopen_files: 20000': /"open_files" is only for containers/u,
@@ -62,38 +62,39 @@ test('rejects an invalid colonnade.yaml and says what is expected', async (t) =>
     'hosts: [-oX]': /host name/u,
     'host: [a]': /unknown key "host" \(did you mean "hosts"\?\)/u,
     'machines: [a]': /"machines" \(known: hosts, /u,
-    [`${ONE}rootkey: {}`]: /did you mean "root_key"/u,
-    [`${ONE}root_key:`]: /root_key: is empty/u,
-    [`${ONE}root_key: {unwarp: x}`]: /root_key: unknown key "unwarp" \(did you mean "unwrap"/u,
-    [`${ONE}sign_in: {people: {isuer: x}}`]: /people.issuer: is missing.*did you mean "issuer"/u,
-    [`${ONE}mongodb: db.example`]: /mongodb: .*"mongodb" needs at least three "hosts"/u,
+    [`${ONE_HOST}rootkey: {}`]: /did you mean "root_key"/u,
+    [`${ONE_HOST}root_key:`]: /root_key: is empty/u,
+    [`${ONE_HOST}root_key: {unwarp: x}`]: /root_key: unknown key "unwarp" \(did you mean "unwrap"/u,
+    [`${ONE_HOST}sign_in: {people: {isuer: x}}`]: /people.issuer: is missing.*did you mean "issuer"/u,
+    [`${ONE_HOST}mongodb: db.example`]: /mongodb: .*"mongodb" needs at least three "hosts"/u,
     'hosts: [a': /cannot be read: .* line 1/u,
     'kubernetes: a\nimage: b': /needs "image" and "url"/u,
-    [`${ONE}exchange: 4223`]: /exchange: must be true or false/u,
-    [`${ONE}url: http://a`]: /url: must begin with https/u,
-    [`${ONE}sign_in: {max_token_days: 0}`]: /sign_in.max_token_days: must be a whole number/u,
-    [`${ONE}sign_in: {ci: [{name: a, issuer: "https://a", claims: {ref: main}, roles: [{role: admin}]}]}`]:
+    [`${ONE_HOST}exchange: 4223`]: /exchange: must be true or false/u,
+    [`${ONE_HOST}url: http://a`]: /url: must begin with https/u,
+    [`${ONE_HOST}sign_in: {max_token_days: 0}`]: /sign_in.max_token_days: must be a whole number/u,
+    [`${ONE_HOST}sign_in: {ci: [{name: a, issuer: "https://a", claims: {ref: main}, roles: [{role: admin}]}]}`]:
       /claims: must include sub.*a job cannot be an admin/u,
-    [`${ONE}instances: {merger: 2}`]: /instances: .*"merger".*known: audit-sink, /u,
-    [`${ONE}instances: {pillar-api: 0}`]: /instances.pillar-api: must be a count of 1 or more, or a list/u,
-    [`${ONE}instances: {pillar-api: many}`]: /instances.pillar-api: must be a count/u,
-    [`${ONE}instances: {pillar-api: []}`]: /instances.pillar-api: must be a count/u,
-    [`${THREE}instances: {crypto-kms: [d]}`]: /instances.crypto-kms: d is not in "hosts"/u,
-    [`${THREE}instances: {hook-runner: 4}`]: /4 instances need 4 hosts, but "hosts" lists 3/u,
-    [`${THREE}instances: {audit-sink: 3}`]: /needs exactly two/u,
-    [`${ONE}instances: {pillar-merger: 2}\nports: {api: 8183}`]:
+    [`${ONE_HOST}instances: {merger: 2}`]: /instances: .*"merger".*known: audit-sink, /u,
+    [`${ONE_HOST}instances: {pillar-api: 0}`]:
+      /instances.pillar-api: must be a count of 1 or more, or a list/u,
+    [`${ONE_HOST}instances: {pillar-api: many}`]: /instances.pillar-api: must be a count/u,
+    [`${ONE_HOST}instances: {pillar-api: []}`]: /instances.pillar-api: must be a count/u,
+    [`${THREE_HOSTS}instances: {crypto-kms: [d]}`]: /instances.crypto-kms: d is not in "hosts"/u,
+    [`${THREE_HOSTS}instances: {hook-runner: 4}`]: /4 instances need 4 hosts, but "hosts" lists 3/u,
+    [`${THREE_HOSTS}instances: {audit-sink: 3}`]: /needs exactly two/u,
+    [`${ONE_HOST}instances: {pillar-merger: 2}\nports: {api: 8183}`]:
       /pillar-merger-2 .* 8183, which belongs to api/u,
     'kubernetes: a\nimage: b\nurl: https://c\ninstances: {pillar-api: [a]}':
       /must be a count in a Kubernetes installation/u,
-    [`${ONE}settings: {api: {}}`]: /settings.*api/u,
+    [`${ONE_HOST}settings: {api: {}}`]: /settings.*api/u,
   };
   for (const [text, message] of Object.entries(cases))
-    await assert.rejects(siteOf(t, text), { code: 'misconfigured', message }, text);
+    await assert.rejects(createSite(t, text), { code: 'misconfigured', message }, text);
 });
 
 test('passes settings to a service verbatim, even from a file with a BOM and CRLF', async (t) => {
-  const text = `\ufeff${ONE}settings:\n  all: {A: 1.10, B: x}\n  pillar-api:\n    B: it's $HOME "ä"\n`;
-  const { start = '' } = filesOf(await siteOf(t, text.replaceAll('\n', '\r\n')), {
+  const text = `\ufeff${ONE_HOST}settings:\n  all: {A: 1.10, B: x}\n  pillar-api:\n    B: it's $HOME "ä"\n`;
+  const { start = '' } = filesOf(await createSite(t, text.replaceAll('\n', '\r\n')), {
     part: 'pillar-api',
     host,
   });
@@ -101,7 +102,7 @@ test('passes settings to a service verbatim, even from a file with a BOM and CRL
     String(execFileSync('sh', ['-c', start.replace(/^exec .*/mu, 'echo "$A|$B"')])),
     `1.10|it's $HOME "ä"\n`,
   );
-  const moved = await siteOf(t, `${ONE}settings: {all: {STORE_URL: x}}`);
+  const moved = await createSite(t, `${ONE_HOST}settings: {all: {STORE_URL: x}}`);
   assert.throws(() => filesOf(moved, { part: 'pillar-api', host }), /remove STORE_URL/u);
 });
 
@@ -111,12 +112,13 @@ sign_in:
   max_token_days: 90
   people: {issuer: "https://id.example", client_id: colonnade, device: true, roles: [{group: a, role: admin}]}
   ci: [{name: estate, issuer: "https://gitlab.example", claims: {project_id: 42}, roles: []}]`;
-  for (const runtime of [ONE, 'hosts: [a.example]\nimage: i\n', 'kubernetes: a\nimage: i\n']) {
-    const site = await siteOf(t, runtime + signIn);
+  for (const runtime of [ONE_HOST, 'hosts: [a.example]\nimage: i\n', 'kubernetes: a\nimage: i\n']) {
+    const site = await createSite(t, runtime + signIn);
     site.secrets.put('oidc-client-secret', 'from-the-issuer');
-    const having = (file: string) => SERVICES.filter((part) => file in filesOf(site, { part, host })).sort();
+    const listServicesWithFile = (file: string) =>
+      SERVICES.filter((part) => file in filesOf(site, { part, host })).sort();
     assert.deepEqual(
-      [having('sign-in'), having('oidc-client-secret')],
+      [listServicesWithFile('sign-in'), listServicesWithFile('oidc-client-secret')],
       [['crypto-kms', 'pillar-api'], ['pillar-api']],
     );
     const files = filesOf(site, { part: 'crypto-kms', host });
@@ -130,7 +132,7 @@ sign_in:
 });
 
 test('creates secrets once, and reissues a certificate before it expires', async (t) => {
-  const site = await siteOf(t, THREE);
+  const site = await createSite(t, THREE_HOSTS);
   const nats = () => filesOf(site, { part: 'nats', host });
   const first = nats();
   assert.deepEqual(nats(), first);
@@ -151,18 +153,19 @@ test('creates secrets once, and reissues a certificate before it expires', async
 });
 
 test('a backup has the state of every part', async (t) => {
-  const inOtherForm = { estate: ['mongodb'], streams: ['nats', 'exchange'] };
-  const keepsNothing = ['redis', 'sentinel', 'proxy'];
+  const savedSeparately = { estate: ['mongodb'], streams: ['nats', 'exchange'] };
+  const statelessParts = ['redis', 'sentinel', 'proxy'];
   assert.deepEqual(
-    [...Object.values(inOtherForm).flat(), ...keepsNothing, ...SERVICES].sort(),
+    [...Object.values(savedSeparately).flat(), ...statelessParts, ...SERVICES].sort(),
     PARTS.toSorted(),
   );
   // A service can only write under STATE_ROOT, and only learns that path from a setting.
-  const site = await siteOf(t, ONE);
-  const outsideFolders = SERVICES.filter((part) => !FOLDERS.some((one) => one === part)).flatMap((part) =>
-    String(filesOf(site, { part, host }).start)
-      .split('\n')
-      .filter((line) => line.includes(STATE_ROOT) || line.includes('KMS_STATE=')),
+  const site = await createSite(t, ONE_HOST);
+  const outsideFolders = SERVICES.filter((part) => !FOLDERS.some((service) => service === part)).flatMap(
+    (part) =>
+      String(filesOf(site, { part, host }).start)
+        .split('\n')
+        .filter((line) => line.includes(STATE_ROOT) || line.includes('KMS_STATE=')),
   );
   const estate = `export STORE_URL='sqlite://${STATE_ROOT}/pillar-api/estate.db'`;
   const copyOfStream = ["export KMS_STATE='stream'", `export KMS_STATE_DIR='${STATE_ROOT}/crypto-kms'`];
@@ -170,25 +173,26 @@ test('a backup has the state of every part', async (t) => {
 });
 
 test('Redis has the settings of infra/redis', async (t) => {
-  const made = filesOf(await siteOf(t, THREE), { part: 'redis', host })['redis.conf']?.split('\n') ?? [];
+  const generated =
+    filesOf(await createSite(t, THREE_HOSTS), { part: 'redis', host })['redis.conf']?.split('\n') ?? [];
   const shipped = readFileSync(new URL('../../../infra/redis/redis.conf', import.meta.url), 'utf8').split(
     '\n',
   );
   assert.deepEqual(
-    shipped.filter((line) => !line.startsWith('#') && !made.includes(line)),
+    shipped.filter((line) => !line.startsWith('#') && !generated.includes(line)),
     [],
   );
 });
 
 test('commands reject a folder that they did not create', async (t) => {
-  const site = await siteOf(t, ONE, false);
+  const site = await createSite(t, ONE_HOST, false);
   assert.throws(() => writeFiles(site, site.dir), /has other files/u);
   await assert.rejects(examine(site, 1000), /admin-token is missing/u);
   await assert.rejects(verifyBackup(site.dir), /not a complete backup/u);
 });
 
 test('each NATS of a cluster has its own name, a monitoring port, and routes with TLS and a password', async (t) => {
-  const read = await written(t, THREE);
+  const read = await writeSite(t, THREE_HOSTS);
   for (const name of ['a.example', 'b.example', 'c.example']) {
     const config = read(`${name}/etc/colonnade/nats/nats.conf`);
     assert.ok(config.includes(`server_name: "${name}"`));
@@ -201,70 +205,71 @@ test('each NATS of a cluster has its own name, a monitoring port, and routes wit
 
 test('services stop before the NATS of their host, and a single NATS is killed', async (t) => {
   const file = 'etc/colonnade/compose.yaml';
-  const four = await written(t, 'hosts: [a, b, c, d]\nimage: i');
-  const { services } = parse(four(`a/${file}`));
+  const readCluster = await writeSite(t, 'hosts: [a, b, c, d]\nimage: i');
+  const { services } = parse(readCluster(`a/${file}`));
   assert.deepEqual(services['pillar-api'].depends_on, ['nats']);
   assert.equal(services.nats.stop_signal, undefined);
   assert.equal(services.proxy.stop_signal, 'SIGTERM');
-  assert.doesNotMatch(four(`d/${file}`), /nats/u);
-  const one = await written(t, 'hosts: [a]\nimage: i');
-  assert.equal(parse(one(`a/${file}`)).services.nats.stop_signal, 'SIGKILL');
-  const units = await written(t, ONE);
+  assert.doesNotMatch(readCluster(`d/${file}`), /nats/u);
+  const readSingleHost = await writeSite(t, 'hosts: [a]\nimage: i');
+  assert.equal(parse(readSingleHost(`a/${file}`)).services.nats.stop_signal, 'SIGKILL');
+  const units = await writeSite(t, ONE_HOST);
   assert.match(units(`${host}/etc/systemd/system/colonnade-nats.service`), /^KillSignal=SIGKILL$/mu);
   assert.doesNotMatch(units(`${host}/etc/systemd/system/colonnade-audit-sink.service`), /SIGKILL/u);
 });
 
 test('containers ask for 65,536 open files, unless open_files says otherwise', async (t) => {
-  const limitWith = async (line: string) => {
-    const read = await written(t, `hosts: [a]\nimage: i\n${line}`);
+  const readLimit = async (line: string) => {
+    const read = await writeSite(t, `hosts: [a]\nimage: i\n${line}`);
     return parse(read('a/etc/colonnade/compose.yaml')).services.proxy.ulimits.nofile;
   };
-  assert.equal(await limitWith(''), 65_536);
-  assert.equal(await limitWith('open_files: 20000'), 20_000);
+  assert.equal(await readLimit(''), 65_536);
+  assert.equal(await readLimit('open_files: 20000'), 20_000);
 });
 
 test('NATS reloads if only its permissions or certificates changed, and restarts for any other change', async (t) => {
-  const site = await siteOf(t, THREE);
+  const site = await createSite(t, THREE_HOSTS);
   const nats = { part: 'nats', host } as const;
   const { files, units } = wantedOf(site, nats, { folder: '/' });
-  const reloadsAfter = (changed: Files, startedWith: object = units) => {
-    const found = {
+  const canReloadAfter = (changed: Files, startedWith: object = units) => {
+    const current = {
       files: { ...files, ...changed },
       started: digest([{ ...files, ...changed }, startedWith]),
     };
-    return wantedOf(site, nats, { folder: '/' }, found).reloads;
+    return wantedOf(site, nats, { folder: '/' }, current).reloads;
   };
-  const edited = (old: RegExp, text: string) => ({
-    'nats.conf': files['nats.conf']?.replace(old, text) ?? '',
+  const editConfig = (pattern: RegExp, text: string) => ({
+    'nats.conf': files['nats.conf']?.replace(pattern, text) ?? '',
   });
-  const fewerRights = edited(/^ +"\$SRV\..*\n/mu, '');
-  assert.notEqual(fewerRights['nats.conf'], files['nats.conf']);
-  assert.equal(reloadsAfter(fewerRights), true);
-  assert.equal(reloadsAfter({ ...fewerRights, 'tls.crt': 'older', 'route.crt': 'older' }), true);
-  assert.equal(reloadsAfter({ 'tls.crt': 'older', 'routes-ca.crt': 'older' }), false);
-  assert.equal(reloadsAfter(fewerRights, { unit: 'older' }), false);
-  assert.equal(reloadsAfter(edited(/nkey: U/u, 'nkey: UA')), false);
-  assert.equal(reloadsAfter(edited(/max_file_store: /u, 'max_file_store: 1')), false);
+  const fewerPermissions = editConfig(/^ +"\$SRV\..*\n/mu, '');
+  assert.notEqual(fewerPermissions['nats.conf'], files['nats.conf']);
+  assert.equal(canReloadAfter(fewerPermissions), true);
+  assert.equal(canReloadAfter({ ...fewerPermissions, 'tls.crt': 'older', 'route.crt': 'older' }), true);
+  assert.equal(canReloadAfter({ 'tls.crt': 'older', 'routes-ca.crt': 'older' }), false);
+  assert.equal(canReloadAfter(fewerPermissions, { unit: 'older' }), false);
+  assert.equal(canReloadAfter(editConfig(/nkey: U/u, 'nkey: UA')), false);
+  assert.equal(canReloadAfter(editConfig(/max_file_store: /u, 'max_file_store: 1')), false);
 });
 
 test('the manifests limit disruptions and connections, and scale the stateless services', async (t) => {
-  const read = await written(t, 'kubernetes: colonnade\nimage: i\nurl: https://a.example');
-  const kinds = (part: string) => read(`${part}.yaml`).match(/(?<=^kind: )\w+/gmu);
+  const read = await writeSite(t, 'kubernetes: colonnade\nimage: i\nurl: https://a.example');
+  const listKinds = (part: string) => read(`${part}.yaml`).match(/(?<=^kind: )\w+/gmu);
   const guards = ['PodDisruptionBudget', 'NetworkPolicy'];
-  assert.deepEqual(kinds('nats'), ['Service', 'StatefulSet', ...guards]);
+  assert.deepEqual(listKinds('nats'), ['Service', 'StatefulSet', ...guards]);
   for (const part of ['pillar-api', 'pillar-merger'])
-    assert.deepEqual(kinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
+    assert.deepEqual(listKinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
 });
 
 test('without instances, every runtime keeps the placement of earlier releases', async (t) => {
-  const placed = async (text: string) => {
-    const site = await siteOf(t, text);
-    const hostsOf = (part: Service) => instancesOf(site, [part]).map((one) => one.host.split('.')[0]);
-    return SERVICES.map((part) => hostsOf(part).join(' '));
+  const getPlacement = async (text: string) => {
+    const site = await createSite(t, text);
+    const listShortHosts = (part: Service) =>
+      instancesOf(site, [part]).map((instance) => instance.host.split('.')[0]);
+    return SERVICES.map((part) => listShortHosts(part).join(' '));
   };
   for (const runtime of ['', 'image: i']) {
-    assert.deepEqual(await placed(`hosts: [a]\n${runtime}`), ['a', 'a', 'a', 'a', 'a']);
-    assert.deepEqual(await placed(`hosts: [a, b, c, d]\n${runtime}`), [
+    assert.deepEqual(await getPlacement(`hosts: [a]\n${runtime}`), ['a', 'a', 'a', 'a', 'a']);
+    assert.deepEqual(await getPlacement(`hosts: [a, b, c, d]\n${runtime}`), [
       'a b',
       'a b c',
       'a b c d',
@@ -272,7 +277,7 @@ test('without instances, every runtime keeps the placement of earlier releases',
       'a',
     ]);
   }
-  assert.deepEqual(await placed('kubernetes: a\nimage: i\nurl: https://a'), [
+  assert.deepEqual(await getPlacement('kubernetes: a\nimage: i\nurl: https://a'), [
     'audit-sink-0 audit-sink-1',
     'crypto-kms-0 crypto-kms-1 crypto-kms-2',
     'pillar-api',
@@ -284,15 +289,18 @@ test('without instances, every runtime keeps the placement of earlier releases',
 test('instances places services under systemd and Compose without changing the files of other parts', async (t) => {
   const hosts = 'hosts: [a, b, c, d]\nports: {pillar-merger: 9083}\n';
   const instances = 'instances: {hook-runner: 2, pillar-merger: [b, D, d], pillar-api: 3}\n';
-  const site = await siteOf(t, hosts + instances);
+  const site = await createSite(t, hosts + instances);
   const out = path.join(site.dir, 'out');
   const before = { ...site, description: { ...site.description, instances: {} } };
   writeFiles(before, out);
   writeFiles(site, out);
-  const digestOf = (of: typeof site, one: Instance) => wantedOf(of, one, { folder: '/' }).wanted;
-  const restarted = instancesOf(before).filter((one) => digestOf(before, one) !== digestOf(site, one));
+  const getDigest = (installation: typeof site, instance: Instance) =>
+    wantedOf(installation, instance, { folder: '/' }).wanted;
+  const restarted = instancesOf(before).filter(
+    (instance) => getDigest(before, instance) !== getDigest(site, instance),
+  );
   assert.deepEqual(
-    restarted.map((one) => `${one.host}: ${nameOf(one)}`),
+    restarted.map((instance) => `${instance.host}: ${nameOf(instance)}`),
     ['d: proxy', 'a: hook-runner'],
   );
   const read = (name: string) => readFileSync(path.join(out, name), 'utf8');
@@ -307,8 +315,8 @@ test('instances places services under systemd and Compose without changing the f
     /^Environment=OPS_PORT=9183$/mu,
   );
   const start = read('d/etc/colonnade/pillar-merger/start').replace(/^exec .*/mu, 'echo $OPS_PORT');
-  const portWith = (env: NodeJS.ProcessEnv) => String(execFileSync('/bin/sh', ['-c', start], { env }));
-  assert.deepEqual([portWith({}), portWith({ OPS_PORT: '9183' })], ['9083\n', '9183\n']);
+  const resolvePort = (env: NodeJS.ProcessEnv) => String(execFileSync('/bin/sh', ['-c', start], { env }));
+  assert.deepEqual([resolvePort({}), resolvePort({ OPS_PORT: '9183' })], ['9083\n', '9183\n']);
   assert.match(read('a/etc/colonnade/hook-runner/start'), /HOOKS_FAILOVER='first'/u);
   assert.match(read('b/etc/colonnade/hook-runner/start'), /HOOKS_FAILOVER='standby'/u);
   assert.doesNotMatch(read('d/etc/colonnade/proxy/haproxy.cfg'), /server local/u);
@@ -317,7 +325,7 @@ test('instances places services under systemd and Compose without changing the f
   );
   assert.deepEqual(targets.slice(2), ['a:8443 b:8443 c:8443', 'b:9083 d:9083 d:9183', 'a:8086 b:8086']);
 
-  const compose = await written(t, `${hosts}${instances}image: i`);
+  const compose = await writeSite(t, `${hosts}${instances}image: i`);
   const { services } = parse(compose('d/etc/colonnade/compose.yaml'));
   assert.deepEqual(Object.keys(services), ['proxy', 'pillar-merger', 'pillar-merger-2']);
   assert.deepEqual(services['pillar-merger-2'], {
@@ -328,23 +336,23 @@ test('instances places services under systemd and Compose without changing the f
 
 test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', async (t) => {
   const instances = 'instances: {crypto-kms: 4, hook-runner: 2, pillar-api: 1, pillar-merger: 20}';
-  const read = await written(t, `kubernetes: a\nimage: i\nurl: https://a\n${instances}`);
+  const read = await writeSite(t, `kubernetes: a\nimage: i\nurl: https://a\n${instances}`);
   assert.match(read('crypto-kms.yaml'), /replicas: 4$/mu);
   assert.match(read('pillar-api.yaml'), /minReplicas: 1\s+maxReplicas: 12$/mu);
   assert.match(read('pillar-merger.yaml'), /minReplicas: 20\s+maxReplicas: 20$/mu);
   const secrets = parseAllDocuments(read('secrets.yaml')).map((document) => document.toJS());
-  const fileOf = (name: string, file: string) =>
+  const readSecretFile = (name: string, file: string) =>
     String(Buffer.from(secrets.find(({ metadata }) => metadata.name.startsWith(name)).data[file], 'base64'));
-  assert.match(fileOf('crypto-kms', '3.start'), /^exec node/mu);
-  assert.match(fileOf('hook-runner', '1.start'), /HOOKS_FAILOVER=standby/u);
+  assert.match(readSecretFile('crypto-kms', '3.start'), /^exec node/mu);
+  assert.match(readSecretFile('hook-runner', '1.start'), /HOOKS_FAILOVER=standby/u);
   assert.deepEqual(
-    (await siteOf(t, fileOf('operator', 'colonnade.yaml'))).description.instances,
+    (await createSite(t, readSecretFile('operator', 'colonnade.yaml'))).description.instances,
     parse(instances).instances,
   );
 });
 
 test("a new hook-runner gets the shipped refresh hook along with the operator's hooks", async (t) => {
-  const site = await siteOf(t, ONE);
+  const site = await createSite(t, ONE_HOST);
   writePrivate(path.join(site.dir, 'hooks.d/policy-generation-finished/60-own'), '#!/bin/sh\n', 0o700);
   const copy = String(filesOf(site, { part: 'hook-runner', host }).start).match(/^\[ -d .*/gmu) ?? [];
   const HOOKS_DIR = path.join(site.dir, 'state');
@@ -357,19 +365,21 @@ test("a new hook-runner gets the shipped refresh hook along with the operator's 
 
 test('a pod has Prometheus annotations only if its metrics need no token', async (t) => {
   const text = 'kubernetes: colonnade\nimage: i\nurl: https://a.example';
-  const read = await written(t, text);
+  const read = await writeSite(t, text);
   assert.match(read('pillar-merger.yaml'), /prometheus\.io\/scrape/u);
   assert.doesNotMatch(read('pillar-api.yaml'), /prometheus\.io/u);
-  const open = await written(t, `${text}\nsettings: {pillar-api: {METRICS_ANONYMOUS: true}}`);
-  assert.match(open('pillar-api.yaml'), /prometheus\.io\/scrape/u);
+  const readAnonymous = await writeSite(t, `${text}\nsettings: {pillar-api: {METRICS_ANONYMOUS: true}}`);
+  assert.match(readAnonymous('pillar-api.yaml'), /prometheus\.io\/scrape/u);
 });
 
 test('no host file keeps the default of a port that colonnade.yaml changes', async (t) => {
   const names = Object.keys(PORT_NAMES);
   const ports = names.map((name, index) => `${name}: ${name === 'api' ? 443 : 40_000 + index}`).join(', ');
-  const site = await siteOf(t, `${THREE}exchange: true\nports: {${ports}}`);
+  const site = await createSite(t, `${THREE_HOSTS}exchange: true\nports: {${ports}}`);
   const files = PARTS.flatMap((part) => Object.entries(filesOf(site, { part, host })));
-  const text = files.flatMap(([name, one]) => (/^start$|\.(?:conf|cfg)$/u.test(name) ? one : [])).join('\n');
+  const text = files
+    .flatMap(([name, content]) => (/^start$|\.(?:conf|cfg)$/u.test(name) ? content : []))
+    .join('\n');
   for (const port of Object.values(DEFAULT_PORTS))
     assert.doesNotMatch(text, new RegExp(`\\b${port}\\b`, 'u'));
   for (const port of Object.values(site.ports)) assert.match(text, new RegExp(`\\b${port}\\b`, 'u'));
@@ -378,7 +388,7 @@ test('no host file keeps the default of a port that colonnade.yaml changes', asy
 });
 
 test('all servers but MongoDB get the addresses of named hosts, and Valkey gets its own setting', async (t) => {
-  const site = await siteOf(t, THREE);
+  const site = await createSite(t, THREE_HOSTS);
   const before = wantedOf(site, { part: 'sentinel', host }, { folder: '/' });
   site.facts.set(host, {
     redisVersion: 'Valkey server v=9.1.0 sha=0:0',
@@ -417,15 +427,15 @@ test('detects the kernels on which MongoDB 8 does not start', () => {
 
 test('pods write no core dumps, and their volumes, ports and metrics follow colonnade.yaml', async (t) => {
   const text = 'kubernetes: colonnade\nimage: i\nurl: https://a.example\n';
-  const plain = await written(t, text);
+  const plain = await writeSite(t, text);
   for (const file of ['crypto-kms', 'pillar-merger', 'redis', 'operator'])
     assert.match(plain(`${file}.yaml`), /ulimit -c 0/u);
   assert.doesNotMatch(plain('secrets.yaml'), /stringData/u);
   assert.doesNotMatch(plain('pillar-merger.yaml'), /backlog/u);
   assert.match(plain('nats.yaml'), /storage: 20Gi/u);
-  const more =
+  const extraConfig =
     'streams: {audit_mib: 32768}\nscale_on_backlog: true\nsettings: {audit-sink: {INGEST_PORT: 9443}}';
-  const read = await written(t, text + more);
+  const read = await writeSite(t, text + extraConfig);
   assert.match(read('nats.yaml'), /storage: 71Gi/u);
   assert.match(read('pillar-merger.yaml'), /colonnade_merger_backlog_seconds/u);
   assert.equal(
@@ -436,7 +446,7 @@ test('pods write no core dumps, and their volumes, ports and metrics follow colo
 });
 
 test('deploy files does not replace a lost secret unless asked to', async (t) => {
-  const site = await siteOf(t, ONE);
+  const site = await createSite(t, ONE_HOST);
   const write = (...renewed: string[]) => writeFiles(site, path.join(site.dir, 'out'), renewed);
   write();
   site.secrets.remove('redis-admin');
@@ -451,7 +461,7 @@ test('deploy files does not replace a lost secret unless asked to', async (t) =>
 });
 
 test('a new installation gets a bridge key, but an upgraded one does not', async (t) => {
-  const site = await siteOf(t, ONE);
+  const site = await createSite(t, ONE_HOST);
   const { secrets } = site;
   const merger = () => filesOf(site, { part: 'pillar-merger', host });
   const api = () => String(filesOf(site, { part: 'pillar-api', host }).start);
@@ -467,7 +477,7 @@ test('a new installation gets a bridge key, but an upgraded one does not', async
 });
 
 test('refuses to write the manifests if their bridge key is lost', async (t) => {
-  const site = await siteOf(t, 'kubernetes: a\nimage: b\nurl: https://c.example');
+  const site = await createSite(t, 'kubernetes: a\nimage: b\nurl: https://c.example');
   const out = path.join(site.dir, 'out');
   writeFiles(site, out);
   const key = site.secrets.get('bridge-key');
@@ -478,20 +488,20 @@ test('refuses to write the manifests if their bridge key is lost', async (t) => 
 });
 
 test("removing the old bridge key removes it from the hosts' files", async (t) => {
-  const site = await siteOf(t, ONE);
+  const site = await createSite(t, ONE_HOST);
   const out = path.join(site.dir, 'out');
-  const written = () => {
+  const writeAndRead = () => {
     writeFiles(site, out);
     return globSync('**/*bridge-key', { cwd: out }).map((file) => path.basename(file));
   };
   site.secrets.put('old-bridge-key', createBridgeKey());
-  assert.deepEqual(written().sort(), ['bridge-key', 'old-bridge-key']);
+  assert.deepEqual(writeAndRead().sort(), ['bridge-key', 'old-bridge-key']);
   site.secrets.remove('old-bridge-key');
-  assert.deepEqual(written(), ['bridge-key']);
+  assert.deepEqual(writeAndRead(), ['bridge-key']);
 });
 
 test('a new master is sealed if there is a key, and an existing one stays sealed or plain', async (t) => {
-  const site = await siteOf(t, ONE);
+  const site = await createSite(t, ONE_HOST);
   const { secrets } = site;
   secrets.put('masters/plain/colonnade.conf', 'master: plain\n# bridge_key: later');
   secrets.put('masters/sealed/colonnade.conf', 'master: sealed\nbridge_key: earlier');

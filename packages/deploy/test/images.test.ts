@@ -10,12 +10,12 @@ import { PROGRAMS } from '../src/parts.ts';
 import { compose } from '../src/runtimes/compose.ts';
 
 /** Returns the warnings and the Compose file of a host that has these images, and cannot pull Redis. */
-async function prepare(t: TestContext, present: string, more = ''): Promise<string> {
+async function prepare(t: TestContext, localImages: string, extraConfig = ''): Promise<string> {
   await using dir = await tempDir('images');
   const ssh = `#!/bin/sh
 case "$*" in
   *pull*redis*) echo 'no route to the registry' >&2; exit 1 ;;
-  *'image ls'*) printf '%s\\n' ${present} ;;
+  *'image ls'*) printf '%s\\n' ${localImages} ;;
 esac`;
   writeFileSync(path.join(dir.path, 'ssh'), ssh, { mode: 0o755 });
   const { PATH } = process.env;
@@ -23,14 +23,14 @@ esac`;
   restore.defer(() => void Object.assign(process.env, { PATH }));
   process.env.PATH = dir.path;
   const file = path.join(dir.path, 'colonnade.yaml');
-  writeFileSync(file, `hosts: [127.0.0.1]\nimage: colonnade:1\n${more}`);
-  const said: string[] = [];
-  const say = (text: string): void => void said.push(text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say, createSecrets: true });
+  writeFileSync(file, `hosts: [127.0.0.1]\nimage: colonnade:1\n${extraConfig}`);
+  const messages: string[] = [];
+  const print = (text: string): void => void messages.push(text);
+  const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
   const host = String(site.hosts[0]);
   site.facts.set(host, { redisVersion: '', addresses: new Map() });
   await preparePrograms(site, { folder: '/' });
-  return [...said, ...Object.values(compose(site, host).files({ part: 'redis' }, '/'))].join('\n');
+  return [...messages, ...Object.values(compose(site, host).files({ part: 'redis' }, '/'))].join('\n');
 }
 
 test('a host that cannot pull a patch release keeps the one that it has', async (t) => {

@@ -25,38 +25,38 @@ const EVERYTHING = {
 async function openFolder(t: TestContext) {
   const dir = await tempDir('fit');
   t.after(() => dir[Symbol.asyncDispose]());
-  const at = (name: string) => path.join(dir.path, name);
+  const getPath = (name: string) => path.join(dir.path, name);
   const open = (keys: object) => {
-    const file = at('colonnade.yaml');
+    const file = getPath('colonnade.yaml');
     writeFileSync(file, toYaml({ kubernetes: 'ns', image: 'ours:1', url: 'https://a.example', ...keys }));
     return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets: true });
   };
   const render = (keys: object) => {
     const texts = manifestsOf(open(keys)).flatMap(([, group]) => group.map(toYaml));
-    const all = parseAllDocuments(texts.join('---\n')).map((one) => one.toJS());
+    const manifests = parseAllDocuments(texts.join('---\n')).map((document) => document.toJS());
     return {
-      all,
+      all: manifests,
       find: (kind: string, name: string) =>
-        all.find((one) => one.kind === kind && one.metadata.name === name),
-      templates: all.flatMap(({ spec }) => (spec?.jobTemplate?.spec ?? spec)?.template ?? []),
+        manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name),
+      templates: manifests.flatMap(({ spec }) => (spec?.jobTemplate?.spec ?? spec)?.template ?? []),
     };
   };
   /** Runs a pod's start script with programs that print their arguments and variables. */
   const start = (keys: object, part: Part, pod: number, variables: object = {}) => {
     const site = open(keys);
     for (const name of ['node', 'mongod'])
-      writePrivate(at(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
+      writePrivate(getPath(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
     const script = String(filesOf(site, { part, host: String(hostsOf(site, part)[0]) }).start);
-    const env = { PATH: `${at('bin')}:${process.env.PATH}`, POD_NAME: `${part}-${pod}`, ...variables };
+    const env = { PATH: `${getPath('bin')}:${process.env.PATH}`, POD_NAME: `${part}-${pod}`, ...variables };
     const cwd = new URL('../../..', import.meta.url);
-    writePrivate(at(`${part}/.keep`), '');
+    writePrivate(getPath(`${part}/.keep`), '');
     return spawnSync(
       'sh',
       ['-ec', script.replaceAll(STATE_ROOT, dir.path).replaceAll('/sys/fs/cgroup', dir.path)],
       { cwd, env, encoding: 'utf8' },
     );
   };
-  return { at, open, render, start };
+  return { at: getPath, open, render, start };
 }
 
 test('the small size requests at most one core and 3 GiB, even with every feature', async (t) => {
@@ -129,11 +129,11 @@ test('crypto-kms scales without a restart, and no scaling deletes a volume', asy
 
 test('only the first crypto-kms creates keys, and an extra one leaves none on its volume', async (t) => {
   const { start, at } = await openFolder(t);
-  const said = (pod: number) => start({}, 'crypto-kms', pod).stdout;
-  assert.match(said(0), /kms-state.cjs new/u);
-  assert.match(said(1), /^COLONNADE_WAIT_FOR_SETUP=true$/mu);
-  assert.doesNotMatch(said(1), /kms-state.cjs/u);
-  const usesVolume = (pod: number) => said(pod).includes(`KMS_STATE_DIR=${at('crypto-kms')}\n`);
+  const getOutput = (pod: number) => start({}, 'crypto-kms', pod).stdout;
+  assert.match(getOutput(0), /kms-state.cjs new/u);
+  assert.match(getOutput(1), /^COLONNADE_WAIT_FOR_SETUP=true$/mu);
+  assert.doesNotMatch(getOutput(1), /kms-state.cjs/u);
+  const usesVolume = (pod: number) => getOutput(pod).includes(`KMS_STATE_DIR=${at('crypto-kms')}\n`);
   assert.deepEqual([usesVolume(2), usesVolume(3)], [true, false]);
   writePrivate(at('crypto-kms/stream-copy.json'), '{}');
   assert.ok(usesVolume(3), 'an existing copy must stay current');
@@ -141,8 +141,8 @@ test('only the first crypto-kms creates keys, and an extra one leaves none on it
 
 test("a hook-runner's number gives it its role, and failover is optional unless standbys are configured", async (t) => {
   const { start } = await openFolder(t);
-  const roleOf = (pod: number) => /^HOOKS_FAILOVER=(.+)/mu.exec(start({}, 'hook-runner', pod).stdout)?.[1];
-  assert.deepEqual([roleOf(0), roleOf(1), roleOf(10)], ['first', 'standby', 'standby']);
+  const getRole = (pod: number) => /^HOOKS_FAILOVER=(.+)/mu.exec(start({}, 'hook-runner', pod).stdout)?.[1];
+  assert.deepEqual([getRole(0), getRole(1), getRole(10)], ['first', 'standby', 'standby']);
   const isOptional = (pod: number, keys = {}) =>
     start(keys, 'hook-runner', pod).stdout.includes('HOOKS_FAILOVER_OPTIONAL=true');
   assert.deepEqual(
@@ -164,15 +164,15 @@ test('an extra audit-sink says why it does not run, and blocks no drain', async 
 
 test("MongoDB's cache follows its memory request, and its log names a kernel that it refuses", async (t) => {
   const { start, at } = await openFolder(t);
-  const cacheFor = (MEMORY_REQUEST_MIB: string) =>
+  const getCacheSize = (MEMORY_REQUEST_MIB: string) =>
     /CacheSizeGB (\S+)/u.exec(start(SMALL, 'mongodb', 0, { MEMORY_REQUEST_MIB }).stdout)?.[1];
-  assert.deepEqual(['16', '1024', '8300'].map(cacheFor), ['0.25', '0.50', '4.05']);
+  assert.deepEqual(['16', '1024', '8300'].map(getCacheSize), ['0.25', '0.50', '4.05']);
   writePrivate(at('memory/memory.limit_in_bytes'), '4294967296');
-  assert.equal(cacheFor('1024'), undefined, 'cgroup v1 has a limit');
+  assert.equal(getCacheSize('1024'), undefined, 'cgroup v1 has a limit');
   writePrivate(at('memory/memory.limit_in_bytes'), '9223372036854771712');
-  assert.equal(cacheFor('1024'), '0.50', 'cgroup v1 has no limit');
+  assert.equal(getCacheSize('1024'), '0.50', 'cgroup v1 has no limit');
   writePrivate(at('memory.max'), '4294967296');
-  assert.equal(cacheFor('1024'), undefined, 'MongoDB sizes its cache to a limit by itself');
+  assert.equal(getCacheSize('1024'), undefined, 'MongoDB sizes its cache to a limit by itself');
   const warns = (kernel: string) => {
     writePrivate(at('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
     return start(SMALL, 'mongodb', 0).stderr.includes('MongoDB 8 does not start');
@@ -189,7 +189,7 @@ test("an upgrade does not shrink MongoDB's cache until colonnade.yaml names a si
 test("tls-rotator gets the installation's namespace, image and limits on what it may touch", async (t) => {
   const { all, find } = (await openFolder(t)).render({ ...SMALL, ...EVERYTHING });
   const [{ image, env }] = find('Deployment', 'tls-rotator').spec.template.spec.containers;
-  const read = (name: string) => env.find((one: { name: string }) => one.name === name)?.value;
+  const read = (name: string) => env.find((variable: { name: string }) => variable.name === name)?.value;
   assert.deepEqual(
     [image, ...['NATS_URL', 'ALLOWED_SOURCE_NAMESPACES', 'ALLOWED_NODE_ADDRESSES'].map(read)],
     ['ours:1', 'tls://nats-0.nats.ns.svc:4222', 'edge', undefined],

@@ -27,29 +27,40 @@ type Folder = Awaited<ReturnType<typeof createFolder>>;
 async function createFolder(t: TestContext) {
   const dir = await tempDir('layout');
   t.after(() => dir[Symbol.asyncDispose]());
-  const at = (name: string) => path.join(dir.path, name);
-  const read = (name: string) => readFileSync(at(name), 'utf8');
-  const objectsIn = (name: string) => parseAllDocuments(read(`out/${name}`)).map((one) => one.toJS());
-  const open = (told: string[] = [], createSecrets = true) =>
-    openInstallation(at('colonnade.yaml'), {
+  const getPath = (name: string) => path.join(dir.path, name);
+  const read = (name: string) => readFileSync(getPath(name), 'utf8');
+  const readManifests = (name: string) =>
+    parseAllDocuments(read(`out/${name}`)).map((document) => document.toJS());
+  const open = (messages: string[] = [], createSecrets = true) =>
+    openInstallation(getPath('colonnade.yaml'), {
       version: '1',
       signal: t.signal,
-      say: (text) => told.push(text),
+      say: (text) => messages.push(text),
       createSecrets,
     });
   /** @returns the command's messages */
   const render = (changes: object = {}) => {
-    const told: string[] = [];
-    writePrivate(at('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
-    writeFiles(open(told), at('out'));
-    return told.join('\n');
+    const messages: string[] = [];
+    writePrivate(getPath('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
+    writeFiles(open(messages), getPath('out'));
+    return messages.join('\n');
   };
-  const secretOf = (part: string) =>
-    objectsIn('secrets.yaml').find(({ metadata }) => metadata.name.startsWith(part));
-  const templateOf = (part: string) =>
-    objectsIn(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
+  const findSecret = (part: string) =>
+    readManifests('secrets.yaml').find(({ metadata }) => metadata.name.startsWith(part));
+  const findPodTemplate = (part: string) =>
+    readManifests(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
   const sh = (script: string) => shIn(dir.path, script);
-  return { at, read, objectsIn, open, render, secretOf, templateOf, sh, firstTold: render() };
+  return {
+    at: getPath,
+    read,
+    objectsIn: readManifests,
+    open,
+    render,
+    secretOf: findSecret,
+    templateOf: findPodTemplate,
+    sh,
+    firstTold: render(),
+  };
 }
 
 /** Replaces a program with the branches of a shell `case` on its arguments. */
@@ -64,13 +75,13 @@ function fakeProgram(t: TestContext, { at }: Folder, name: string, branches: str
 
 /** Runs a pod's script with its mounts below `home`, and with a program that only says that it has started. */
 function createPod(t: TestContext, home: Folder, part: string, program = 'echo started; exec sleep 600') {
-  const mount = (from: Folder) => {
-    const data = { ...from.secretOf(part).data, '0.start': btoa(program) };
+  const mount = (source: Folder) => {
+    const data = { ...source.secretOf(part).data, '0.start': btoa(program) };
     for (const [key, text] of Object.entries(data))
       writePrivate(home.at(`pod/secret/${key}`), atob(String(text)));
   };
-  const start = async (from: Folder) => {
-    const { metadata, spec } = from.templateOf(part);
+  const start = async (source: Folder) => {
+    const { metadata, spec } = source.templateOf(part);
     await home.sh(`mkdir -p pod/etc/colonnade/${part} pod/var/lib/colonnade`);
     const script = spec.containers[0].command[2]
       // The kubelet does this too.
@@ -93,9 +104,9 @@ function createPod(t: TestContext, home: Folder, part: string, program = 'echo s
     await waitFor('output', () => log !== '');
     return { exited, log: () => log, started: () => waitFor('the program', () => log.includes('started')) };
   };
-  const restart = (from: Folder) => {
-    mount(from);
-    return start(from);
+  const restart = (source: Folder) => {
+    mount(source);
+    return start(source);
   };
   return { mount, start, restart };
 }
@@ -273,13 +284,13 @@ ${containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
 *'get secret '*) cat secret.json ;;
 *' check') [ -e accepted ] ;;`,
     );
-    const told: string[] = [];
-    await using source = await reachCluster(folder.open(told));
+    const messages: string[] = [];
+    await using source = await reachCluster(folder.open(messages));
     await assert.rejects(source.check());
-    assert.equal(told.join(), '');
+    assert.equal(messages.join(), '');
     await folder.sh('touch accepted');
     await source.check();
-    assert.match(told.join(), /delete secret crypto-kms$/u);
+    assert.match(messages.join(), /delete secret crypto-kms$/u);
   });
 
   test('close the state that fsGroup has opened', async (t) => {

@@ -14,14 +14,19 @@ export type LocalPod = Awaited<ReturnType<typeof createPod>>;
 
 /** Opens a new installation in the namespace `pillars`, with free ports for the given servers. */
 export async function openLocalSite(
-  owned: AsyncDisposableStack,
-  more: object,
+  stack: AsyncDisposableStack,
+  overrides: object,
   servers: readonly (keyof Ports)[] = [],
 ): Promise<Installation> {
-  const file = path.join(owned.use(await tempDir('pods')).path, 'colonnade.yaml');
+  const file = path.join(stack.use(await tempDir('pods')).path, 'colonnade.yaml');
   await writeFile(
     file,
-    JSON.stringify({ kubernetes: 'pillars', image: 'colonnade:1', url: 'https://pillars.example', ...more }),
+    JSON.stringify({
+      kubernetes: 'pillars',
+      image: 'colonnade:1',
+      url: 'https://pillars.example',
+      ...overrides,
+    }),
   );
   const { signal } = new AbortController();
   const site = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
@@ -31,13 +36,13 @@ export async function openLocalSite(
 }
 
 export async function createPod(
-  owned: AsyncDisposableStack,
+  stack: AsyncDisposableStack,
   part: string,
   index: number,
   files: Files,
   variables: NodeJS.ProcessEnv = {},
 ) {
-  const root = owned.use(await tempDir('pod')).path;
+  const root = stack.use(await tempDir('pod')).path;
   const address = `127.0.0.${index + 1}`;
   const dir = part === 'gateway' ? `${root}/secret` : `${root}/config/${part}`;
   const localize = (text: string): string =>
@@ -59,7 +64,7 @@ export async function createPod(
     });
   const log = () => readFile(`${root}/log`, 'utf8');
   let child: Child | undefined;
-  owned.defer(async () => void (await child?.stop()));
+  stack.defer(async () => void (await child?.stop()));
   return {
     root,
     address,

@@ -18,17 +18,17 @@ async function install(t: TestContext) {
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
   writeFileSync(file, 'hosts: [a.example, b.example, c.example]');
-  const told: string[] = [];
-  const say = (text: string) => told.push(text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say, createSecrets: true });
+  const messages: string[] = [];
+  const print = (text: string) => messages.push(text);
+  const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
   const { secrets } = site;
-  for (const host of site.hosts) for (const files of [redisFiles, sentinelFiles]) files(site, host);
-  const giveCa = (id: string) => secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
+  for (const host of site.hosts) for (const buildFiles of [redisFiles, sentinelFiles]) buildFiles(site, host);
+  const copyCaToMaster = (id: string) => secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   for (const id of ['east', 'west']) {
     secrets.put(`masters/${id}/users.acl`, `user master-${id}`);
-    giveCa(id);
+    copyCaToMaster(id);
   }
-  return { site, secrets, giveCa, told };
+  return { site, secrets, giveCa: copyCaToMaster, told: messages };
 }
 
 test('a master has an old CA until its files are rewritten', { skip }, async (t) => {
@@ -72,12 +72,12 @@ test('a certificate that expires within 60 days also counts as new', { skip }, a
 test('deploy files warns about each master with an old CA', { skip }, async (t) => {
   const { site, secrets, giveCa, told } = await install(t);
   secrets.get('root-key');
-  const warned = (...renewed: string[]) => {
+  const collectWarnings = (...renewed: string[]) => {
     writeFiles(site, path.join(site.dir, 'out'), renewed);
     return told.splice(0).flatMap((text) => /master (\w+) has an earlier CA/u.exec(text)?.[1] ?? []);
   };
-  assert.deepEqual(warned(), []);
-  assert.deepEqual(warned('ca.key'), ['east', 'west']);
+  assert.deepEqual(collectWarnings(), []);
+  assert.deepEqual(collectWarnings('ca.key'), ['east', 'west']);
   giveCa('east');
-  assert.deepEqual(warned(), ['west']);
+  assert.deepEqual(collectWarnings(), ['west']);
 });

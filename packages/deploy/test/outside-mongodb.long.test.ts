@@ -21,9 +21,9 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
   await using dir = await tempDir('outside');
   const file = path.join(dir.path, 'colonnade.yaml');
   await writeFile(file, `hosts: [a, b, c]\nmongodb: ${mongo.url.replace('/?', '/shop?')}\n`);
-  const said: string[] = [];
-  const say = (text: string): void => void said.push(text);
-  const caller = { version: '1', signal: t.signal, say, createSecrets: true };
+  const messages: string[] = [];
+  const print = (text: string): void => void messages.push(text);
+  const caller = { version: '1', signal: t.signal, say: print, createSecrets: true };
   const site = { ...openInstallation(file, caller), timeoutMs: 60_000 };
   for (const account of ACCOUNTS) {
     const { user, password } = outsidePlaceOf(site, account);
@@ -36,7 +36,7 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
   await t.test('gets one warning for its arbiter', async () => {
     await checkOutsideUsers(site);
     const warning = `warning: MongoDB has an arbiter (${new URL(String(mongo.members[1]?.url)).host})`;
-    assert.equal(said.filter((line) => line.startsWith(warning)).length, 1, said.join('\n'));
+    assert.equal(messages.filter((line) => line.startsWith(warning)).length, 1, messages.join('\n'));
   });
 
   await t.test("may hold another program's collections", async () => {

@@ -13,8 +13,8 @@ const allow = ['192.0.2.0/24'];
 const EXCHANGE = 'exchange-0.exchange.pillars.svc';
 
 function find(site: Installation, kind: string, name: string) {
-  const all = manifestsOf(site).flatMap(([, group]) => group);
-  return all.find((one) => one.kind === kind && one.metadata.name === name);
+  const manifests = manifestsOf(site).flatMap(([, group]) => group);
+  return manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name);
 }
 
 async function addWest(site: Installation) {
@@ -25,9 +25,9 @@ async function addWest(site: Installation) {
 }
 
 describe('access from outside a Kubernetes cluster', () => {
-  const owned = new AsyncDisposableStack();
-  const open = (more: object) => openLocalSite(owned, { size: 'small', exchange: true, ...more });
-  after(() => owned.disposeAsync());
+  const stack = new AsyncDisposableStack();
+  const open = (overrides: object) => openLocalSite(stack, { size: 'small', exchange: true, ...overrides });
+  after(() => stack.disposeAsync());
 
   test('a master gets the address of a Service that keeps and checks its source', async () => {
     const site = await open({ outside: { bridge: { address: '198.51.100.1', port: 443, allow } } });
@@ -47,12 +47,12 @@ describe('access from outside a Kubernetes cluster', () => {
   });
 
   test('adding a master restarts no Redis, and says if it can only connect from inside', async () => {
-    const said: string[] = [];
-    const site = { ...(await open({})), say: (text: string) => void said.push(text) };
+    const messages: string[] = [];
+    const site = { ...(await open({})), say: (text: string) => void messages.push(text) };
     const before = find(site, 'StatefulSet', 'redis');
     await addWest(site);
     assert.deepEqual(find(site, 'StatefulSet', 'redis'), before);
-    assert.match(said.join('\n'), /west can only connect from inside the cluster/u);
+    assert.match(messages.join('\n'), /west can only connect from inside the cluster/u);
     assert.equal(find(site, 'Deployment', 'gateway'), undefined);
   });
 
@@ -65,12 +65,12 @@ describe('access from outside a Kubernetes cluster', () => {
 
   test("a certificate from the operator's own CA needs no new names", async () => {
     const site = await open({});
-    const own = certificate(site.secrets, `exchange-${EXCHANGE}`, [
+    const suppliedCertificate = certificate(site.secrets, `exchange-${EXCHANGE}`, [
       EXCHANGE,
       'exchange.pillars.svc',
       'pillars.example',
     ]);
     site.secrets.remove('ca.key');
-    assert.equal(exchangeFiles(site, EXCHANGE)['tls.crt'], own['tls.crt']);
+    assert.equal(exchangeFiles(site, EXCHANGE)['tls.crt'], suppliedCertificate['tls.crt']);
   });
 });

@@ -23,13 +23,13 @@ import { writeFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
-const DESCRIPTION = `hosts: [a.example]
+const CONFIG_YAML = `hosts: [a.example]
 settings:
   pillar-api: {EXCHANGE_KEY_FILE: /etc/colonnade/pillar-api/exchange-key}
   crypto-kms: {PIN_FILE: /etc/colonnade/crypto-kms/pin, OUR_CA: /etc/colonnade/crypto-kms/nats-ca}
 sign_in: {people: {issuer: "https://id.example", client_id: colonnade, roles: [{group: a, role: admin}]}}`;
 
-const OWN = [
+const OPERATOR_FILES = [
   { name: 'files/audit-sink/policy.1', text: 'rules: []\r\n\n', mode: '600' },
   { name: 'files/crypto-kms/pin', text: '1234', mode: '600' },
   { name: 'files/pillar-api/exchange-key', text: 'of an exchange elsewhere', mode: '600' },
@@ -37,29 +37,30 @@ const OWN = [
   { name: "hooks.d/pillar-changed/it's $odd.txt", text: 'read me', mode: '600' },
 ];
 
-/** Creates a folder with all the files in `OWN`, and builds the files that `apply` would put on its host. */
+/** Creates a folder with all the files in `OPERATOR_FILES`, and builds the files that `apply` would put on its host. */
 async function install(t: TestContext) {
   const dir = await tempDir('own-files');
   t.after(() => dir[Symbol.asyncDispose]());
-  const at = (name: string) => path.join(dir.path, name);
-  writeFileSync(at('colonnade.yaml'), DESCRIPTION);
-  for (const { name, text, mode } of OWN) writePrivate(at(name), text, Number.parseInt(mode, 8));
-  const told: string[] = [];
-  const site = openInstallation(at('colonnade.yaml'), {
+  const getPath = (name: string) => path.join(dir.path, name);
+  writeFileSync(getPath('colonnade.yaml'), CONFIG_YAML);
+  for (const { name, text, mode } of OPERATOR_FILES)
+    writePrivate(getPath(name), text, Number.parseInt(mode, 8));
+  const messages: string[] = [];
+  const site = openInstallation(getPath('colonnade.yaml'), {
     version: '1',
     signal: new AbortController().signal,
-    say: (text) => told.push(text),
+    say: (text) => messages.push(text),
     createSecrets: true,
   });
   seedBridgeKey(site.secrets);
   site.secrets.put('oidc-client-secret', 'from-the-issuer');
-  const installed: Installed[] = instancesOf(site).map((one) => ({
-    ...one,
-    files: filesOf(site, one),
+  const installed: Installed[] = instancesOf(site).map((instance) => ({
+    ...instance,
+    files: filesOf(site, instance),
     started: '',
   }));
-  const lose = (name: string) => rmSync(at(name), { recursive: true });
-  return { site, installed, told, at, lose };
+  const remove = (name: string) => rmSync(getPath(name), { recursive: true });
+  return { site, installed, told: messages, at: getPath, lose: remove };
 }
 
 test("recovers all of the operator's files from the hosts, and nothing else", { skip }, async (t) => {
@@ -71,20 +72,20 @@ test("recovers all of the operator's files from the hosts, and nothing else", { 
   const lost = lostOwnFiles(site, [...installed, ...installed, draft]);
   assert.deepEqual(
     lost.toSorted((a, b) => a.name.localeCompare(b.name)),
-    OWN,
+    OPERATOR_FILES,
   );
   writeOwnFiles(site, lost);
-  for (const one of installed) assert.deepEqual(filesOf(site, one), one.files);
+  for (const instance of installed) assert.deepEqual(filesOf(site, instance), instance.files);
   assert.equal(statSync(at('files/crypto-kms/pin')).mode & 0o777, 0o600);
 });
 
 test('ignores file names from a host that point outside the folder', { skip }, async (t) => {
   const { site, installed } = await install(t);
-  const changed = installed.map((one) => ({
-    ...one,
+  const changed = installed.map((instance) => ({
+    ...instance,
     files: {
-      ...one.files,
-      start: String(one.files.start).replace("pillar-changed/10-note'\n", "../../x'\n"),
+      ...instance.files,
+      start: String(instance.files.start).replace("pillar-changed/10-note'\n", "../../x'\n"),
     },
   }));
   assert.notDeepEqual(changed, installed);
@@ -107,18 +108,18 @@ test('apply reports a hook that it removes', { skip }, async (t) => {
 
 test('a file named in a setting must exist, unless deploy writes it', { skip }, async (t) => {
   const { site, installed, lose } = await install(t);
-  const naming = (...paths: string[]) => ({
+  const withReferences = (...paths: string[]) => ({
     ...site,
     description: { ...site.description, settings: { all: { ANY: paths.join(' ') } } },
   });
-  const ofServices = installed.filter(({ part }) => isService(part) && part !== 'hook-runner');
-  const all = ofServices.flatMap(({ part, files }) =>
+  const services = installed.filter(({ part }) => isService(part) && part !== 'hook-runner');
+  const allPaths = services.flatMap(({ part, files }) =>
     Object.keys(files).map((file) => `${configDir(part)}/${file}`),
   );
   requireNamedFiles(site, '');
-  requireNamedFiles(naming(...all, '/etc/colonnade/crypto-kms/pin-$(hostname)'), '');
+  requireNamedFiles(withReferences(...allPaths, '/etc/colonnade/crypto-kms/pin-$(hostname)'), '');
   assert.throws(
-    () => requireNamedFiles(naming('/etc/colonnade/crypto-kms/pun'), ''),
+    () => requireNamedFiles(withReferences('/etc/colonnade/crypto-kms/pun'), ''),
     /files\/crypto-kms\/pun\./u,
   );
   lose('files');

@@ -23,9 +23,9 @@ import { digest, type Files } from '../src/text.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
-const THREE = 'hosts: [a, b, c]\n';
+const THREE_HOSTS = 'hosts: [a, b, c]\n';
 
-async function siteOf(t: TestContext, text: string, ...missing: string[]): Promise<Installation> {
+async function createSite(t: TestContext, text: string, ...missing: string[]): Promise<Installation> {
   const dir = await tempDir('placement');
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
@@ -34,10 +34,14 @@ async function siteOf(t: TestContext, text: string, ...missing: string[]): Promi
   return { ...site, missing: new Map(missing.map((host) => [host, 'timed out'])) };
 }
 
-const installedOf = (site: Installation, service: Service): Installed[] =>
-  instancesOf(site, [service]).map((one) => ({ ...one, files: filesOf(site, one), started: '' }));
+const buildInstalled = (site: Installation, service: Service): Installed[] =>
+  instancesOf(site, [service]).map((instance) => ({
+    ...instance,
+    files: filesOf(site, instance),
+    started: '',
+  }));
 
-const listed = (folders: readonly Folder[]) => folders.map(({ host, file }) => `${host}: ${file}`);
+const formatFolders = (folders: readonly Folder[]) => folders.map(({ host, file }) => `${host}: ${file}`);
 
 test('apply asks before it cuts off a master, abandons an audit log or interrupts a majority', () => {
   const harmless = {
@@ -48,129 +52,154 @@ test('apply asks before it cuts off a master, abandons an audit log or interrupt
     losingKey: [],
     interrupted: [],
   };
-  const ask = (changes: Partial<Plan>) => questionOf({ ...harmless, ...changes } as Plan);
-  assert.equal(ask({}), undefined);
-  assert.match(String(ask({ cutOff: ['east', 'west'] })), /east, west cannot check/u);
-  assert.match(String(ask({ losingKey: ['east'] })), /drop a bridge key that east may still need/u);
-  assert.match(String(ask({ abandonedLogs: ['a'] })), /audit records on a out of searches and backups/u);
-  assert.match(String(ask({ interrupted: ['nats'] })), /restart nats while a host is missing/u);
+  const getPrompt = (changes: Partial<Plan>) => questionOf({ ...harmless, ...changes } as Plan);
+  assert.equal(getPrompt({}), undefined);
+  assert.match(String(getPrompt({ cutOff: ['east', 'west'] })), /east, west cannot check/u);
+  assert.match(String(getPrompt({ losingKey: ['east'] })), /drop a bridge key that east may still need/u);
+  assert.match(
+    String(getPrompt({ abandonedLogs: ['a'] })),
+    /audit records on a out of searches and backups/u,
+  );
+  assert.match(String(getPrompt({ interrupted: ['nats'] })), /restart nats while a host is missing/u);
 });
 
 test('refuses to move a service if all of its new hosts are unreachable', { skip }, async (t) => {
-  const installed = installedOf(await siteOf(t, THREE), 'hook-runner');
+  const installed = buildInstalled(await createSite(t, THREE_HOSTS), 'hook-runner');
   const moveTo = async (hosts: string) =>
-    requireSuccessors(await siteOf(t, `${THREE}instances: {hook-runner: [${hosts}]}`, 'c'), installed);
+    requireSuccessors(
+      await createSite(t, `${THREE_HOSTS}instances: {hook-runner: [${hosts}]}`, 'c'),
+      installed,
+    );
   await assert.rejects(moveTo('c'), /hook-runner would stop on a and could not start on c/u);
   await moveTo('b, c');
 });
 
 test('an audit log can move, but not change its role', { skip }, async (t) => {
-  const installed = installedOf(await siteOf(t, THREE), 'audit-sink');
+  const installed = buildInstalled(await createSite(t, THREE_HOSTS), 'audit-sink');
   const moveTo = async (hosts: string) =>
-    checkAuditRoles(await siteOf(t, `${THREE}instances: {audit-sink: [${hosts}]}`), installed);
+    checkAuditRoles(await createSite(t, `${THREE_HOSTS}instances: {audit-sink: [${hosts}]}`), installed);
   await assert.rejects(moveTo('c, a'), /a writes the first audit log/u);
   await assert.rejects(moveTo('b, c'), /b writes the copy/u);
   await moveTo('c, b');
 });
 
 test('a backup warns about each folder that it lacks', async (t) => {
-  const gapsWithout = async (...missing: string[]) => {
-    const site = await siteOf(t, THREE, ...missing);
+  const listGapsWithout = async (...missing: string[]) => {
+    const site = await createSite(t, THREE_HOSTS, ...missing);
     return describeGaps(site, foldersToSave(site)).map((gap) => /lacks ([^.,]+)/u.exec(gap)?.[1]);
   };
-  assert.deepEqual(await gapsWithout('a'), ['the first audit log', "hook-runner's folder"]);
-  assert.deepEqual(await gapsWithout('b'), ['the copy of the audit log']);
-  assert.deepEqual(await gapsWithout('c'), []);
+  assert.deepEqual(await listGapsWithout('a'), ['the first audit log', "hook-runner's folder"]);
+  assert.deepEqual(await listGapsWithout('b'), ['the copy of the audit log']);
+  assert.deepEqual(await listGapsWithout('c'), []);
 });
 
 test("the leader's folder is restored to the first runner, and a lone copy of the audit log is kept", async (t) => {
-  const text = `${THREE}instances: {hook-runner: 3}`;
-  const saved = foldersToSave(await siteOf(t, text, 'a'), 'c');
-  assert.deepEqual(listed(saved), ['b: audit-sink-copy.tar.gz', 'c: hook-runner.tar.gz']);
+  const text = `${THREE_HOSTS}instances: {hook-runner: 3}`;
+  const saved = foldersToSave(await createSite(t, text, 'a'), 'c');
+  assert.deepEqual(formatFolders(saved), ['b: audit-sink-copy.tar.gz', 'c: hook-runner.tar.gz']);
   const backup = { files: Object.fromEntries(saved.map(({ file }) => [file, {}])) } as Manifest;
-  assert.deepEqual(listed(foldersToRestore(await siteOf(t, text), backup)), [
+  assert.deepEqual(formatFolders(foldersToRestore(await createSite(t, text), backup)), [
     'b: audit-sink-copy.tar.gz',
     'a: hook-runner.tar.gz',
   ]);
-  const [log] = foldersToRestore(await siteOf(t, 'hosts: [d]'), backup);
+  const [log] = foldersToRestore(await createSite(t, 'hosts: [d]'), backup);
   assert.match(String(log?.unpack), /audit-sink\/earlier$/u);
 });
 
 test('the error for too many instances names the number of hosts', async (t) => {
   await assert.rejects(
-    siteOf(t, `${THREE}instances: {hook-runner: 4}`),
+    createSite(t, `${THREE_HOSTS}instances: {hook-runner: 4}`),
     /4 instances need 4 hosts, .* lists 3/u,
   );
-  await assert.rejects(siteOf(t, `${THREE}instances: {hook-runner: [a, a]}`), /a would run it twice/u);
-  await assert.rejects(siteOf(t, `${THREE}instances: {pillar-merger: 101}`), /at most 100 instances/u);
+  await assert.rejects(
+    createSite(t, `${THREE_HOSTS}instances: {hook-runner: [a, a]}`),
+    /a would run it twice/u,
+  );
+  await assert.rejects(
+    createSite(t, `${THREE_HOSTS}instances: {pillar-merger: 101}`),
+    /at most 100 instances/u,
+  );
 });
 
 test('warns about a placement that gives up failover or generations, or has more mergers than cores', {
   skip,
 }, async (t) => {
-  const installed = installedOf(await siteOf(t, `${THREE}instances: {hook-runner: 2}`), 'hook-runner');
-  const risksOf = async (instances: string) =>
+  const installed = buildInstalled(
+    await createSite(t, `${THREE_HOSTS}instances: {hook-runner: 2}`),
+    'hook-runner',
+  );
+  const listRisks = async (instances: string) =>
     listPlacementRisks(
-      await siteOf(t, `${THREE}instances: {${instances}}`),
+      await createSite(t, `${THREE_HOSTS}instances: {${instances}}`),
       installed,
       new Map([['a', 2]]),
     ).join('\n');
-  assert.equal(await risksOf('hook-runner: [b, c], pillar-merger: 4'), '');
-  assert.match(await risksOf('hook-runner: [c]'), /loses its generations.*\nno standby/u);
-  assert.match(await risksOf('hook-runner: 2, pillar-merger: [a, a]'), /^pillar-merger runs only on a,.*$/u);
-  assert.match(await risksOf('hook-runner: 2, pillar-merger: 100'), /^a has more mergers \(34\) than cores/u);
-  assert.deepEqual(listPlacementRisks(await siteOf(t, 'hosts: [a]'), [], new Map()), []);
+  assert.equal(await listRisks('hook-runner: [b, c], pillar-merger: 4'), '');
+  assert.match(await listRisks('hook-runner: [c]'), /loses its generations.*\nno standby/u);
+  assert.match(
+    await listRisks('hook-runner: 2, pillar-merger: [a, a]'),
+    /^pillar-merger runs only on a,.*$/u,
+  );
+  assert.match(
+    await listRisks('hook-runner: 2, pillar-merger: 100'),
+    /^a has more mergers \(34\) than cores/u,
+  );
+  assert.deepEqual(listPlacementRisks(await createSite(t, 'hosts: [a]'), [], new Map()), []);
 });
 
 test('apply prints the address of a host that is up, unless "url" is set', async (t) => {
-  assert.equal(reachableUrlOf(await siteOf(t, THREE, 'a')), 'https://b:8443');
-  assert.equal(reachableUrlOf(await siteOf(t, `${THREE}url: https://api`, 'a')), 'https://api');
+  assert.equal(reachableUrlOf(await createSite(t, THREE_HOSTS, 'a')), 'https://b:8443');
+  assert.equal(reachableUrlOf(await createSite(t, `${THREE_HOSTS}url: https://api`, 'a')), 'https://api');
 });
 
 test('doctor tells a runner that missed an apply from one that was changed by hand', { skip }, async (t) => {
-  const site = await siteOf(t, `${THREE}instances: {hook-runner: 2}`);
-  const earlier = installedOf(site, 'hook-runner');
+  const site = await createSite(t, `${THREE_HOSTS}instances: {hook-runner: 2}`);
+  const previous = buildInstalled(site, 'hook-runner');
   mkdirSync(path.join(site.dir, 'hooks.d/pillar-changed'), { recursive: true });
   writeFileSync(path.join(site.dir, 'hooks.d/pillar-changed/10-note'), '#!/bin/sh\n', { mode: 0o755 });
-  const current = installedOf(site, 'hook-runner');
-  assert.match(adviseOnHooks(site, [...earlier.slice(0, 1), ...current.slice(1)]), /deployed to a: run/u);
+  const current = buildInstalled(site, 'hook-runner');
+  assert.match(adviseOnHooks(site, [...previous.slice(0, 1), ...current.slice(1)]), /deployed to a: run/u);
   assert.match(adviseOnHooks(site, current), /delete the others/u);
 });
 
 test('a Sentinel keeps running if only its permissions changed', { skip }, async (t) => {
-  const site = await siteOf(t, THREE);
+  const site = await createSite(t, THREE_HOSTS);
   const sentinel = { part: 'sentinel', host: 'a' } as const;
   const { files, units } = wantedOf(site, sentinel, { folder: '/' });
-  const reloadsAfter = (changed: Files) => {
-    const earlier = { ...files, ...changed };
-    return wantedOf(site, sentinel, { folder: '/' }, { files: earlier, started: digest([earlier, units]) })
-      .reloads;
+  const canReloadAfter = (changed: Files) => {
+    const previousFiles = { ...files, ...changed };
+    return wantedOf(
+      site,
+      sentinel,
+      { folder: '/' },
+      { files: previousFiles, started: digest([previousFiles, units]) },
+    ).reloads;
   };
-  const fewerRights = { 'users.acl': String(files['users.acl']).replace(' +sentinel|replicas', '') };
-  assert.notEqual(fewerRights['users.acl'], files['users.acl']);
-  assert.equal(reloadsAfter(fewerRights), true);
-  assert.equal(reloadsAfter({ ...fewerRights, 'sentinel.conf': 'older' }), false);
+  const fewerPermissions = { 'users.acl': String(files['users.acl']).replace(' +sentinel|replicas', '') };
+  assert.notEqual(fewerPermissions['users.acl'], files['users.acl']);
+  assert.equal(canReloadAfter(fewerPermissions), true);
+  assert.equal(canReloadAfter({ ...fewerPermissions, 'sentinel.conf': 'older' }), false);
 });
 
 test('events get their own processes on any host, which share the files of pillar-api', {
   skip,
 }, async (t) => {
-  const site = await siteOf(
+  const site = await createSite(
     t,
-    `${THREE}ports: {pillar-api: 9000}\ninstances: {pillar-api: [a], events: [a, b, b]}`,
+    `${THREE_HOSTS}ports: {pillar-api: 9000}\ninstances: {pillar-api: [a], events: [a, b, b]}`,
   );
-  const all = instancesOf(site, ['pillar-api']);
+  const instances = instancesOf(site, ['pillar-api']);
   assert.deepEqual(
-    all.map((one) => `${one.host} ${nameOf(one)}`),
+    instances.map((instance) => `${instance.host} ${nameOf(instance)}`),
     ['a pillar-api', 'a pillar-api-events-1', 'b pillar-api-events-1', 'b pillar-api-events-2'],
   );
   assert.ok(partsOn(site, 'b').includes('pillar-api'));
-  const { files, units } = wantedOf(site, all[3] ?? assert.fail(), { folder: '/opt' });
+  const { files, units } = wantedOf(site, instances[3] ?? assert.fail(), { folder: '/opt' });
   assert.match(Object.values(units).join(), /Environment=API_ROLE=events\nEnvironment=HTTP_PORT=9200\n/u);
   assert.match(String(files.start), /\{HTTP_PORT:-9000\}.*\{API_ROLE:-api\}/su);
   assert.match(scrapeFile(site), /__param_events: "2"\s+instance: "?b\/pillar-api-events-2/u);
   await assert.rejects(
-    siteOf(t, `${THREE}ports: {redis: 8180}\ninstances: {events: 1}`),
+    createSite(t, `${THREE_HOSTS}ports: {redis: 8180}\ninstances: {events: 1}`),
     /instances.events: pillar-api-events-1 would use port 8180, which belongs to redis/u,
   );
 });
@@ -178,17 +207,17 @@ test('events get their own processes on any host, which share the files of pilla
 test('in Kubernetes, events get a Deployment that reaches the servers and that a backup can pause', {
   skip,
 }, async (t) => {
-  const site = await siteOf(
+  const site = await createSite(
     t,
     '{kubernetes: c, image: i, url: "https://c.example", exchange: true, instances: {events: 3}}',
   );
-  const all = manifestsOf(site).flatMap(([, group]) => group);
-  const textOf = (kind: string, name = 'pillar-api-events') =>
-    JSON.stringify(all.find((one) => one.kind === kind && one.metadata.name === name));
-  assert.match(textOf('Deployment'), /"API_ROLE","value":"events".*"secretName":"pillar-api"/u);
-  assert.match(textOf('HorizontalPodAutoscaler'), /"minReplicas":3/u);
+  const manifests = manifestsOf(site).flatMap(([, group]) => group);
+  const stringifyManifest = (kind: string, name = 'pillar-api-events') =>
+    JSON.stringify(manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name));
+  assert.match(stringifyManifest('Deployment'), /"API_ROLE","value":"events".*"secretName":"pillar-api"/u);
+  assert.match(stringifyManifest('HorizontalPodAutoscaler'), /"minReplicas":3/u);
   for (const server of ['nats', 'exchange', 'mongodb'])
-    assert.match(textOf('NetworkPolicy', server), /pillar-api-events/u);
-  assert.match(textOf('Role', 'backup'), /pillar-api-events/u);
-  assert.match(textOf('StatefulSet', 'nats'), /"storage":"20Gi"/u);
+    assert.match(stringifyManifest('NetworkPolicy', server), /pillar-api-events/u);
+  assert.match(stringifyManifest('Role', 'backup'), /pillar-api-events/u);
+  assert.match(stringifyManifest('StatefulSet', 'nats'), /"storage":"20Gi"/u);
 });

@@ -21,48 +21,50 @@ const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const;
 /** Imitates a pillar-api. It serves the real `/healthz`, and answers everything else with its name. */
 function createApi(name: string) {
   const health = createHealth();
-  const alive = opsRoutes(health, createMetrics('pillar-api')).find((route) => route.path === '/healthz');
+  const livenessRoute = opsRoutes(health, createMetrics('pillar-api')).find(
+    (route) => route.path === '/healthz',
+  );
   const listener: http.RequestListener = async ({ url }, response) =>
-    response.end(url?.startsWith('/healthz') ? (await alive?.answer())?.body : name);
+    response.end(url?.startsWith('/healthz') ? (await livenessRoute?.answer())?.body : name);
   return { listener, setFault: (fault?: string) => health.setFitness({ fault, standsDown: false }) };
 }
 
 async function openSite(
-  owned: AsyncDisposableStack,
+  stack: AsyncDisposableStack,
   signal: AbortSignal,
-  more: object = {},
+  overrides: object = {},
 ): Promise<Installation> {
-  const dir = owned.use(await tempDir('proxy')).path;
+  const dir = stack.use(await tempDir('proxy')).path;
   const file = path.join(dir, 'colonnade.yaml');
-  await writeFile(file, JSON.stringify({ hosts: HOSTS, ...more }));
-  const usual = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
+  await writeFile(file, JSON.stringify({ hosts: HOSTS, ...overrides }));
+  const defaultSite = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
   const ports = { proxy: await freePort(), proxyPeers: await freePort(), 'pillar-api': await freePort() };
-  return { ...usual, ports: { ...usual.ports, ...ports } };
+  return { ...defaultSite, ports: { ...defaultSite.ports, ...ports } };
 }
 
 /**
- * @param moves free ports to use instead of those of the local processes
+ * @param portMap free ports to use instead of those of the local processes
  * @returns the folder of its files
  */
 async function startProxy(
-  owned: AsyncDisposableStack,
+  stack: AsyncDisposableStack,
   site: Installation,
   host: string,
-  moves = new Map<number, number>(),
+  portMap = new Map<number, number>(),
 ): Promise<string> {
-  const dir = owned.use(await tempDir('proxy')).path;
+  const dir = stack.use(await tempDir('proxy')).path;
   for (const [name, content] of Object.entries(proxyFiles(site, host))) {
-    const moved = String(content)
+    const rewritten = String(content)
       .replaceAll(configDir('proxy'), dir)
-      .replaceAll(/(?<=127\.0\.0\.1:)\d+$/gmu, (port) => String(moves.get(Number(port)) ?? port))
+      .replaceAll(/(?<=127\.0\.0\.1:)\d+$/gmu, (port) => String(portMap.get(Number(port)) ?? port))
       // Since 3.3, HAProxy does this by default.
       .replaceAll('default-server ', 'default-server sni req.hdr(host),field(1,:) ')
       .replaceAll('bind :', `bind ${host}:`);
-    await writeFile(path.join(dir, name), moved);
+    await writeFile(path.join(dir, name), rewritten);
   }
   const args = ['-db', '-f', path.join(dir, 'haproxy.cfg')];
   const proxy = await startChild({ command: 'haproxy', args, logFile: path.join(dir, 'haproxy.log') });
-  owned.defer(async () => {
+  stack.defer(async () => {
     proxy.signal('SIGKILL');
     await proxy.exited;
   });
@@ -72,20 +74,20 @@ async function startProxy(
 test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains if there is none', {
   skip: skipWithoutProxy(),
 }, async (t) => {
-  await using owned = new AsyncDisposableStack();
-  const site = await openSite(owned, t.signal);
+  await using stack = new AsyncDisposableStack();
+  const site = await openSite(stack, t.signal);
   const { ports } = site;
-  const dir = await startProxy(owned, site, HOSTS[0]);
+  const dir = await startProxy(stack, site, HOSTS[0]);
   const [local, peer] = [createApi('local'), createApi('peer')];
   const pem = await readFile(path.join(dir, 'tls.pem'));
-  const apis = owned.use(new AsyncDisposableStack());
+  const apis = stack.use(new AsyncDisposableStack());
   for (const server of [
     http.createServer(local.listener).listen(ports['pillar-api'], HOSTS[0]),
     https.createServer({ key: pem, cert: pem }, peer.listener).listen(ports.proxyPeers, HOSTS[1]),
   ])
     apis.use(server);
   const ca = await readFile(site.secrets.path('ca.crt'));
-  const ask = async () => {
+  const fetchBody = async () => {
     const request = https.get(`https://${HOSTS[0]}:${ports.proxy}/`, {
       ca,
       agent: false,
@@ -94,21 +96,23 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
     });
     return await text((await once(request, 'response'))[0]);
   };
-  const untilAnsweredBy = (name: string) =>
-    waitFor(`an answer from ${name}`, async () => assert.equal(await ask(), name) ?? true, { everyMs: 250 });
+  const waitForBackend = (name: string) =>
+    waitFor(`an answer from ${name}`, async () => assert.equal(await fetchBody(), name) ?? true, {
+      everyMs: 250,
+    });
 
-  await untilAnsweredBy('local');
+  await waitForBackend('local');
   local.setFault('store: no answer');
-  await untilAnsweredBy('peer');
+  await waitForBackend('peer');
   peer.setFault('store: no answer');
-  await untilAnsweredBy('local');
+  await waitForBackend('local');
   peer.setFault();
-  await untilAnsweredBy('peer');
+  await waitForBackend('peer');
   local.setFault();
-  await untilAnsweredBy('local');
+  await waitForBackend('local');
 
   await apis.disposeAsync();
-  const problem = await waitFor('an error', async () => JSON.parse(await ask()), { everyMs: 250 });
+  const problem = await waitFor('an error', async () => JSON.parse(await fetchBody()), { everyMs: 250 });
   assert.deepEqual([problem.code, problem.status], ['unavailable', 503]);
   assert.match(problem.detail, /backup/u);
   assert.match(problem.instance, /^urn:uuid:[\da-f-]{36}$/u);
@@ -117,25 +121,25 @@ test('the proxy avoids an unfit pillar-api, unless all are unfit, and explains i
 test('events go to their own processes on any host, and to pillar-api if those are down', {
   skip: skipWithoutProxy(),
 }, async (t) => {
-  await using owned = new AsyncDisposableStack();
-  const site = await openSite(owned, t.signal, { instances: { events: [HOSTS[1], HOSTS[1]] } });
+  await using stack = new AsyncDisposableStack();
+  const site = await openSite(stack, t.signal, { instances: { events: [HOSTS[1], HOSTS[1]] } });
   const names = ['api', 'first', 'second'];
   const apis = names.map(createApi);
-  const moves = new Map<number, number>();
+  const portMap = new Map<number, number>();
   const polls: http.ServerResponse[] = [];
   for (const [index, { listener }] of apis.entries()) {
     const port = await freePort();
-    moves.set(site.ports['pillar-api'] + 100 * index, port);
+    portMap.set(site.ports['pillar-api'] + 100 * index, port);
     const server = http.createServer((request, response) =>
       request.url === '/events/next' ? polls.push(response) : listener(request, response),
     );
-    owned.use(server.listen(port, HOSTS[0]));
+    stack.use(server.listen(port, HOSTS[0]));
   }
-  for (const host of HOSTS.slice(0, 2)) await startProxy(owned, site, host, moves);
+  for (const host of HOSTS.slice(0, 2)) await startProxy(stack, site, host, portMap);
   const ca = await readFile(site.secrets.path('ca.crt'));
   const send = (method: string, route: string, host: string = HOSTS[0]) =>
     https.request(`https://${host}:${site.ports.proxy}${route}`, { method, ca, agent: false }).end();
-  const untilAnsweredBy = (name: string, ...request: Parameters<typeof send>) =>
+  const waitForBackend = (name: string, ...request: Parameters<typeof send>) =>
     waitFor(
       `an answer from ${name}`,
       async () => assert.equal(await text((await once(send(...request), 'response'))[0]), name) ?? true,
@@ -148,13 +152,13 @@ test('events go to their own processes on any host, and to pillar-api if those a
     await waitFor('the hang-up to be passed on', () => poll.destroyed);
   };
 
-  await untilAnsweredBy('first', 'POST', '/events');
-  await untilAnsweredBy('second', 'POST', '/events/ack');
-  await untilAnsweredBy('api', 'GET', '/events');
+  await waitForBackend('first', 'POST', '/events');
+  await waitForBackend('second', 'POST', '/events/ack');
+  await waitForBackend('api', 'GET', '/events');
   await hangUp();
   for (const api of apis.slice(1)) api.setFault('store: no answer');
-  await untilAnsweredBy('api', 'POST', '/events');
-  await untilAnsweredBy('second', 'GET', '/metrics?events=2', HOSTS[1]);
+  await waitForBackend('api', 'POST', '/events');
+  await waitForBackend('second', 'GET', '/metrics?events=2', HOSTS[1]);
   assert.equal(await probeService(site, { part: 'pillar-api', host: HOSTS[1], copy: 1 }), 'ready');
   await hangUp();
 });

@@ -19,38 +19,38 @@ import { createPod, type LocalPod, openLocalSite } from './local-pods.ts';
 const GATEWAY = '127.0.0.9';
 
 describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
-  const owned = new AsyncDisposableStack();
+  const stack = new AsyncDisposableStack();
   const pods = { redis: [] as LocalPod[], sentinel: [] as LocalPod[] };
   let site: Installation;
 
-  const trust = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE });
+  const getTlsOptions = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE });
   const mountUsers = ({ root }: LocalPod) =>
     writeFile(`${root}/secret/0.users.acl`, `${redisUsers(site).join('\n')}\n`);
 
-  async function call(host: string, command: string, ...words: string[]): Promise<string[]> {
+  async function call(host: string, command: string, ...args: string[]): Promise<string[]> {
     const login = { username: 'colonnade-admin', password: site.secrets.get('redis-admin') };
     const redis = new Redis(site.ports.redis, host, {
       ...login,
-      tls: trust(),
+      tls: getTlsOptions(),
       protocol: 2,
       retryStrategy: () => null,
     });
     // The command fails too.
     redis.on('error', () => {});
-    return (await redis.call(command, ...words).finally(() => redis.disconnect())) as string[];
+    return (await redis.call(command, ...args).finally(() => redis.disconnect())) as string[];
   }
 
-  async function behindGateway(): Promise<LocalPod | undefined> {
+  async function findGatewayBackend(): Promise<LocalPod | undefined> {
     const [, bound] = await call(GATEWAY, 'CONFIG', 'GET', 'bind');
     return pods.redis.find(({ address }) => address === bound);
   }
 
-  async function untilSettled(): Promise<LocalPod> {
+  async function waitUntilSettled(): Promise<LocalPod> {
     for (const pod of [...pods.redis, ...pods.sentinel]) await pod.untilReady();
     return await waitFor(
       'the gateway to reach the primary',
       async () => {
-        const pod = await behindGateway();
+        const pod = await findGatewayBackend();
         const [role, , replicas] = await call(String(pod?.address), 'ROLE');
         return role === 'master' && replicas?.length === 2 ? pod : undefined;
       },
@@ -71,7 +71,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
 
   before(async () => {
     const outside = { bridge: { address: GATEWAY, allow: ['127.0.0.1/32'] } };
-    site = await openLocalSite(owned, { outside, images: { redis: 'redis:7.0' } }, [
+    site = await openLocalSite(stack, { outside, images: { redis: 'redis:7.0' } }, [
       'redis',
       'sentinel',
       'proxy',
@@ -79,22 +79,22 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     const PATH = await findPrograms();
     for (const part of ['redis', 'sentinel'] as const) {
       for (const [index, host] of hostsOf(site, part).entries()) {
-        const pod = await createPod(owned, part, index, filesOf(site, { part, host }), { PATH });
+        const pod = await createPod(stack, part, index, filesOf(site, { part, host }), { PATH });
         for (const file of ['secret/owner', 'state/.owner']) await writeFile(`${pod.root}/${file}`, 'ours\n');
         await mountUsers(pod);
         await pod.start();
         pods[part].push(pod);
       }
     }
-    await (await createPod(owned, 'gateway', 8, gatewayFiles(site))).start();
+    await (await createPod(stack, 'gateway', 8, gatewayFiles(site))).start();
   });
-  after(() => owned.disposeAsync());
+  after(() => stack.disposeAsync());
 
   test('only the allowed ranges get through, and no probe causes a TLS error', async () => {
-    await untilSettled();
-    const place = { host: GATEWAY, port: site.ports.redis };
-    const socket = net.connect({ ...place, localAddress: '127.0.0.8' });
-    await assert.rejects(once(tls.connect({ socket, ...trust() }), 'secureConnect'));
+    await waitUntilSettled();
+    const address = { host: GATEWAY, port: site.ports.redis };
+    const socket = net.connect({ ...address, localAddress: '127.0.0.8' });
+    await assert.rejects(once(tls.connect({ socket, ...getTlsOptions() }), 'secureConnect'));
     // Redis's log is left out, because on a slow machine the gateway gives up on some handshakes.
     for (const pod of pods.sentinel) {
       const { length } = await pod.log();
@@ -104,7 +104,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   });
 
   test('users come and go without a restart, unless they belong to another installation', async () => {
-    const pod = await untilSettled();
+    const pod = await waitUntilSettled();
     const hasUser = async (owner: string) => {
       await writeFile(`${pod.root}/secret/owner`, owner);
       await mountUsers(pod);
@@ -122,32 +122,33 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   });
 
   test('a primary hands over before it stops, and returns as a replica even without its volume', async () => {
-    const old = await untilSettled();
-    await call(old.address, 'SET', BRIDGE_ALIVE_KEY, 'merger');
-    await waitFor('the handover', () => old.run('stop'), { limitMs: 120_000 });
+    const previousPrimary = await waitUntilSettled();
+    await call(previousPrimary.address, 'SET', BRIDGE_ALIVE_KEY, 'merger');
+    await waitFor('the handover', () => previousPrimary.run('stop'), { limitMs: 120_000 });
     const roles = await Promise.all(
-      pods.redis.filter((pod) => pod !== old).map((pod) => call(pod.address, 'ROLE')),
+      pods.redis.filter((pod) => pod !== previousPrimary).map((pod) => call(pod.address, 'ROLE')),
     );
     assert.ok(roles.some(([role]) => role === 'master'));
-    await old.end('SIGTERM');
-    await assert.rejects(old.run('alive'));
-    assert.notEqual(await waitFor('the gateway', behindGateway), old);
-    await rm(`${old.root}/state/redis/redis.conf`);
-    await old.start();
-    assert.equal((await waitFor('Redis', () => call(old.address, 'ROLE')))[0], 'slave');
+    await previousPrimary.end('SIGTERM');
+    await assert.rejects(previousPrimary.run('alive'));
+    assert.notEqual(await waitFor('the gateway', findGatewayBackend), previousPrimary);
+    await rm(`${previousPrimary.root}/state/redis/redis.conf`);
+    await previousPrimary.start();
+    assert.equal((await waitFor('Redis', () => call(previousPrimary.address, 'ROLE')))[0], 'slave');
   });
 
   test('a killed primary that restarts at once does not erase its replicas', async (t) => {
-    const old = await untilSettled();
-    await old.end('SIGKILL');
-    await old.start();
-    const { address } = await untilSettled();
-    if ((await old.log()).includes('promoted no other')) return t.diagnostic('the election took too long');
+    const previousPrimary = await waitUntilSettled();
+    await previousPrimary.end('SIGKILL');
+    await previousPrimary.start();
+    const { address } = await waitUntilSettled();
+    if ((await previousPrimary.log()).includes('promoted no other'))
+      return t.diagnostic('the election took too long');
     assert.equal(await call(address, 'GET', BRIDGE_ALIVE_KEY), 'merger');
   });
 
   test('no pod is ready without a primary, and all recover from a cold start', async () => {
-    const primary = await untilSettled();
+    const primary = await waitUntilSettled();
     const replicas = pods.redis.filter((pod) => pod !== primary);
     for (const pod of [...replicas, primary]) await pod.end('SIGKILL');
     for (const { run } of pods.sentinel)
@@ -161,14 +162,14 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
       await assert.rejects(pod.run('ready'), /neither the primary nor in sync/u);
     }
     for (const pod of [primary, ...pods.sentinel]) await pod.start();
-    await untilSettled();
+    await waitUntilSettled();
   });
 });
 
 for (const size of ['small', 'standard']) {
   test(`an image without redis-cli passes its probes, and restarts for new users (${size})`, async () => {
-    await using owned = new AsyncDisposableStack();
-    const site = await openLocalSite(owned, { size, images: { redis: 'redis:7.0' } }, ['redis', 'sentinel']);
+    await using stack = new AsyncDisposableStack();
+    const site = await openLocalSite(stack, { size, images: { redis: 'redis:7.0' } }, ['redis', 'sentinel']);
     const PATH = path.join(site.dir, 'bin');
     await mkdir(PATH);
     for (const name of await readdir('/usr/bin'))
@@ -176,7 +177,7 @@ for (const size of ['small', 'standard']) {
     const server = (await findForTests('redis')).path;
     await writeFile(`${PATH}/redis-server`, `#!/bin/sh\nexec '${server}' "$@"\n`, { mode: 0o755 });
     const create = (part: 'redis' | 'sentinel') =>
-      createPod(owned, part, 0, filesOf(site, { part, host: String(hostsOf(site, part)[0]) }), {
+      createPod(stack, part, 0, filesOf(site, { part, host: String(hostsOf(site, part)[0]) }), {
         PATH,
         FILES_DIGEST: 'ours',
       });

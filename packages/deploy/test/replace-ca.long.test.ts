@@ -35,7 +35,7 @@ async function install(t: TestContext) {
   return { site, deploy };
 }
 
-async function shakeHands(files: Files, name: string, client: tls.ConnectionOptions): Promise<void> {
+async function performHandshake(files: Files, name: string, client: tls.ConnectionOptions): Promise<void> {
   const pair = { cert: files[`${name}.crt`], key: files[`${name}.key`] };
   await using server = tls.createServer(pair, (socket) => socket.end());
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -46,7 +46,7 @@ async function shakeHands(files: Files, name: string, client: tls.ConnectionOpti
 test('a master can verify Redis after every step, and the old CA is gone at the end', { skip }, async (t) => {
   const { site, deploy } = await install(t);
   const connect = (redis: Files, ca: string | undefined) =>
-    shakeHands(redis, 'tls', { ca, servername: BRIDGE });
+    performHandshake(redis, 'tls', { ca, servername: BRIDGE });
   const old = deploy('redis');
   site.secrets.put('masters/east/users.acl', 'user master-east');
 
@@ -79,8 +79,8 @@ test('servers one step apart trust each other, and health sees the old CA until 
   const watched: number[] = [];
   for (const renewed of ['routes-ca.key', 'routes-ca.crt', 'routes-ca.crt']) {
     const after = deploy('nats', renewed);
-    await shakeHands(before, 'route', { ca: after['routes-ca.crt'], servername: host });
-    await shakeHands(after, 'route', { ca: before['routes-ca.crt'], servername: host });
+    await performHandshake(before, 'route', { ca: after['routes-ca.crt'], servername: host });
+    await performHandshake(after, 'route', { ca: before['routes-ca.crt'], servername: host });
     assert.equal(after['tls.crt'], before['tls.crt']);
     watched.push(listUnseenCertificates(site).filter(({ name }) => name === 'routes-ca').length);
     before = after;

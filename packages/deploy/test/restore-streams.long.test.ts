@@ -26,14 +26,14 @@ test('a restore names every stream that is in the way before it restores the fir
   } as unknown as Installation;
   await withNats(site, 'backup', async (nats) => {
     const { streams } = await jetstreamManager(nats);
-    const taken = ['AUDIT_DEAD', 'EVENTS'];
-    for (const name of ['AUDIT', ...taken]) await streams.add({ name });
+    const existingStreams = ['AUDIT_DEAD', 'EVENTS'];
+    for (const name of ['AUDIT', ...existingStreams]) await streams.add({ name });
     await saveStreams(site, dir.path);
     await streams.delete('AUDIT');
     await assert.rejects(loadStreams(site, dir.path, true), /already has AUDIT_DEAD, EVENTS/u);
-    assert.deepEqual(await Array.fromAsync(streams.names()), taken);
-    for (const name of taken) await streams.delete(name);
+    assert.deepEqual(await Array.fromAsync(streams.names()), existingStreams);
+    for (const name of existingStreams) await streams.delete(name);
     await loadStreams(site, dir.path, true);
-    assert.deepEqual(await Array.fromAsync(streams.names()), ['AUDIT', ...taken]);
+    assert.deepEqual(await Array.fromAsync(streams.names()), ['AUDIT', ...existingStreams]);
   });
 });

@@ -19,7 +19,7 @@ const skip = skipWithoutPrograms('openssl');
 async function rollOutUnreachableNats(
   t: TestContext,
   freeKib: Record<string, number>,
-  said: string[],
+  messages: string[],
 ): Promise<void> {
   await using dir = await tempDir('roll-out');
   await using firewall = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
@@ -34,11 +34,16 @@ case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; es
   const file = path.join(dir.path, 'colonnade.yaml');
   await writeFile(file, `hosts: [127.0.0.1]\nports: { nats: ${(firewall.address() as AddressInfo).port} }`);
   const stop = new AbortController();
-  const say = (line: string) => {
-    said.push(line);
+  const print = (line: string) => {
+    messages.push(line);
     stop.abort();
   };
-  const site = openInstallation(file, { say, signal: stop.signal, version: '0.0.0', createSecrets: true });
+  const site = openInstallation(file, {
+    say: print,
+    signal: stop.signal,
+    version: '0.0.0',
+    createSecrets: true,
+  });
   const servers = Object.keys(freeKib).map((host): Instance => ({ part: 'nats', host }));
   const release = { folder: '/opt/colonnade/test' };
   const installed = servers.map((nats) => {
@@ -52,18 +57,18 @@ case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; es
 test('an unchanged NATS server is not restarted just because this machine cannot connect to it', {
   skip,
 }, async (t) => {
-  const said: string[] = [];
-  await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 2 ** 20 }, said), { name: 'AbortError' });
-  assert.deepEqual(said, ['127.0.0.1: starting or waiting for nats']);
+  const messages: string[] = [];
+  await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 2 ** 20 }, messages), { name: 'AbortError' });
+  assert.deepEqual(messages, ['127.0.0.1: starting or waiting for nats']);
 });
 
 test('a server whose disk is full is neither restarted nor waited for, but the others are started', {
   skip,
 }, async (t) => {
-  const said: string[] = [];
-  await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 0, localhost: 2 ** 20 }, said), {
+  const messages: string[] = [];
+  await assert.rejects(rollOutUnreachableNats(t, { '127.0.0.1': 0, localhost: 2 ** 20 }, messages), {
     code: 'unavailable',
     message: /^nats on 127\.0\.0\.1 does not work, and the disk of \S+nats is full/u,
   });
-  assert.deepEqual(said, ['localhost: starting or waiting for nats']);
+  assert.deepEqual(messages, ['localhost: starting or waiting for nats']);
 });

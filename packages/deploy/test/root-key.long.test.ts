@@ -43,23 +43,23 @@ const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
 async function prepare(t: TestContext) {
   const temp = await tempDir('root-key');
   t.after(() => temp[Symbol.asyncDispose]());
-  const at = (name: string) => path.join(temp.path, name);
-  const recovery = [await makeRecoveryKey(at('recovery'))];
+  const getPath = (name: string) => path.join(temp.path, name);
+  const recovery = [await makeRecoveryKey(getPath('recovery'))];
   const commands = { recovery, wrap: CIPHER, unwrap: `${CIPHER} -d` };
   const open = (description: object, recoveryKey?: string) => {
-    writeFileSync(at('colonnade.yaml'), stringify(description));
-    return openInstallation(at('colonnade.yaml'), {
+    writeFileSync(getPath('colonnade.yaml'), stringify(description));
+    return openInstallation(getPath('colonnade.yaml'), {
       version: '1',
       signal: t.signal,
       say() {},
       createSecrets: true,
-      recoveryKey: recoveryKey && at(recoveryKey),
+      recoveryKey: recoveryKey && getPath(recoveryKey),
     });
   };
   const openProtected = (recoveryKey?: string, changes: object = {}) =>
     open({ ...SYSTEMD, root_key: { ...commands, ...changes } }, recoveryKey);
   const sh = (script: string) => shIn(temp.path, script);
-  return { at, recovery, commands, open, openProtected, sh };
+  return { at: getPath, recovery, commands, open, openProtected, sh };
 }
 
 function protect(site: Installation): void {
@@ -67,7 +67,7 @@ function protect(site: Installation): void {
   protectRootKeys(site);
 }
 
-function heldBy(site: Installation) {
+function listKmsCredentials(site: Installation) {
   const files = serviceFiles(site, 'crypto-kms', 'a');
   return heldCredentials(site, [{ part: 'crypto-kms', host: 'a', files, started: '' }]);
 }
@@ -79,19 +79,19 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       const plain = open(description);
       writeFiles(plain, at('out'));
       const key = plain.secrets.rootKey();
-      const copies = () => sh(`grep -rlF -e ${key} -e ${btoa(key)} . || [ $? = 1 ]`);
-      const described = { ...description, root_key: commands };
-      assert.throws(() => writeFiles(open(described), at('out')), /add --recovery-key FILE/u);
-      writeFiles(open(described, 'recovery'), at('out'));
-      assert.equal(await copies(), './secrets/root-key');
-      assert.match(String(examinePlainKeys(open(described))[0]?.detail), /root-key is still there/u);
-      deletePlainKeys(open(described));
-      assert.deepEqual(examinePlainKeys(open(described)), []);
-      writeFiles(open(described), at('out'));
-      assert.equal(await copies(), '');
+      const findCopies = () => sh(`grep -rlF -e ${key} -e ${btoa(key)} . || [ $? = 1 ]`);
+      const protectedConfig = { ...description, root_key: commands };
+      assert.throws(() => writeFiles(open(protectedConfig), at('out')), /add --recovery-key FILE/u);
+      writeFiles(open(protectedConfig, 'recovery'), at('out'));
+      assert.equal(await findCopies(), './secrets/root-key');
+      assert.match(String(examinePlainKeys(open(protectedConfig))[0]?.detail), /root-key is still there/u);
+      deletePlainKeys(open(protectedConfig));
+      assert.deepEqual(examinePlainKeys(open(protectedConfig)), []);
+      writeFiles(open(protectedConfig), at('out'));
+      assert.equal(await findCopies(), '');
       assert.equal(await sh('age -d -i recovery secrets/root-key.age'), key);
       assert.equal(await sh(`${commands.unwrap} <secrets/root-key.wrapped`), key);
-      assert.equal(rootKeyIdOf(open(described)), digest(key));
+      assert.equal(rootKeyIdOf(open(protectedConfig)), digest(key));
       assert.throws(
         () => writeFiles(open(description), at('out')),
         /is protected, but colonnade\.yaml has no/u,
@@ -103,9 +103,9 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
   function assertOwnAccount(text: string): void {
     const manifests = parseAllDocuments(text).map((document) => document.toJS());
-    const of = (kind: string) => manifests.find((one) => one.kind === kind);
-    const pod = of('StatefulSet').spec.template.spec;
-    assert.equal(pod.serviceAccountName, of('ServiceAccount').metadata.name);
+    const findManifest = (kind: string) => manifests.find((manifest) => manifest.kind === kind);
+    const pod = findManifest('StatefulSet').spec.template.spec;
+    assert.equal(pod.serviceAccountName, findManifest('ServiceAccount').metadata.name);
     assert.equal(pod.automountServiceAccountToken, false);
     assert.equal(pod.volumes.at(-1).projected.sources[0].serviceAccountToken.audience, 'colonnade-root-key');
   }
@@ -113,9 +113,9 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   test('a trial in Compose differs from the service only in its files and lifecycle', async (t) => {
     const { commands, open } = await prepare(t);
     const runtime = runtimeOf(open({ ...COMPOSE, root_key: commands }), 'a');
-    const serviceIn = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
-    const real = serviceIn(runtime.files({ part: 'crypto-kms' }, '/'));
-    assert.deepEqual(serviceIn(runtime.trial('crypto-kms', '/').files), {
+    const parseService = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
+    const real = parseService(runtime.files({ part: 'crypto-kms' }, '/'));
+    assert.deepEqual(parseService(runtime.trial('crypto-kms', '/').files), {
       ...real,
       restart: 'no',
       depends_on: [],
@@ -127,21 +127,21 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { at, commands, open, sh } = await prepare(t);
     const people = { issuer: 'https://id.example', client_id: 'a', roles: [{ group: 'a', role: 'admin' }] };
     const retire = { retire_bootstrap_token: true };
-    const described = (sign_in: object) => open({ ...COMPOSE, root_key: commands, sign_in }, 'recovery');
-    assert.throws(() => described(retire), /needs "people" and "root_key"/u);
+    const openWithSignIn = (sign_in: object) => open({ ...COMPOSE, root_key: commands, sign_in }, 'recovery');
+    assert.throws(() => openWithSignIn(retire), /needs "people" and "root_key"/u);
     assert.throws(
       () => open({ ...COMPOSE, sign_in: { people, ...retire } }),
       /needs "people" and "root_key"/u,
     );
-    const [before, after] = [described({ people }), described({ people, ...retire })];
+    const [before, after] = [openWithSignIn({ people }), openWithSignIn({ people, ...retire })];
     await checkRetirement(after, []);
     writeFiles(before, at('out'));
     writeFiles(after, at('out'));
     assert.equal(await sh(`grep -rlF ${before.secrets.adminToken()} out || [ $? = 1 ]`), '');
 
-    const installed = (site: Installation, part: 'crypto-kms' | 'pillar-api') =>
+    const buildInstalled = (site: Installation, part: 'crypto-kms' | 'pillar-api') =>
       ({ part, host: 'a', files: serviceFiles(site, part, 'a'), started: '' }) as const;
-    const [kms, api] = [installed(after, 'crypto-kms'), installed(before, 'pillar-api')];
+    const [kms, api] = [buildInstalled(after, 'crypto-kms'), buildInstalled(before, 'pillar-api')];
     // An interrupted run needs no sign-in.
     await checkRetirement(after, [], [kms, api]);
     await assert.rejects(checkRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);
@@ -155,12 +155,12 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       await checkRetirement(after, [], [damaged, kms]);
       assert.ok(heldCredentials(after, [damaged]).every(({ name }) => name !== 'doctor-key'));
     }
-    const held = heldCredentials(after, [kms, api]);
+    const credentials = heldCredentials(after, [kms, api]);
     after.secrets.remove('admin-token');
     assert.throws(() => checkStaysRetired(before), /After the restore/u);
     checkStaysRetired(after);
     after.secrets.put('doctor-key', 'another');
-    const { lost, changed } = compareSecrets(after, held);
+    const { lost, changed } = compareSecrets(after, credentials);
     assert.deepEqual([lost, changed], [[], ['doctor-key']]);
   });
 
@@ -181,13 +181,13 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
         { ...site, operatorToken: () => ({ url, token: url }) },
         `http://127.0.0.1:${(api.address() as AddressInfo).port}/whoami`,
       );
-    const own = [site.url, `https://a:${site.ports.proxy}`];
-    for (const url of own) await callWithSignInAt(url);
+    const siteUrls = [site.url, `https://a:${site.ports.proxy}`];
+    for (const url of siteUrls) await callWithSignInAt(url);
     for (const url of ['https://other.example', 'https://pillars.example:1', 'http://pillars.example'])
       await assert.rejects(callWithSignInAt(url), /you are not signed in at https:\/\/pillars/u);
     assert.deepEqual(
       received,
-      own.map((url) => `Bearer ${url}`),
+      siteUrls.map((url) => `Bearer ${url}`),
     );
   });
 
@@ -239,17 +239,17 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   });
 
   test('doctor warns about a key that is bound to a PCR that colonnade.yaml does not list', () => {
-    const boundTo = (pcr: number) => {
+    const buildBoundCredential = (pcr: number) => {
       const header = Buffer.alloc(56);
       header.writeUInt32LE(12, 24);
       header.writeUInt32LE(1 << pcr, 48);
       return header.toString('base64');
     };
-    const { warning, detail } = judgeTpmBinding([boundTo(22), boundTo(7)]);
+    const { warning, detail } = judgeTpmBinding([buildBoundCredential(22), buildBoundCredential(7)]);
     assert.equal(warning, true);
     assert.match(detail, /bound to PCR 7, .*--recovery-key/u);
-    assert.equal(judgeTpmBinding([boundTo(22)]).warning, undefined);
-    assert.equal(judgeTpmBinding([boundTo(7)], ['7']).warning, undefined);
+    assert.equal(judgeTpmBinding([buildBoundCredential(22)]).warning, undefined);
+    assert.equal(judgeTpmBinding([buildBoundCredential(7)], ['7']).warning, undefined);
   });
 
   test("a fault of the TPM fails crypto-kms's regular check, but not its start", async (t) => {
@@ -376,8 +376,8 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       await sh('rm -rf secrets');
       const site = openProtected('recovery');
       const { put } = site.secrets;
-      let left = written;
-      site.secrets.put = (name, text) => (left-- > 0 ? put(name, text) : assert.fail('interrupted'));
+      let writesLeft = written;
+      site.secrets.put = (name, text) => (writesLeft-- > 0 ? put(name, text) : assert.fail('interrupted'));
       assert.throws(() => protect(site), /interrupted/u);
       const key = await sh('age -d -i recovery secrets/root-key.age');
       assert.throws(() => protect(openProtected()), /is missing/u);
@@ -436,18 +436,18 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
   test('protecting a key replaces no credential on the hosts, but renaming its files does', async (t) => {
     const { open, openProtected, sh } = await prepare(t);
-    const whilePlain = heldBy(open(SYSTEMD));
-    const compare = (site: Installation, held: typeof whilePlain) => {
-      const { lost, changed } = compareSecrets(site, held);
+    const plainCredentials = listKmsCredentials(open(SYSTEMD));
+    const compare = (site: Installation, credentials: typeof plainCredentials) => {
+      const { lost, changed } = compareSecrets(site, credentials);
       return [lost, changed];
     };
     protect(openProtected('recovery'));
     deletePlainKeys(openProtected());
-    const whileProtected = heldBy(openProtected());
-    assert.deepEqual(compare(openProtected(), whilePlain), [[], []]);
+    const protectedCredentials = listKmsCredentials(openProtected());
+    assert.deepEqual(compare(openProtected(), plainCredentials), [[], []]);
     await sh('cd secrets; for file in root-key.*; do mv $file old-$file; done');
-    assert.deepEqual(compare(openProtected(), whileProtected), [['root-key'], []]);
-    assert.deepEqual(compare(openProtected('recovery'), whileProtected), [[], ['root-key']]);
+    assert.deepEqual(compare(openProtected(), protectedCredentials), [['root-key'], []]);
+    assert.deepEqual(compare(openProtected('recovery'), protectedCredentials), [[], ['root-key']]);
     protect(openProtected('recovery'));
     const site = openProtected();
     assert.notEqual(openRootKey(site, 'root-key'), openRootKey(site, 'old-root-key'));
@@ -459,15 +459,18 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const site = openProtected('recovery');
     protect(site);
     saveRootKeys(site, at('backup'));
-    const facts = { version: '1', created_at: '', root_key: rootKeyIdOf(site), streams: [] };
-    const manifest = await writeManifest(at('backup'), facts);
-    const opens = (one: Installation) => requireRootKey(one, at('backup'), manifest);
-    await opens(openProtected());
-    await assert.rejects(opens(openProtected(undefined, { unwrap: 'false' })), /add --recovery-key FILE/u);
+    const metadata = { version: '1', created_at: '', root_key: rootKeyIdOf(site), streams: [] };
+    const manifest = await writeManifest(at('backup'), metadata);
+    const requireKey = (installation: Installation) => requireRootKey(installation, at('backup'), manifest);
+    await requireKey(openProtected());
+    await assert.rejects(
+      requireKey(openProtected(undefined, { unwrap: 'false' })),
+      /add --recovery-key FILE/u,
+    );
     await sh('rm -r secrets');
-    await assert.rejects(opens(openProtected()), /is missing.*--recovery-key/u);
-    await opens(openProtected('recovery'));
+    await assert.rejects(requireKey(openProtected()), /is missing.*--recovery-key/u);
+    await requireKey(openProtected('recovery'));
     await sh('echo >>backup/root-key.age');
-    await assert.rejects(opens(openProtected('recovery')), { code: 'unprocessable' });
+    await assert.rejects(requireKey(openProtected('recovery')), { code: 'unprocessable' });
   });
 });

@@ -12,12 +12,12 @@ import { configDir, SERVERS } from '../src/parts.ts';
 import { partPod } from '../src/runtimes/kubernetes/pods.ts';
 import { createPod, openLocalSite } from './local-pods.ts';
 
-async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
-  const site = await openLocalSite(owned, { size }, [part, 'natsMonitor', 'natsRoutes']);
+async function startPod(stack: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
+  const site = await openLocalSite(stack, { size }, [part, 'natsMonitor', 'natsRoutes']);
   const host = String(hostsOf(site, part)[0]);
   const program = part === 'nats' ? (await findForTests('nats')).path : await findMongod();
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
-  const pod = await createPod(owned, part, 0, filesOf(site, { part, host }), { PATH });
+  const pod = await createPod(stack, part, 0, filesOf(site, { part, host }), { PATH });
   await pod.start();
   await pod.untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections', {
     limitMs: 120_000,
@@ -27,8 +27,8 @@ async function startPod(owned: AsyncDisposableStack, part: 'nats' | 'mongodb', s
 
 for (const size of ['small', 'standard']) {
   test(`the servers' pods run exactly the scripts that they have in the ${size} size`, async () => {
-    await using owned = new AsyncDisposableStack();
-    const site = await openLocalSite(owned, { size, exchange: true });
+    await using stack = new AsyncDisposableStack();
+    const site = await openLocalSite(stack, { size, exchange: true });
     for (const part of SERVERS) {
       const [host] = hostsOf(site, part);
       if (host === undefined) continue;
@@ -40,8 +40,8 @@ for (const size of ['small', 'standard']) {
 }
 
 test('a MongoDB pod is ready only as a working member, or while its key is being renewed', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { site, host, pod } = await startPod(owned, 'mongodb', 'small');
+  await using stack = new AsyncDisposableStack();
+  const { site, host, pod } = await startPod(stack, 'mongodb', 'small');
   await assert.rejects(pod.run('ready'), /neither the primary nor a secondary/u);
   const address = `${pod.address}:${site.ports.mongodb}`;
   await using client = new MongoClient(
@@ -69,17 +69,17 @@ test('a MongoDB pod is ready only as a working member, or while its key is being
 });
 
 test('a NATS pod in a cluster enters lame duck mode before it stops', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { pod } = await startPod(owned, 'nats', 'standard');
+  await using stack = new AsyncDisposableStack();
+  const { pod } = await startPod(stack, 'nats', 'standard');
   await pod.run('stop');
   await pod.untilLogged('Entering lame duck mode', { limitMs: 120_000 });
 });
 
 test('a lone NATS pod is killed, because a graceful stop can drop an acknowledged record', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { site, pod } = await startPod(owned, 'nats', 'small');
+  await using stack = new AsyncDisposableStack();
+  const { site, pod } = await startPod(stack, 'nats', 'small');
   await pod.end('SIGTERM');
-  const ask = () => fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`);
-  await waitFor('the server to exit', () => assert.rejects(ask).then(() => true));
+  const fetchHealth = () => fetch(`http://${pod.address}:${site.ports.natsMonitor}/healthz`);
+  await waitFor('the server to exit', () => assert.rejects(fetchHealth).then(() => true));
   assert.doesNotMatch(await pod.log(), /Shutdown/u);
 });

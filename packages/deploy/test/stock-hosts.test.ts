@@ -27,9 +27,9 @@ import { checkRuntimeSources, pendingUploads } from '../src/shipped/upload.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
-const [ONE, THREE] = ['hosts: [a]\n', 'hosts: [a, b, c]\n'];
+const [ONE_HOST, THREE_HOSTS] = ['hosts: [a]\n', 'hosts: [a, b, c]\n'];
 const URL = 'mongodb://db.example/pillars?replicaSet=rs0';
-const OUTSIDE = `${THREE}mongodb: ${URL}\n`;
+const EXTERNAL_MONGODB = `${THREE_HOSTS}mongodb: ${URL}\n`;
 
 const BASE = { systemctl: 'systemd 252 (252.39)', tar: 'tar 1.34', gzip: 'gzip 1.12', flock: 'flock 2.38' };
 const STOCK = { ...BASE, 'redis-server': 'Redis server v=7.0.15', haproxy: 'HAProxy version 2.6.12' };
@@ -40,7 +40,7 @@ const COMPLETE = {
   mongod: 'db version v7.0.3',
 };
 
-async function siteOf(t: TestContext, text: string): Promise<Installation> {
+async function createSite(t: TestContext, text: string): Promise<Installation> {
   const dir = await tempDir('stock');
   t.after(() => dir[Symbol.asyncDispose]());
   const file = path.join(dir.path, 'colonnade.yaml');
@@ -48,62 +48,62 @@ async function siteOf(t: TestContext, text: string): Promise<Installation> {
   return openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
 }
 
-function judge(site: Installation, programs: Survey['programs'], more: Partial<Survey> = {}) {
+function evaluate(site: Installation, programs: Survey['programs'], overrides: Partial<Survey> = {}) {
   const system = { id: 'debian', version: '12', machine: 'x86_64' };
   const empty = { addresses: new Map(), runtimes: [], started: [], listeners: [], firewall: '' };
-  const report = judgeHost(site, 'a', { system, kernel: '6.1.0', programs, ...empty, ...more });
+  const report = judgeHost(site, 'a', { system, kernel: '6.1.0', programs, ...empty, ...overrides });
   site.facts.set('a', report.facts);
   return report;
 }
 
-const uploadsOf = (site: Installation) => pendingUploads(site).map(({ name, arch }) => `${name} ${arch}`);
-const startOf = (site: Installation, part: 'nats' | 'crypto-kms' | 'pillar-api') =>
+const listUploads = (site: Installation) => pendingUploads(site).map(({ name, arch }) => `${name} ${arch}`);
+const getStartScript = (site: Installation, part: 'nats' | 'crypto-kms' | 'pillar-api') =>
   String(filesOf(site, { part, host: 'a' }).start);
 
 test('a host with adequate programs keeps them, and its start scripts do not change', { skip }, async (t) => {
-  const site = await siteOf(t, ONE);
-  const before = [startOf(site, 'nats'), startOf(site, 'crypto-kms')];
-  assert.deepEqual(judge(site, COMPLETE).faults, []);
-  assert.deepEqual(uploadsOf(site), []);
-  assert.deepEqual([startOf(site, 'nats'), startOf(site, 'crypto-kms')], before);
+  const site = await createSite(t, ONE_HOST);
+  const before = [getStartScript(site, 'nats'), getStartScript(site, 'crypto-kms')];
+  assert.deepEqual(evaluate(site, COMPLETE).faults, []);
+  assert.deepEqual(listUploads(site), []);
+  assert.deepEqual([getStartScript(site, 'nats'), getStartScript(site, 'crypto-kms')], before);
 });
 
 test('a host gets only the programs that are missing or too old, for its architecture', {
   skip,
 }, async (t) => {
-  const [one, three] = [await siteOf(t, ONE), await siteOf(t, THREE)];
+  const [singleHost, cluster] = [await createSite(t, ONE_HOST), await createSite(t, THREE_HOSTS)];
   const system = { id: 'debian', version: '12', machine: 'aarch64' };
-  assert.deepEqual(judge(one, { ...STOCK, node: 'v18.19.0' }, { system }).faults, []);
-  assert.deepEqual(uploadsOf(one), ['node arm64', 'nats-server arm64']);
+  assert.deepEqual(evaluate(singleHost, { ...STOCK, node: 'v18.19.0' }, { system }).faults, []);
+  assert.deepEqual(listUploads(singleHost), ['node arm64', 'nats-server arm64']);
   assert.match(
-    startOf(one, 'crypto-kms'),
+    getStartScript(singleHost, 'crypto-kms'),
     /^export PATH=\/opt\/colonnade\/runtime\/node-24.* node .* node /msu,
   );
-  judge(three, COMPLETE);
-  assert.deepEqual(uploadsOf(three), ['nats-server x64']);
-  assert.match(startOf(three, 'nats'), /^export PATH=\/opt\/colonnade\/runtime\/nats-server-2/u);
-  const { faults } = judge(one, STOCK, { system: { ...system, machine: 's390x' } });
+  evaluate(cluster, COMPLETE);
+  assert.deepEqual(listUploads(cluster), ['nats-server x64']);
+  assert.match(getStartScript(cluster, 'nats'), /^export PATH=\/opt\/colonnade\/runtime\/nats-server-2/u);
+  const { faults } = evaluate(singleHost, STOCK, { system: { ...system, machine: 's390x' } });
   assert.match(faults.join(), /a needs node 24 or later, which is not installed/u);
 });
 
 test('a host that has one of our programs follows the pin, even after it gets its own', async (t) => {
-  const site = await siteOf(t, ONE);
-  judge(site, COMPLETE, { runtimes: ['node-24.0.0'] });
-  assert.deepEqual(uploadsOf(site), ['node x64']);
+  const site = await createSite(t, ONE_HOST);
+  evaluate(site, COMPLETE, { runtimes: ['node-24.0.0'] });
+  assert.deepEqual(listUploads(site), ['node x64']);
 });
 
 test("a host keeps a Node.js that ignores the audit webhook's proxy, with a warning", async (t) => {
-  const site = await siteOf(t, ONE);
-  const { faults, notes } = judge(site, { ...COMPLETE, node: 'v24.4.1' });
-  assert.deepEqual([faults, uploadsOf(site)], [[], []]);
+  const site = await createSite(t, ONE_HOST);
+  const { faults, notes } = evaluate(site, { ...COMPLETE, node: 'v24.4.1' });
+  assert.deepEqual([faults, listUploads(site)], [[], []]);
   assert.match(notes.join(), /a has Node\.js 24\.4\.1, which ignores the proxy-url/u);
-  assert.deepEqual(judge(site, { ...COMPLETE, node: 'v24.5.0' }).notes, []);
-  assert.deepEqual(judge(site, { ...COMPLETE, node: 'v24.4.1' }, { runtimes: ['node-24.0.0'] }).notes, []);
+  assert.deepEqual(evaluate(site, { ...COMPLETE, node: 'v24.5.0' }).notes, []);
+  assert.deepEqual(evaluate(site, { ...COMPLETE, node: 'v24.4.1' }, { runtimes: ['node-24.0.0'] }).notes, []);
 });
 
 test('without an archive or Go, the error says where the archive belongs', async (t) => {
-  const site = await siteOf(t, ONE);
-  judge(site, { ...STOCK, node: 'v24.1.0' });
+  const site = await createSite(t, ONE_HOST);
+  evaluate(site, { ...STOCK, node: 'v24.1.0' });
   t.mock.property(process, 'env', { PATH: '', COLONNADE_CACHE: site.dir });
   await assert.rejects(checkRuntimeSources(site, { folder: '/', archive: '/downloads/r.tar.gz' }), {
     code: 'misconfigured',
@@ -112,39 +112,42 @@ test('without an archive or Go, the error says where the archive belongs', async
 });
 
 test('a program that reports no version number is quoted, not called missing', async (t) => {
-  const site = await siteOf(t, `${ONE}image: colonnade:1\n`);
-  const faultsWith = (answer: string) => judge(site, { 'docker compose': answer }).faults;
-  assert.deepEqual(faultsWith('Docker Compose version v2.29.1'), []);
-  assert.deepEqual(faultsWith(''), ['a needs docker compose 2 or later, which is not installed']);
-  assert.deepEqual(faultsWith('Docker Compose version dev'), [
+  const site = await createSite(t, `${ONE_HOST}image: colonnade:1\n`);
+  const findProblems = (output: string) => evaluate(site, { 'docker compose': output }).faults;
+  assert.deepEqual(findProblems('Docker Compose version v2.29.1'), []);
+  assert.deepEqual(findProblems(''), ['a needs docker compose 2 or later, which is not installed']);
+  assert.deepEqual(findProblems('Docker Compose version dev'), [
     'a needs docker compose 2 or later, and its version is unknown ("Docker Compose version dev")',
   ]);
 });
 
 test('each distribution gets its own install commands', async (t) => {
-  const [one, three] = [await siteOf(t, ONE), await siteOf(t, THREE)];
+  const [singleHost, cluster] = [await createSite(t, ONE_HOST), await createSite(t, THREE_HOSTS)];
   const advise = (site: Installation, id: string, version: string, machine = 'x86_64') =>
-    judge(site, BASE, { system: { id, version, machine } }).advice.join('\n');
-  assert.match(advise(one, 'debian', '12'), /apt-get install -y redis-server haproxy$/u);
-  assert.match(advise(one, 'ubuntu', '24.04'), /apt-get install -y redis-server haproxy$/u);
-  assert.match(advise(one, 'rocky', '9.4'), /dnf module enable -y redis:7\n +dnf install -y redis haproxy$/u);
+    evaluate(site, BASE, { system: { id, version, machine } }).advice.join('\n');
+  assert.match(advise(singleHost, 'debian', '12'), /apt-get install -y redis-server haproxy$/u);
+  assert.match(advise(singleHost, 'ubuntu', '24.04'), /apt-get install -y redis-server haproxy$/u);
   assert.match(
-    advise(one, 'ubuntu', '22.04'),
+    advise(singleHost, 'rocky', '9.4'),
+    /dnf module enable -y redis:7\n +dnf install -y redis haproxy$/u,
+  );
+  assert.match(
+    advise(singleHost, 'ubuntu', '22.04'),
     /^On a \(ubuntu 22\.04 x86_64\), install redis-server, haproxy by hand/u,
   );
   assert.match(
-    advise(three, 'debian', '12'),
+    advise(cluster, 'debian', '12'),
     /bookworm.*-y mongodb-org-server redis-server haproxy\n.*"mongodb"/su,
   );
   assert.match(
-    advise(three, 'debian', '12', 'aarch64'),
+    advise(cluster, 'debian', '12', 'aarch64'),
     /-y redis-server haproxy\n.*install mongod by hand/u,
   );
-  assert.match(judge(three, STOCK, { kernel: '6.19.1' }).advice.join(), /install MongoDB 7\.0 by hand/u);
+  assert.match(evaluate(cluster, STOCK, { kernel: '6.19.1' }).advice.join(), /install MongoDB 7\.0 by hand/u);
 });
 
 test('only the ports of new processes count as occupied, or need a firewall rule', async (t) => {
-  const site = await siteOf(t, ONE);
+  const site = await createSite(t, ONE_HOST);
   const listeners = [
     '*:8443',
     '127.0.0.1:6380',
@@ -153,9 +156,9 @@ test('only the ports of new processes count as occupied, or need a firewall rule
     '0.0.0.0:6222',
     '0.0.0.0:4222',
   ];
-  const { faults, notes } = judge(site, COMPLETE, { listeners, started: ['nats'], firewall: 'ufw' });
+  const { faults, notes } = evaluate(site, COMPLETE, { listeners, started: ['nats'], firewall: 'ufw' });
   assert.deepEqual(
-    faults.map((fault) => /ports\.\S+/u.exec(fault)?.[0]),
+    faults.map((problem) => /ports\.\S+/u.exec(problem)?.[0]),
     ['ports.redis', 'ports.api'],
   );
   assert.match(notes.join(), /ufw is active.* 6380, 8082, 8083, 8084, 8086, 8443, 8444\. /u);
@@ -164,41 +167,45 @@ test('only the ports of new processes count as occupied, or need a firewall rule
 test("with the operator's replica set, no host needs mongod and the services log in there", {
   skip,
 }, async (t) => {
-  const site = await siteOf(t, OUTSIDE);
+  const site = await createSite(t, EXTERNAL_MONGODB);
   assert.deepEqual(hostsOf(site, 'mongodb'), []);
-  assert.deepEqual(judge(site, STOCK).faults, []);
+  assert.deepEqual(evaluate(site, STOCK).faults, []);
   await assert.rejects(checkOutsideUsers(site), {
     message: /put the password of colonnade-admin in .*mongodb-admin\n.*"createRole".*"createUser"/su,
   });
   assert.ok(
-    startOf(site, 'pillar-api').includes(`STORE_URL='${URL}'\nexport STORE_USER='colonnade-pillar-api'`),
+    getStartScript(site, 'pillar-api').includes(
+      `STORE_URL='${URL}'\nexport STORE_USER='colonnade-pillar-api'`,
+    ),
   );
-  assert.doesNotMatch(startOf(site, 'pillar-api'), /STORE_CA_FILE/u);
+  assert.doesNotMatch(getStartScript(site, 'pillar-api'), /STORE_CA_FILE/u);
   site.secrets.put('mongodb-ca.crt', 'their CA');
   const api = { part: 'pillar-api', host: 'a' } as const;
-  const held = credentialsIn(api, filesOf(site, api));
-  assert.equal(held.find(({ name }) => name === 'mongodb-ca.crt')?.text, 'their CA');
+  const credentials = credentialsIn(api, filesOf(site, api));
+  assert.equal(credentials.find(({ name }) => name === 'mongodb-ca.crt')?.text, 'their CA');
 });
 
 test('an unusable replica set URL is refused without being quoted', async (t) => {
   const refusals = {
-    [`${ONE}mongodb: ${URL}`]: /needs at least three "hosts"/u,
-    [`${THREE}mongodb: mongodb://db.example/?replicaSet=rs0`]: /must name a database/u,
-    [`${THREE}mongodb: mongodb://me:hidden@db.example/pillars`]: /^(?!.*hidden).*must not contain a user/u,
-    [`${THREE}mongodb: mongodb://me:a/b?hidden@db.example/pillars`]:
+    [`${ONE_HOST}mongodb: ${URL}`]: /needs at least three "hosts"/u,
+    [`${THREE_HOSTS}mongodb: mongodb://db.example/?replicaSet=rs0`]: /must name a database/u,
+    [`${THREE_HOSTS}mongodb: mongodb://me:hidden@db.example/pillars`]:
       /^(?!.*hidden).*must not contain a user/u,
-    [`${THREE}mongodb: ${URL}&w=1`]: /may not set "w"/u,
+    [`${THREE_HOSTS}mongodb: mongodb://me:a/b?hidden@db.example/pillars`]:
+      /^(?!.*hidden).*must not contain a user/u,
+    [`${THREE_HOSTS}mongodb: ${URL}&w=1`]: /may not set "w"/u,
   };
-  for (const [text, message] of Object.entries(refusals)) await assert.rejects(siteOf(t, text), { message });
+  for (const [text, message] of Object.entries(refusals))
+    await assert.rejects(createSite(t, text), { message });
 });
 
 test("with the operator's replica set, the routes of NATS tell which host a spare replaces", {
   skip,
 }, async (t) => {
-  const site = await siteOf(t, OUTSIDE);
+  const site = await createSite(t, EXTERNAL_MONGODB);
   const installed = instancesOf(site, ['nats'])
     .slice(1)
-    .map((one) => ({ ...one, files: filesOf(site, one), started: '' }));
+    .map((instance) => ({ ...instance, files: filesOf(site, instance), started: '' }));
   assert.equal(findReplacedRoute(site, installed), undefined);
   assert.deepEqual(findReplacedRoute({ ...site, hosts: ['d', 'b', 'c'] }, installed), {
     lost: 'a',
@@ -207,7 +214,7 @@ test("with the operator's replica set, the routes of NATS tell which host a spar
 });
 
 test('a unit file is replaced only if its text has changed or it is a symlink, and its mode is reset', async (t) => {
-  const { dir } = await siteOf(t, ONE);
+  const { dir } = await createSite(t, ONE_HOST);
   const file = path.join(dir, 'units/a.service');
   async function write(text: string): Promise<number> {
     await shIn(dir, `chown() { :; }\n${writeUnits({ [file]: text })}`);
@@ -227,28 +234,28 @@ test('a unit file is replaced only if its text has changed or it is a symlink, a
 
 test('an issuer is new until a host has it', { skip }, async (t) => {
   const people = '{issuer: "https://id.example", client_id: c, roles: [{group: g, role: admin}]}';
-  const site = await siteOf(t, `${ONE}sign_in: {people: ${people}}`);
+  const site = await createSite(t, `${ONE_HOST}sign_in: {people: ${people}}`);
   const api = { part: 'pillar-api', host: 'a' } as const;
   assert.deepEqual(newIssuersOf(site, []), ['https://id.example']);
   assert.deepEqual(newIssuersOf(site, [{ ...api, files: filesOf(site, api), started: '' }]), []);
 });
 
 test('Valkey replaces a missing or old Redis, and is prescribed from RHEL 9.7', { skip }, async (t) => {
-  const site = await siteOf(t, THREE);
+  const site = await createSite(t, THREE_HOSTS);
   const valkey = { ...COMPLETE, 'valkey-server': 'Valkey server v=8.1.1 sha=00000000:0' };
   const files = (part: 'redis' | 'sentinel') => filesOf(site, { part, host: 'a' });
   for (const redis of ['', 'Redis server v=6.2.7']) {
-    assert.deepEqual(judge(site, { ...valkey, 'redis-server': redis }).faults, []);
+    assert.deepEqual(evaluate(site, { ...valkey, 'redis-server': redis }).faults, []);
     for (const part of ['redis', 'sentinel'] as const)
       assert.match(String(files(part).start), /exec valkey-server /u);
     assert.match(String(files('redis')['redis.conf']), /commandlog-request-larger-than/u);
   }
-  judge(site, valkey);
+  evaluate(site, valkey);
   assert.match(String(files('redis').start), /exec redis-server /u);
   assert.match(String(files('redis')['users.acl']), /colonnade-sentinel .*\+failover/u);
   for (const version of ['9.7', '9.10', '9']) {
     const system = { id: 'centos', version, machine: 'x86_64' };
-    const { advice } = judge(site, { ...COMPLETE, 'redis-server': '' }, { system });
+    const { advice } = evaluate(site, { ...COMPLETE, 'redis-server': '' }, { system });
     assert.match(advice.join(), /as root:\n +dnf install -y valkey$/u);
   }
 });

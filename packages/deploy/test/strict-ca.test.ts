@@ -20,25 +20,31 @@ const IS_CA = '-addext basicConstraints=critical,CA:TRUE';
 const SIGNS = '-addext keyUsage=critical,keyCertSign,cRLSign';
 const SERVER = `-addext subjectAltName=DNS:${HOST},DNS:colonnade-bridge`;
 
-const make = (name: string, options: string, key = 'ec -pkeyopt ec_paramgen_curve:P-256') =>
+const buildIssueCommand = (name: string, options: string, key = 'ec -pkeyopt ec_paramgen_curve:P-256') =>
   `openssl req -x509 -config /dev/null -newkey ${key} -noenc -subj /CN=${name} -keyout ${name}.key -out ${name}.crt -days 90 -addext subjectKeyIdentifier=hash ${options};`;
-const by = (ca: string) => `-CA ${ca}.crt -CAkey ${ca}.key -addext authorityKeyIdentifier=keyid`;
-const GOOD = make('ca', `${IS_CA} ${SIGNS}`);
-const belowIntermediate = (options: string) =>
-  `${GOOD} ${make('mid', `${options} ${by('ca')}`)} ${make(REDIS, `${SERVER} ${by('mid')}`)} cat mid.crt >>${REDIS}.crt; rm ca.key`;
+const buildSignerArgs = (ca: string) => `-CA ${ca}.crt -CAkey ${ca}.key -addext authorityKeyIdentifier=keyid`;
+const GOOD = buildIssueCommand('ca', `${IS_CA} ${SIGNS}`);
+const buildIntermediateChain = (options: string) =>
+  `${GOOD} ${buildIssueCommand('mid', `${options} ${buildSignerArgs('ca')}`)} ${buildIssueCommand(REDIS, `${SERVER} ${buildSignerArgs('mid')}`)} cat mid.crt >>${REDIS}.crt; rm ca.key`;
 
 /** The commands that fill `secrets`, and the file that is to blame, if any. */
 const CASES: Record<string, [string, string?]> = {
   'a complete CA': [GOOD],
-  'no key usage': [make('ca', IS_CA), 'ca.crt'],
-  'constraints that are not critical': [make('ca', `-addext basicConstraints=CA:TRUE ${SIGNS}`), 'ca.crt'],
-  'a weak key': [make('ca', `${IS_CA} ${SIGNS}`, 'rsa:1024'), 'ca.crt'],
-  'a root that signed itself with SHA-1': [make('ca', `${IS_CA} ${SIGNS} -sha1`)],
-  'an intermediate without its root': [make('root', IS_CA) + make('ca', `${IS_CA} ${SIGNS} ${by('root')}`)],
-  'a supplied chain': [belowIntermediate(`${IS_CA} ${SIGNS}`)],
-  'a supplied chain without key usage': [belowIntermediate(IS_CA), `${REDIS}.crt`],
+  'no key usage': [buildIssueCommand('ca', IS_CA), 'ca.crt'],
+  'constraints that are not critical': [
+    buildIssueCommand('ca', `-addext basicConstraints=CA:TRUE ${SIGNS}`),
+    'ca.crt',
+  ],
+  'a weak key': [buildIssueCommand('ca', `${IS_CA} ${SIGNS}`, 'rsa:1024'), 'ca.crt'],
+  'a root that signed itself with SHA-1': [buildIssueCommand('ca', `${IS_CA} ${SIGNS} -sha1`)],
+  'an intermediate without its root': [
+    buildIssueCommand('root', IS_CA) +
+      buildIssueCommand('ca', `${IS_CA} ${SIGNS} ${buildSignerArgs('root')}`),
+  ],
+  'a supplied chain': [buildIntermediateChain(`${IS_CA} ${SIGNS}`)],
+  'a supplied chain without key usage': [buildIntermediateChain(IS_CA), `${REDIS}.crt`],
   'a supplied certificate that does not identify its CA': [
-    `${GOOD} ${make(REDIS, `${SERVER} ${by('ca').replace('=keyid', '=none')}`)} rm ca.key`,
+    `${GOOD} ${buildIssueCommand(REDIS, `${SERVER} ${buildSignerArgs('ca').replace('=keyid', '=none')}`)} rm ca.key`,
     `${REDIS}.crt`,
   ],
 };
@@ -68,11 +74,12 @@ async function install(t: TestContext, commands: string) {
   writeFileSync(file, `hosts: [${HOST}]`);
   mkdirSync(cwd);
   execFileSync('sh', ['-ec', commands], { cwd, stdio: 'pipe' });
-  const told: string[] = [];
-  const say = (text: string) => told.push(text);
-  const site = openInstallation(file, { version: '1', signal: t.signal, say, createSecrets: true });
-  const blamed = () => told.splice(0).flatMap((text) => /Salt 3008.*?: (\S+\.crt): /u.exec(text)?.[1] ?? []);
-  return { site, cwd, blamed };
+  const messages: string[] = [];
+  const print = (text: string) => messages.push(text);
+  const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
+  const takeBlamedFiles = () =>
+    messages.splice(0).flatMap((text) => /Salt 3008.*?: (\S+\.crt): /u.exec(text)?.[1] ?? []);
+  return { site, cwd, blamed: takeBlamedFiles };
 }
 
 test('deploy warns about exactly the certificates that Python 3.14 rejects', { skip }, async (t) => {
@@ -93,7 +100,7 @@ test('deploy warns about exactly the certificates that Python 3.14 rejects', { s
 });
 
 test('deploy files warns until the CA is reissued with the same key', { skip }, async (t) => {
-  const { site, cwd, blamed } = await install(t, make('ca', IS_CA));
+  const { site, cwd, blamed } = await install(t, buildIssueCommand('ca', IS_CA));
   site.secrets.get('root-key');
   writeFiles(site, path.join(site.dir, 'out'), []);
   assert.deepEqual(blamed(), ['ca.crt']);

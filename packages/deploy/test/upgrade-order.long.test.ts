@@ -14,7 +14,7 @@ import {
   createTurnServer,
 } from '../src/runtimes/kubernetes/upgrade-order.ts';
 
-const OLD = '0.0.9';
+const OLD_VERSION = '0.0.9';
 
 async function serve(t: TestContext, listRunning: Parameters<typeof createTurnServer>[1]): Promise<string> {
   const server = createTurnServer(VERSION, listRunning).listen(0, '127.0.0.1');
@@ -23,7 +23,7 @@ async function serve(t: TestContext, listRunning: Parameters<typeof createTurnSe
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-const awaitTurn = (origin: string) =>
+const runUpgradeWait = (origin: string) =>
   promisify(execFile)(process.execPath, ['-e', awaitTurnProgram(origin, 'crypto-kms')], {
     cwd: PACKAGE_ROOT,
   });
@@ -33,40 +33,46 @@ test('a new release starts after provisioning, one service at a time', async (t)
   const origin = await serve(t, async () =>
     SERVICES.flatMap((name, index) => (running[index] ?? []).map((version) => ({ name, version }))),
   );
-  const admitted = async (version: string, ...versions: string[][]) => {
+  const listAdmitted = async (version: string, ...versions: string[][]) => {
     running = versions;
-    const answers = await Promise.all(SERVICES.map((name) => fetch(`${origin}/${name}/${version}`)));
-    return SERVICES.filter((_, index) => answers[index]?.ok);
+    const responses = await Promise.all(SERVICES.map((name) => fetch(`${origin}/${name}/${version}`)));
+    return SERVICES.filter((_, index) => responses[index]?.ok);
   };
-  assert.deepEqual(await admitted('100.0.0'), []);
-  assert.deepEqual(await admitted(VERSION), SERVICES);
-  assert.deepEqual(await admitted(OLD, [OLD]), SERVICES);
-  assert.deepEqual(await admitted(VERSION, [], [], [OLD]), ['audit-sink']);
-  assert.deepEqual(await admitted(VERSION, [VERSION], [OLD, VERSION], [OLD]), ['audit-sink', 'crypto-kms']);
-  assert.deepEqual(await admitted(VERSION, [OLD], [OLD], [VERSION]), ['audit-sink', 'pillar-api']);
+  assert.deepEqual(await listAdmitted('100.0.0'), []);
+  assert.deepEqual(await listAdmitted(VERSION), SERVICES);
+  assert.deepEqual(await listAdmitted(OLD_VERSION, [OLD_VERSION]), SERVICES);
+  assert.deepEqual(await listAdmitted(VERSION, [], [], [OLD_VERSION]), ['audit-sink']);
+  assert.deepEqual(await listAdmitted(VERSION, [VERSION], [OLD_VERSION, VERSION], [OLD_VERSION]), [
+    'audit-sink',
+    'crypto-kms',
+  ]);
+  assert.deepEqual(await listAdmitted(VERSION, [OLD_VERSION], [OLD_VERSION], [VERSION]), [
+    'audit-sink',
+    'pillar-api',
+  ]);
 });
 
 test('a pod waits for its turn, but not for a provisioning pod that cannot tell', async (t) => {
-  const versions = [OLD, OLD, VERSION];
+  const versions = [OLD_VERSION, OLD_VERSION, VERSION];
   const upgrading = await serve(t, async () => [
     { name: 'audit-sink', version: versions.shift() ?? VERSION },
   ]);
   const broken = await serve(t, () => Promise.reject(new Error('NATS is down')));
-  const [waited] = await Promise.all([awaitTurn(upgrading), awaitTurn(broken)]);
+  const [waited] = await Promise.all([runUpgradeWait(upgrading), runUpgradeWait(broken)]);
   assert.match(waited.stderr, /Waiting for audit-sink/u);
   assert.deepEqual(versions, []);
 });
 
 test('the Job asks until the provisioning pod answers', async (t) => {
-  let asked = 0;
+  let requestCount = 0;
   const server = createServer((_, response) => {
-    asked += 1;
-    if (asked === 1) response.destroy();
+    requestCount += 1;
+    if (requestCount === 1) response.destroy();
     else response.end();
   }).listen(0, '127.0.0.1');
   t.after(() => server.close());
   await once(server, 'listening');
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   await promisify(execFile)(process.execPath, ['-e', awaitAnswerProgram(origin)]);
-  assert.equal(asked, 2);
+  assert.equal(requestCount, 2);
 });

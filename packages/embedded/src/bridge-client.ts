@@ -34,7 +34,7 @@ export type BridgeClientOptions = {
   readReply?: (text: string) => BridgeReply;
 };
 
-export type AskBridge = (question: {
+export type AskBridge = (request: {
   minionId: string;
   pillarenv: string;
   /** The request's lifetime, which Redis counts from the moment the request is added. */
@@ -75,20 +75,22 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       ...options.through,
       ...(tls === undefined ? {} : { tls }),
     });
-  const commands = quiet(open(sharedReader));
-  const reader = sharedReader ? createReplyReader(() => quiet(open())) : createReaders(() => quiet(open()));
+  const commands = ignoreErrorEvents(open(sharedReader));
+  const reader = sharedReader
+    ? createReplyReader(() => ignoreErrorEvents(open()))
+    : createPooledReader(() => ignoreErrorEvents(open()));
 
   const sendRaw = async (payload: string | Buffer) => {
     const id = await commands
       .fcall(BRIDGE_FN_REQUEST, 1, bridgeRequestKey(master), LIMITS.bridgeQueueLength, payload)
-      .catch((thrown: unknown) => Promise.reject(fromRedisError(thrown)));
+      .catch((error: unknown) => Promise.reject(fromRedisError(error)));
     return String(id);
   };
   const pop = (entryId: string, waitMs: number) =>
     reader
       .receive(bridgeReplyKey(master, entryId), Math.max(waitMs, 1))
-      .catch((thrown: unknown) => Promise.reject(fromRedisError(thrown)));
-  let sealing: Promise<SenderSeal> | undefined;
+      .catch((error: unknown) => Promise.reject(fromRedisError(error)));
+  let sealPromise: Promise<SenderSeal> | undefined;
   return {
     sendRaw,
     async receive(entryId, waitMs) {
@@ -96,8 +98,8 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       return reply && readReply(reply.toString());
     },
     async ask({ minionId, pillarenv, ttlMs = DEFAULT_TTL_MS, register }) {
-      if (bridgeKey !== undefined) sealing ??= setUpSender(bridgeKey, master);
-      const seal = sealing && (await sealing);
+      if (bridgeKey !== undefined) sealPromise ??= setUpSender(bridgeKey, master);
+      const seal = sealPromise && (await sealPromise);
       const text = writeBridgeRequest({
         v: 1,
         event: BRIDGE_EVENT,
@@ -128,33 +130,33 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
 }
 
 /** Uses one connection per pending reply, as Salt's workers do, because BLPOP blocks its connection. */
-function createReaders(open: () => Redis): ReplyReader {
+function createPooledReader(open: () => Redis): ReplyReader {
   const idle: Redis[] = [];
-  const all = new Set<Redis>();
+  const connections = new Set<Redis>();
   return {
     async receive(key, waitMs) {
       const redis = idle.pop() ?? open();
-      all.add(redis);
+      connections.add(redis);
       const popped = await redis.blpopBuffer(key, waitMs / 1000).finally(() => idle.push(redis));
       return popped?.[1];
     },
     close() {
-      for (const redis of all) redis.disconnect();
+      for (const redis of connections) redis.disconnect();
     },
   };
 }
 
 /** Ignores error events, because connection errors reach the caller through the command that fails. */
-function quiet(redis: Redis): Redis {
+function ignoreErrorEvents(redis: Redis): Redis {
   redis.on('error', () => {});
   return redis;
 }
 
-function fromRedisError(thrown: unknown): ColonnadeError {
-  const message = thrown instanceof Error ? thrown.message : '';
+function fromRedisError(error: unknown): ColonnadeError {
+  const message = error instanceof Error ? error.message : '';
   if (message.startsWith('OVERLOADED')) return new ColonnadeError('overloaded', 'the request stream is full');
   if (message.startsWith('NO_MERGER') || /function not found/iu.test(message)) {
-    return new ColonnadeError('unavailable', 'no merger is running', { cause: thrown });
+    return new ColonnadeError('unavailable', 'no merger is running', { cause: error });
   }
-  return new ColonnadeError('redis_unavailable', 'could not send the request to Redis', { cause: thrown });
+  return new ColonnadeError('redis_unavailable', 'could not send the request to Redis', { cause: error });
 }

@@ -25,12 +25,12 @@ export async function writeCliEnv(
     ...(exchange && { COLONNADE_EXCHANGE_URL: exchange.url }),
     ...(compatibility && { COMPATIBILITY: compatibility }),
   };
-  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${quote(value)}\n`);
+  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellQuote(value)}\n`);
   const file = path.join(dir, 'cli.env');
   await writeFile(file, lines.join(''));
   return file;
 }
 
-function quote(text: string): string {
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -22,7 +22,7 @@ type ExchangeOptions = {
 export async function startExchange(
   { dir, report, syncAlways = true }: ExchangeOptions,
   binary: string,
-  held: HeldPort,
+  heldPort: HeldPort,
 ) {
   const keyFile = path.join(dir, 'secrets', 'exchange-key');
   if (!existsSync(keyFile)) await writeSecret(keyFile, randomBytes(32).toString('base64url'));
@@ -32,7 +32,7 @@ export async function startExchange(
     binary,
     dir: path.join(dir, 'exchange'),
     configText,
-    port: await releasePort(held),
+    port: await releasePort(heldPort),
     report,
   });
   report(`exchange on ${server.url}`);

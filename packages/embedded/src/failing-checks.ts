@@ -2,7 +2,7 @@ import type { Readiness } from '@colonnade/service-kit';
 import { poll } from '@colonnade/service-kit/retry';
 import type { ServiceProcess } from './service-process.ts';
 
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
 /**
  * Waits for all of a service's readiness checks to pass, including the optional ones. It gives up after a while,
@@ -11,10 +11,10 @@ const PATIENCE_MS = 20_000;
  */
 export async function findFailingChecks({ url }: Pick<ServiceProcess, 'url'>): Promise<string | undefined> {
   let reasons: string[] = [];
-  const isReady = await poll({ limitMs: PATIENCE_MS, pause: 50 }, async () => {
-    reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(PATIENCE_MS) })
-      .then(async (answer) =>
-        ((await answer.json()) as Readiness).checks.flatMap(({ reason }) => reason ?? []),
+  const isReady = await poll({ limitMs: TIMEOUT_MS, pause: 50 }, async () => {
+    reasons = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(TIMEOUT_MS) })
+      .then(async (response) =>
+        ((await response.json()) as Readiness).checks.flatMap(({ reason }) => reason ?? []),
       )
       .catch((error: Error) => [`it does not answer (${error.message})`]);
     return reasons.length === 0;

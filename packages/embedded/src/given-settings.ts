@@ -2,7 +2,7 @@
 import { SETTING_NAMES } from './setting-names.generated.ts';
 
 /** Settings that `colonnade start` controls itself: the locations of the components, their keys and their data. */
-const OWN = [
+const MANAGED_PATTERNS = [
   /^(?:NATS|REDIS|EXCHANGE|OPS|HTTP|PILLARS)_/u,
   /^BRIDGE_(?:KEY_FILES|PUBLIC_KEY)$/u,
   /^STORE_(?!RESTORED$)/u,
@@ -14,28 +14,29 @@ const OWN = [
 ];
 
 /** Variables that Node.js itself reads. */
-const OF_NODE = ['NODE_EXTRA_CA_CERTS', 'TZ'];
+const NODE_VARIABLES = ['NODE_EXTRA_CA_CERTS', 'TZ'];
 
-const ALL = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH']);
+const ALL_SETTINGS = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH']);
 
-const isOwn = (name: string) => ALL.has(name) && OWN.some((pattern) => pattern.test(name));
+const isManaged = (name: string) =>
+  ALL_SETTINGS.has(name) && MANAGED_PATTERNS.some((pattern) => pattern.test(name));
 
 /** Returns the environment variables to pass on to one service. */
 export function givenSettings(
   service: keyof typeof SETTING_NAMES,
   env: NodeJS.ProcessEnv,
 ): Record<string, string> {
-  const forHooks =
+  const hookVariables =
     service === 'hook-runner' ? (env.HOOKS_ENV ?? '').split(',').map((name) => name.trim()) : [];
   // A kubeconfig may run a credential plugin, which looks for its login in the home folder.
-  const forPlugins = service === 'tls-rotator' ? ['HOME'] : [];
-  const names = [...SETTING_NAMES[service], ...OF_NODE, ...forHooks, ...forPlugins].filter(
-    (name) => !isOwn(name) && env[name],
+  const pluginVariables = service === 'tls-rotator' ? ['HOME'] : [];
+  const names = [...SETTING_NAMES[service], ...NODE_VARIABLES, ...hookVariables, ...pluginVariables].filter(
+    (name) => !isManaged(name) && env[name],
   );
   return Object.fromEntries(names.map((name) => [name, String(env[name])]));
 }
 
 /** Lists the settings in the environment that are ignored because `colonnade start` controls them. */
 export function ignoredSettings(env: NodeJS.ProcessEnv): string[] {
-  return [...ALL].filter((name) => isOwn(name) && env[name]).sort();
+  return [...ALL_SETTINGS].filter((name) => isManaged(name) && env[name]).sort();
 }

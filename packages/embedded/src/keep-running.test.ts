@@ -17,8 +17,8 @@ test('an open log is rotated only if it has a limit and has reached it', async (
   const sizes = [];
   for (const maxMib of [undefined, 2, 1]) {
     const stopped = new AbortController();
-    const endedByItself = () => setImmediate().then(() => stopped.abort());
-    const server = { logFile, endedByItself } as unknown as RunningServer;
+    const waitForUnexpectedExit = () => setImmediate().then(() => stopped.abort());
+    const server = { logFile, endedByItself: waitForUnexpectedExit } as unknown as RunningServer;
     await keepRunning('server', server, assert.fail, stopped.signal, maxMib);
     sizes.push((await log.stat()).size);
   }

@@ -20,13 +20,13 @@ describe('the data folder lock', () => {
     await (await lockFolder(deep))[Symbol.asyncDispose]();
   });
 
-  for (const [what, text] of [
+  for (const [label, text] of [
     ['a process that has exited', '999999999 x'],
     ['a process whose PID has been reused', `${process.pid} another-boot/1`],
     ['an empty lock file', ''],
     ['a corrupt lock file', 'x\u0000y'],
   ] as const) {
-    test(`can be taken over from ${what}`, async () => {
+    test(`can be taken over from ${label}`, async () => {
       await writeFile(path.join(dir, 'lock'), text);
       await (await lockFolder(dir))[Symbol.asyncDispose]();
     });

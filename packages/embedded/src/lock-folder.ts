@@ -15,15 +15,15 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
   for (let attempt = 0; attempt < 3; attempt++) {
     const handle = await open(file, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'EEXIST') return undefined;
-      throw cannotUse(dir, error);
+      throw createFolderError(dir, error);
     });
     if (handle !== undefined) {
-      await handle.writeFile(`${process.pid} ${startTimeOf(process.pid)}\n`);
+      await handle.writeFile(`${process.pid} ${readStartTime(process.pid)}\n`);
       await handle.close();
       return { [Symbol.asyncDispose]: () => rm(file, { force: true }) };
     }
-    const [pid = '', birth = ''] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
-    if (isHeld(Number(pid), birth)) {
+    const [pid = '', startTime = ''] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
+    if (isHeld(Number(pid), startTime)) {
       throw new ColonnadeError(
         'conflict',
         `${dir} is in use by process ${pid}; stop it, or choose another folder with --data (the lock file is ${file})`,
@@ -38,20 +38,20 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
 function makeFolder(dir: string): void {
   try {
     mkdirSync(dir, { mode: 0o700 });
-  } catch (thrown) {
-    const error = thrown as NodeJS.ErrnoException;
+  } catch (cause) {
+    const error = cause as NodeJS.ErrnoException;
     if (error.code === 'EEXIST') return;
-    if (error.code !== 'ENOENT' || path.dirname(dir) === dir) throw cannotUse(dir, error);
+    if (error.code !== 'ENOENT' || path.dirname(dir) === dir) throw createFolderError(dir, error);
     makeFolder(path.dirname(dir));
     try {
       mkdirSync(dir, { mode: 0o700 });
-    } catch (again) {
-      throw cannotUse(dir, again as NodeJS.ErrnoException);
+    } catch (retryError) {
+      throw createFolderError(dir, retryError as NodeJS.ErrnoException);
     }
   }
 }
 
-function cannotUse(dir: string, error: NodeJS.ErrnoException): ColonnadeError {
+function createFolderError(dir: string, error: NodeJS.ErrnoException): ColonnadeError {
   return new ColonnadeError(
     'unavailable',
     `${dir} cannot be used as the data folder (${error.code}); choose a writable folder with --data`,
@@ -59,18 +59,18 @@ function cannotUse(dir: string, error: NodeJS.ErrnoException): ColonnadeError {
   );
 }
 
-function isHeld(pid: number, birth: string): boolean {
+function isHeld(pid: number, startTime: string): boolean {
   if (!Number.isInteger(pid) || pid <= 0) return false;
   try {
     process.kill(pid, 0);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
-  return birth === startTimeOf(pid);
+  return startTime === readStartTime(pid);
 }
 
 /** Returns a process's start time as a boot ID and a clock tick, or an empty string on systems without /proc. */
-function startTimeOf(pid: number): string {
+function readStartTime(pid: number): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');

@@ -43,19 +43,19 @@ export async function followRedisUsers(
     loaded = users;
   };
   await load();
-  const following = new AsyncDisposableStack();
+  const stack = new AsyncDisposableStack();
   const logFailure = (error: unknown) =>
     report(`could not load the Redis users from ${dir}: ${String(error)}`);
-  const job = following.use(startJob({ everyMs: 5000, run: load, logFailure }));
+  const job = stack.use(startJob({ everyMs: 5000, run: load, logFailure }));
   const watcher = watch(dir, () => job.wake()).on('error', logFailure);
-  following.defer(() => watcher.close());
-  return following;
+  stack.defer(() => watcher.close());
+  return stack;
 }
 
 /** Returns each user's ACL rules. Each file has one line: `user NAME RULES`. */
 export async function readUsers(dir: string): Promise<Map<string, string>> {
   const users = new Map<string, string>();
-  for (const name of (await readdir(dir)).filter((one) => one.endsWith('.acl'))) {
+  for (const name of (await readdir(dir)).filter((entry) => entry.endsWith('.acl'))) {
     const [, user, rules] = /^user (\S+) (.+)/u.exec(await readFile(path.join(dir, name), 'utf8')) ?? [];
     if (user && rules) users.set(user, rules);
   }

@@ -8,14 +8,14 @@ import type { RedisServer } from './servers/index.ts';
 
 let server: RedisServer;
 let pusher: Redis;
-let opened: Redis[];
+let connections: Redis[];
 let reader: ReplyReader;
 
 const open = (): Redis => {
   const { host, port, adminUser: username, adminPassword: password } = server;
   return new Redis({ host, port, username, password, maxRetriesPerRequest: 0 }).on('error', () => {});
 };
-const keysOf = (name: string, count: number) => Array.from({ length: count }, (_, i) => `${name}:${i}`);
+const buildKeys = (name: string, count: number) => Array.from({ length: count }, (_, i) => `${name}:${i}`);
 const isSettled = async (promise: Promise<unknown>): Promise<boolean> =>
   (await Promise.race([promise, Promise.resolve('not yet')])) !== 'not yet';
 
@@ -24,11 +24,11 @@ before(async () => {
   pusher = open();
 });
 beforeEach(() => {
-  opened = [];
+  connections = [];
   reader = createReplyReader(() => {
-    const one = open();
-    opened.push(one);
-    return one;
+    const connection = open();
+    connections.push(connection);
+    return connection;
   });
 });
 after(async () => {
@@ -37,7 +37,7 @@ after(async () => {
 });
 
 test('routes each reply to its caller over one connection, in any order', async () => {
-  const keys = keysOf('own', 300);
+  const keys = buildKeys('own', 300);
   const replies = keys.map((key) => reader.receive(key, 20_000));
   const isLate = (i: number) => i % 7 === 0;
   const order = [...keys.filter((_, i) => !isLate(i)).reverse(), ...keys.filter((_, i) => isLate(i))];
@@ -46,12 +46,12 @@ test('routes each reply to its caller over one connection, in any order', async 
     (await Promise.all(replies)).map(String),
     keys.map((key) => `reply to ${key}`),
   );
-  assert.ok(opened.length <= 2);
+  assert.ok(connections.length <= 2);
   reader.close();
 });
 
 test('does not let many missing replies block other callers', async () => {
-  const lost = Promise.all(keysOf('lost', 100).map((key) => reader.receive(key, 4000)));
+  const lost = Promise.all(buildKeys('lost', 100).map((key) => reader.receive(key, 4000)));
   const behind = reader.receive('behind', 20_000);
   await pusher.rpush('behind', 'here');
   assert.equal(String(await behind), 'here');
@@ -65,10 +65,10 @@ test('does not let many missing replies block other callers', async () => {
 });
 
 test('delivers a delayed reply when it arrives', async () => {
-  const replies = keysOf('slow', 20).map((key) => reader.receive(key, 20_000));
-  await waitFor('the second connection', () => opened.length === 2);
-  for (const key of keysOf('slow', 20)) await pusher.rpush(key, key);
-  assert.deepEqual((await Promise.all(replies)).map(String), keysOf('slow', 20));
+  const replies = buildKeys('slow', 20).map((key) => reader.receive(key, 20_000));
+  await waitFor('the second connection', () => connections.length === 2);
+  for (const key of buildKeys('slow', 20)) await pusher.rpush(key, key);
+  assert.deepEqual((await Promise.all(replies)).map(String), buildKeys('slow', 20));
   const next = reader.receive('next', 20_000);
   await pusher.rpush('next', 'x');
   assert.equal(String(await next), 'x');
@@ -77,9 +77,9 @@ test('delivers a delayed reply when it arrives', async () => {
 
 test('fails pending requests when the connection is lost, but not later ones', async () => {
   // Each earlier pop takes 100 ms, so this request is still on the first connection when that connection is killed.
-  for (const key of keysOf('ahead', 200)) reader.receive(key, 20_000).catch(() => {});
+  for (const key of buildKeys('ahead', 200)) reader.receive(key, 20_000).catch(() => {});
   const waiting = reader.receive('never', 20_000);
-  await waitFor('the connection', () => opened[0]?.status === 'ready');
+  await waitFor('the connection', () => connections[0]?.status === 'ready');
   const rejected = assert.rejects(waiting);
   const blocked = await waitFor(
     'its read',
@@ -87,7 +87,7 @@ test('fails pending requests when the connection is lost, but not later ones', a
   );
   await pusher.call('CLIENT', 'KILL', 'ID', blocked);
   await rejected;
-  await waitFor('the connection again', () => opened[0]?.status === 'ready');
+  await waitFor('the connection again', () => connections[0]?.status === 'ready');
   const next = reader.receive('again', 20_000);
   await pusher.rpush('again', 'x');
   assert.equal(String(await next), 'x');

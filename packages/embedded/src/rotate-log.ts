@@ -11,8 +11,8 @@ export function startLogRotation(file: string, maxMib: number, report: Report): 
   return startJob({
     everyMs: 10_000,
     async run() {
-      const found = await stat(file).catch(ignoreMissing);
-      if (found === undefined || found.size < maxMib * 2 ** 20) return;
+      const stats = await stat(file).catch(ignoreMissing);
+      if (stats === undefined || stats.size < maxMib * 2 ** 20) return;
       await copyFile(file, `${file}.1`);
       await truncate(file);
     },

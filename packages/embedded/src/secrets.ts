@@ -47,27 +47,33 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
       `${rootKeyFile} is missing, and only that key can decrypt ${keyring}: restore the file from your backup`,
     );
   await mkdir(dir, { recursive: true, mode: 0o700 });
-  const password = () => randomBytes(24).toString('base64url');
-  const one = async (name: string, make: () => string) => {
+  const generatePassword = () => randomBytes(24).toString('base64url');
+  const ensureSecret = async (name: string, generate: () => string) => {
     const file = path.join(dir, name);
-    if (!existsSync(file)) await writeSecret(file, make());
+    if (!existsSync(file)) await writeSecret(file, generate());
     return { file, text: (await readFile(file, 'utf8')).trimEnd() };
   };
   // Masters set up with an earlier release may have modules that reject `bridge_key`, so only a new folder gets a key.
   const hasBridgeKey = existsSync(path.join(dir, 'bridge-key')) || !existsSync(path.join(dir, 'admin-token'));
-  const bridge = hasBridgeKey ? await one('bridge-key', createBridgeKey) : undefined;
-  const nkeySeed = () => createUserNkey().seed;
+  const bridge = hasBridgeKey ? await ensureSecret('bridge-key', createBridgeKey) : undefined;
+  const generateNkeySeed = () => createUserNkey().seed;
   const bus = await Promise.all(
-    BUS_USERS.map(async (u) => [u, await one(`nats-${u}.nk`, nkeySeed)] as const),
+    BUS_USERS.map(async (user) => [user, await ensureSecret(`nats-${user}.nk`, generateNkeySeed)] as const),
   );
-  const redisMerger = await one('redis-pillar-merger', password);
-  const redisAdmin = await one('redis-admin', password);
+  const redisMerger = await ensureSecret('redis-pillar-merger', generatePassword);
+  const redisAdmin = await ensureSecret('redis-admin', generatePassword);
   for (const file of hasKeyring ? [] : [kekFile, rootKeyFile])
     if (!existsSync(file)) await writeSecret(file, randomBytes(32).toString('base64'));
-  const admin = await one('admin-token', newApiToken);
+  const admin = await ensureSecret('admin-token', generateApiToken);
   return {
-    busNkeyFiles: Object.fromEntries(bus.map(([u, s]) => [u, s.file])) as Record<BusUser, string>,
-    busNkeys: Object.fromEntries(bus.map(([u, s]) => [u, readUserNkey(s.text)])) as Record<BusUser, UserNkey>,
+    busNkeyFiles: Object.fromEntries(bus.map(([user, secret]) => [user, secret.file])) as Record<
+      BusUser,
+      string
+    >,
+    busNkeys: Object.fromEntries(bus.map(([user, secret]) => [user, readUserNkey(secret.text)])) as Record<
+      BusUser,
+      UserNkey
+    >,
     redisMergerPasswordFile: redisMerger.file,
     redisMergerPassword: redisMerger.text,
     redisAdminPassword: redisAdmin.text,
@@ -81,7 +87,7 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
 }
 
 /** Generates a token of the form `col_<id>_<256 random bits>`. */
-function newApiToken(): string {
+function generateApiToken(): string {
   return `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`;
 }
 

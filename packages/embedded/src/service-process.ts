@@ -31,19 +31,20 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
   const { name, logFile, portVariable } = options;
   const port = String(Number(options.env[portVariable]) || (await freePort()));
   const launch = async () => {
-    const from = await stat(logFile).then(
-      (s) => s.size,
+    const logOffset = await stat(logFile).then(
+      (stats) => stats.size,
       () => 0,
     );
     const child = await startChild({
       command: process.execPath,
       args: [options.main ?? programOf(name)],
       logFile,
-      env: { ...launchEnv(), ...options.env, [portVariable]: port },
+      env: { ...getInheritedEnv(), ...options.env, [portVariable]: port },
     });
     // At log levels above `info`, a service does not log its ready line.
     const isQuiet = ['warn', 'error', 'fatal', 'silent'].includes(options.env.LOG_LEVEL ?? '');
-    const probe = () => (isQuiet ? askHealth(`http://127.0.0.1:${port}`) : readReadyUrl(logFile, from));
+    const probe = () =>
+      isQuiet ? probeHealth(`http://127.0.0.1:${port}`) : readReadyUrl(logFile, logOffset);
     const url = await waitReady(name, child, logFile, probe, options);
     return { child, url };
   };
@@ -55,22 +56,22 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
   }) as ServiceProcess;
 }
 
-function launchEnv(): Record<string, string> {
-  const passed = Object.entries(process.env).filter(([name]) =>
+function getInheritedEnv(): Record<string, string> {
+  const entries = Object.entries(process.env).filter(([name]) =>
     /^(?:PATH|NODE_COMPILE_CACHE|OTEL_.+)$/u.test(name),
   );
-  return Object.fromEntries(passed) as Record<string, string>;
+  return Object.fromEntries(entries) as Record<string, string>;
 }
 
-async function askHealth(url: string): Promise<string | undefined> {
-  const answer = await fetch(`${url}/healthz`).catch(() => undefined);
-  await answer?.body?.cancel();
-  return answer?.ok ? url : undefined;
+async function probeHealth(url: string): Promise<string | undefined> {
+  const response = await fetch(`${url}/healthz`).catch(() => undefined);
+  await response?.body?.cancel();
+  return response?.ok ? url : undefined;
 }
 
-/** Returns the URL from the ready line after byte `from` of the log, or undefined if there is no such line yet. */
-async function readReadyUrl(logFile: string, from: number): Promise<string | undefined> {
-  const text = await readText(createReadStream(logFile, { start: from }));
+/** Returns the URL from the ready line after byte `offset` of the log, or undefined if there is no such line yet. */
+async function readReadyUrl(logFile: string, offset: number): Promise<string | undefined> {
+  const text = await readText(createReadStream(logFile, { start: offset }));
   for (const line of text.split('\n')) {
     if (!line.includes('"msg":"ready"')) continue;
     const match = /"url":"([^"]+)"/u.exec(line);

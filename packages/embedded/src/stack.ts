@@ -104,41 +104,41 @@ export type Stack = AsyncDisposable & {
  * @throws ColonnadeError if a component fails to start, after stopping the others
  */
 export async function startStack(options: StackOptions): Promise<Stack> {
-  await using started = new AsyncDisposableStack();
+  await using cleanup = new AsyncDisposableStack();
   const { dir, report } = options;
   const logs = path.join(dir, 'logs');
   await mkdir(logs, { recursive: true, mode: 0o700 });
   const secrets = await loadSecrets(path.join(dir, 'secrets'), path.join(dir, 'kms', 'keyring'));
-  const wanted = { api: options.httpPort ?? 0, redis: 0, nats: 0, exchange: options.exchangePort };
-  const ports = started.use(await holdLastingPorts(dir, wanted, report));
+  const requestedPorts = { api: options.httpPort ?? 0, redis: 0, nats: 0, exchange: options.exchangePort };
+  const ports = cleanup.use(await holdLastingPorts(dir, requestedPorts, report));
   const announce = <T extends AsyncDisposable & { url: string }>(name: string, part: T): T => {
     report(`${name} on ${part.url}`);
     return part;
   };
-  const found = await findServers({ nats: NATS, redis: REDIS }, { report });
-  const launchExchange = (held: HeldPort) =>
-    startExchange(options, found.nats.path, held).catch(options.onExchangeFailed);
+  const binaries = await findServers({ nats: NATS, redis: REDIS }, { report });
+  const launchExchange = (heldPort: HeldPort) =>
+    startExchange(options, binaries.nats.path, heldPort).catch(options.onExchangeFailed);
   const startingServers = [
-    launchNats(options, secrets, found.nats.path, ports.nats).then((server) =>
+    launchNats(options, secrets, binaries.nats.path, ports.nats).then((server) =>
       announce('nats-server', server),
     ),
-    launchRedis(options, secrets, found.redis.path, ports.redis).then((server) =>
+    launchRedis(options, secrets, binaries.redis.path, ports.redis).then((server) =>
       announce('redis-server', server),
     ),
     ports.exchange && launchExchange(ports.exchange),
   ] as const;
-  const [nats, redis, exchange] = await useAll(started, startingServers);
+  const [nats, redis, exchange] = await useAll(cleanup, startingServers);
   await provisionWithRetries(nats, secrets, options);
 
   const launch = async (name: LaunchedService['name'], env: Record<string, string>, index = 0) => {
-    const more =
+    const extraEnv =
       typeof options.env === 'function' ? await options.env({ name, index, nats, redis }) : options.env;
     const service = await startService({
       name,
       report,
       portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
       logFile: path.join(logs, index === 0 ? `${name}.log` : `${name}-${index}.log`),
-      env: { ...common(name, nats, secrets), ...policyEnv(options), ...env, ...more },
+      env: { ...buildCommonEnv(name, nats, secrets), ...buildPolicyEnv(options), ...env, ...extraEnv },
     });
     return announce(name, service);
   };
@@ -146,30 +146,30 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   const auditLog = path.join(dir, 'audit', 'audit.log');
   const hooksDir = path.join(dir, 'hooks.d');
   const launchMerger = (index: number) =>
-    launch('pillar-merger', mergerEnv(storePath, redis, secrets), index);
+    launch('pillar-merger', buildMergerEnv(storePath, redis, secrets), index);
   const isFirstStart = !existsSync(storePath);
-  const startingKms = launch('crypto-kms', kmsEnv(dir, secrets, ports.api.port));
+  const startingKms = launch('crypto-kms', buildKmsEnv(dir, secrets, ports.api.port));
   const startingApi = startingKms.then(async () => {
     const port = await releasePort(ports.api);
-    return await launch('pillar-api', { ...apiEnv(storePath, secrets, port), ...exchange?.apiEnv });
+    return await launch('pillar-api', { ...buildApiEnv(storePath, secrets, port), ...exchange?.apiEnv });
   });
   // pillar-api creates or migrates the store, so a merger may have to wait for it.
   const launchMergerSoon = (index: number) => {
     const afterApi = () => startingApi.then(() => launchMerger(index));
     return isFirstStart ? afterApi() : startingKms.then(() => launchMerger(index).catch(afterApi));
   };
-  const [kms, sink, hooks, api, rotator, ...mergers] = await useAll(started, [
+  const [kms, sink, hooks, api, rotator, ...mergers] = await useAll(cleanup, [
     startingKms,
-    launch('audit-sink', sinkEnv(auditLog, options.auditWebhookFile)),
-    launch('hook-runner', hooksEnv(dir, hooksDir)),
+    launch('audit-sink', buildSinkEnv(auditLog, options.auditWebhookFile)),
+    launch('hook-runner', buildHooksEnv(dir, hooksDir)),
     startingApi,
-    options.kubeconfigFile ? launch('tls-rotator', rotatorEnv(dir, options.kubeconfigFile)) : undefined,
+    options.kubeconfigFile ? launch('tls-rotator', buildRotatorEnv(dir, options.kubeconfigFile)) : undefined,
     ...Array.from({ length: options.mergers ?? 1 }, (_, index) => launchMergerSoon(index + 1)),
   ]);
-  for (const service of [kms, api, ...mergers]) await untilReady(service, report);
-  const owned = started.move();
+  for (const service of [kms, api, ...mergers]) await waitUntilReady(service, report);
+  const resources = cleanup.move();
   // Mergers that start later must be stopped too, so they get their own disposal stack.
-  const later = new AsyncDisposableStack();
+  const lateMergers = new AsyncDisposableStack();
   return {
     dir,
     storePath,
@@ -187,12 +187,12 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     rotator,
     async startMerger() {
       const merger = await launchMerger(mergers.length + 1);
-      mergers.push(later.use(merger));
+      mergers.push(lateMergers.use(merger));
       return merger;
     },
     async [Symbol.asyncDispose]() {
-      await later.disposeAsync();
-      await owned.disposeAsync();
+      await lateMergers.disposeAsync();
+      await resources.disposeAsync();
     },
   };
 }
@@ -213,37 +213,37 @@ async function useAll<const Starts extends readonly (Promise<AsyncDisposable | u
  * Waits for /readyz, because a service logs its ready line before it has connected to the others.
  * @throws ColonnadeError `unavailable` if the service exits
  */
-async function untilReady(service: ServiceProcess, report: Report): Promise<void> {
+async function waitUntilReady(service: ServiceProcess, report: Report): Promise<void> {
   const { name, url, logFile } = service;
-  let why = 'no answer';
-  const hasEnded = watchEnd(service);
-  const tell = createProgressReporter((seconds) =>
-    report(`${name} is not ready after ${seconds} s: ${why}; its log: ${logFile}`),
+  let reason = 'no answer';
+  const hasExited = watchExit(service);
+  const reportProgress = createProgressReporter((seconds) =>
+    report(`${name} is not ready after ${seconds} s: ${reason}; its log: ${logFile}`),
   );
-  while (!hasEnded()) {
-    const answer = await fetch(`${url}/readyz`).catch(() => undefined);
-    if (answer?.ok) return;
-    why = (await answer?.text().catch(() => undefined)) ?? 'no answer';
-    tell();
+  while (!hasExited()) {
+    const response = await fetch(`${url}/readyz`).catch(() => undefined);
+    if (response?.ok) return;
+    reason = (await response?.text().catch(() => undefined)) ?? 'no answer';
+    reportProgress();
     await delay(25);
   }
   throw new ColonnadeError('unavailable', `${name} exited before it was ready; its log: ${logFile}`);
 }
 
 /** Returns a function that reports whether the current process has exited unexpectedly. */
-function watchEnd(server: RunningServer): () => boolean {
-  let hasEnded = false;
+function watchExit(server: RunningServer): () => boolean {
+  let hasExited = false;
   void server.endedByItself().then(() => {
-    hasEnded = true;
+    hasExited = true;
   });
-  return () => hasEnded;
+  return () => hasExited;
 }
 
 async function launchNats(
   options: StackOptions,
   secrets: InstallationSecrets,
   binary: string,
-  held: HeldPort,
+  heldPort: HeldPort,
 ): Promise<NatsServer> {
   const { report, syncAlways = true } = options;
   const configText = renderNatsConfig({
@@ -257,7 +257,7 @@ async function launchNats(
   // During a graceful shutdown, nats-server can acknowledge an audit record and then drop it. SIGKILL loses nothing
   // that was synced.
   const stopSignal = syncAlways ? 'SIGKILL' : 'SIGTERM';
-  const port = await releasePort(held);
+  const port = await releasePort(heldPort);
   return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, port, report, stopSignal });
 }
 
@@ -265,12 +265,12 @@ async function launchRedis(
   options: StackOptions,
   secrets: InstallationSecrets,
   binary: string,
-  held: HeldPort,
+  heldPort: HeldPort,
 ): Promise<RedisServer> {
   const merger = `user ${REDIS_MERGER_USER} ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
   return startRedis({
     binary,
-    port: await releasePort(held),
+    port: await releasePort(heldPort),
     dir: path.join(options.dir, 'redis'),
     adminPassword: secrets.redisAdminPassword,
     aclUsers: [merger, ...Array.from(options.redisUsers ?? [], ([user, rules]) => `user ${user} ${rules}`)],
@@ -284,16 +284,16 @@ async function provisionWithRetries(
   secrets: InstallationSecrets,
   { report, ...options }: StackOptions,
 ): Promise<void> {
-  const hasEnded = watchEnd(nats);
-  let why = '';
-  const tell = createProgressReporter((seconds) =>
-    report(`nats-server is not ready after ${seconds} s: ${why}; its log: ${nats.logFile}`),
+  const hasExited = watchExit(nats);
+  let reason = '';
+  const reportProgress = createProgressReporter((seconds) =>
+    report(`nats-server is not ready after ${seconds} s: ${reason}; its log: ${nats.logFile}`),
   );
   const isTransient = (error: unknown): boolean =>
-    error instanceof ColonnadeError && error.retryable && !hasEnded();
+    error instanceof ColonnadeError && error.retryable && !hasExited();
   const onFailure = ({ message }: Error): void => {
-    why = message;
-    tell();
+    reason = message;
+    reportProgress();
   };
   await retry({ limitMs: Infinity, pause: 25, isTransient, onFailure }, () =>
     provision(nats, secrets, options),
@@ -332,17 +332,17 @@ async function provision(
     maxAuditBytes: auditMib * MIB,
   };
   const { changes } = await bus.planStreams({ ...settings, ...sizes });
-  const larger = Object.entries(sizes).filter(
+  const applicableSizes = Object.entries(sizes).filter(
     ([name]) => !changes.some(({ removedBy }) => removedBy === name),
   );
-  await bus.provisionStreams({ ...settings, ...Object.fromEntries(larger) });
+  await bus.provisionStreams({ ...settings, ...Object.fromEntries(applicableSizes) });
 }
 
-function common(name: ServiceProcess['name'], nats: NatsServer, secrets: InstallationSecrets) {
+function buildCommonEnv(name: ServiceProcess['name'], nats: NatsServer, secrets: InstallationSecrets) {
   return { NATS_URL: nats.url, NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name] };
 }
 
-function kmsEnv(dir: string, secrets: InstallationSecrets, apiPort: number) {
+function buildKmsEnv(dir: string, secrets: InstallationSecrets, apiPort: number) {
   return {
     KMS_IDENTITY_ISSUER: `http://127.0.0.1:${apiPort}`,
     KMS_STATE_DIR: path.join(dir, 'kms'),
@@ -354,21 +354,21 @@ function kmsEnv(dir: string, secrets: InstallationSecrets, apiPort: number) {
   };
 }
 
-function policyEnv({ auditPolicyFile: file }: StackOptions): Record<string, string> {
+function buildPolicyEnv({ auditPolicyFile: file }: StackOptions): Record<string, string> {
   return file === undefined ? {} : { AUDIT_POLICY_FILE: file };
 }
 
-function sinkEnv(auditLog: string, webhook: string | undefined): Record<string, string> {
+function buildSinkEnv(auditLog: string, webhook: string | undefined): Record<string, string> {
   const env = { AUDIT_LOG_PATH: auditLog, OPS_HOST: '127.0.0.1', OPS_PORT: '0' };
   return webhook === undefined ? env : { ...env, AUDIT_WEBHOOK_CONFIG_FILE: webhook };
 }
 
-function hooksEnv(dir: string, hooksDir: string) {
+function buildHooksEnv(dir: string, hooksDir: string) {
   const stateDir = path.join(dir, 'hooks');
   return { HOOKS_DIR: hooksDir, HOOKS_STATE_DIR: stateDir, OPS_HOST: '127.0.0.1', OPS_PORT: '0' };
 }
 
-function rotatorEnv(dir: string, kubeconfigFile: string) {
+function buildRotatorEnv(dir: string, kubeconfigFile: string) {
   return {
     KUBECONFIG_FILE: kubeconfigFile,
     // This matches the manifests in infra/kubernetes/tls-rotator.
@@ -379,7 +379,7 @@ function rotatorEnv(dir: string, kubeconfigFile: string) {
   };
 }
 
-function apiEnv(storePath: string, secrets: InstallationSecrets, httpPort: number) {
+function buildApiEnv(storePath: string, secrets: InstallationSecrets, httpPort: number) {
   return {
     STORE_PATH: storePath,
     BOOTSTRAP_TOKEN_FILE: secrets.adminTokenFile,
@@ -390,7 +390,7 @@ function apiEnv(storePath: string, secrets: InstallationSecrets, httpPort: numbe
   };
 }
 
-function mergerEnv(storePath: string, redis: RedisServer, secrets: InstallationSecrets) {
+function buildMergerEnv(storePath: string, redis: RedisServer, secrets: InstallationSecrets) {
   return {
     STORE_PATH: storePath,
     REDIS_URL: redis.url,

@@ -20,7 +20,7 @@ import type { RunningServer } from './servers/index.ts';
 import type { ServiceProcess } from './service-process.ts';
 import { type Stack, startStack } from './stack.ts';
 
-const SHOWN = { master: 'salt-east', minionId: 'shop-1.example' };
+const DEMO_MINION = { master: 'salt-east', minionId: 'shop-1.example' };
 
 export type StartOptions = {
   once: boolean;
@@ -54,9 +54,9 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 export async function start(options: StartOptions): Promise<void> {
   const { env } = options;
   const compatibility = parseCompatibility(env.COMPATIBILITY);
-  const began = performance.now();
+  const startedMs = performance.now();
   const report = (text: string) =>
-    process.stderr.write(`[${((performance.now() - began) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
+    process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
   await using cleanup = new AsyncDisposableStack();
   const dir = await prepareFolder(options, cleanup);
   const ignored = ignoredSettings(env);
@@ -66,7 +66,7 @@ export async function start(options: StartOptions): Promise<void> {
   const redisUsers = path.join(dir, 'redis-users');
   await mkdir(redisUsers, { recursive: true, mode: 0o700 });
   const warnings: string[] = [];
-  const warnOfExchange = ({ message }: Error): undefined => {
+  const recordExchangeWarning = ({ message }: Error): undefined => {
     warnings.push(`Warning: the exchange did not start, so services cannot subscribe to events: ${message}`);
   };
   const stack = cleanup.use(
@@ -78,7 +78,7 @@ export async function start(options: StartOptions): Promise<void> {
       httpPort: options.httpPort,
       // Nothing could connect to the exchange before `--once` exits.
       exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
-      onExchangeFailed: options.exchangePort === undefined ? warnOfExchange : undefined,
+      onExchangeFailed: options.exchangePort === undefined ? recordExchangeWarning : undefined,
       kubeconfigFile: options.kubeconfig,
       eventsMib: options.eventsMib,
       serviceEventsMib: options.serviceEventsMib,
@@ -91,29 +91,29 @@ export async function start(options: StartOptions): Promise<void> {
         const {
           AUDIT_POLICY_FILE: _policy,
           AUDIT_WEBHOOK_CONFIG_FILE: _webhook,
-          ...given
+          ...settings
         } = givenSettings(name, env);
-        return name === 'pillar-api' ? { ...given, REDIS_USERS_DIR: redisUsers } : given;
+        return name === 'pillar-api' ? { ...settings, REDIS_USERS_DIR: redisUsers } : settings;
       },
     }),
   );
-  const hasSample = await show(stack, options, report).catch((thrown: unknown) => {
+  const hasSample = await loadAndShowSample(stack, options, report).catch((error: unknown) => {
     // The owner may have changed or removed the sample, which is not a reason to stop.
-    if (options.once) throw thrown;
-    report(`the sample cannot be shown: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+    if (options.once) throw error;
+    report(`the sample cannot be shown: ${error instanceof Error ? error.message : String(error)}`);
   });
   // Sync the users after loading the sample, because a real master with the same name may have replaced a sample
   // master's password.
   cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
-  warnings.push(...(await warnOfUnready(stack)));
-  const asked = signals.untilStop();
+  warnings.push(...(await listReadinessWarnings(stack)));
+  const stopRequested = signals.untilStop();
   if (options.once) {
     for (const warning of warnings) report(warning);
     return;
   }
   const link = await createConsoleLink(
     stack,
-    hasSample ? `minions/${SHOWN.master}/${SHOWN.minionId}` : 'minions',
+    hasSample ? `minions/${DEMO_MINION.master}/${DEMO_MINION.minionId}` : 'minions',
   );
   (options.json ? process.stderr : process.stdout).write(
     [
@@ -123,9 +123,9 @@ export async function start(options: StartOptions): Promise<void> {
     ].join('\n\n'),
   );
   const stopped = new AbortController();
-  for (const [name, server] of partsOf(stack))
+  for (const [name, server] of listParts(stack))
     void keepRunning(name, server, report, stopped.signal, options.logMib);
-  await asked;
+  await stopRequested;
   report('stopping');
   stopped.abort();
 }
@@ -142,10 +142,14 @@ async function prepareFolder(options: StartOptions, cleanup: AsyncDisposableStac
 }
 
 /** @returns whether the installation has the sample */
-async function show(stack: Stack, options: StartOptions, report: (text: string) => void): Promise<boolean> {
+async function loadAndShowSample(
+  stack: Stack,
+  options: StartOptions,
+  report: (text: string) => void,
+): Promise<boolean> {
   const api = createApiClient(stack.api.url, stack.secrets.adminToken);
   const masters = await loadSample(api, stack.redis, path.join(stack.dir, 'secrets', 'masters'), options);
-  const credentials = masters.get(SHOWN.master);
+  const credentials = masters.get(DEMO_MINION.master);
   if (credentials === undefined || options.empty) {
     report('ready');
     if (options.json) process.stdout.write(`${orderedText({ api: stack.api.url })}\n`);
@@ -161,7 +165,7 @@ async function show(stack: Stack, options: StartOptions, report: (text: string) 
     token: credentials.token,
     bridgeKey: stack.secrets.bridgeKey?.publicKey,
   });
-  const demo = await demonstrate(bridge.ask, api, SHOWN.master, SHOWN.minionId);
+  const demo = await demonstrate(bridge.ask, api, DEMO_MINION.master, DEMO_MINION.minionId);
   const { pillar, explanation } = demo;
   const document = { pillar, explanation: encodeTree(zExplained, explanation), api: stack.api.url };
   process.stdout.write(options.json ? `${orderedText(document)}\n` : `\n${renderDemonstration(demo)}\n\n`);
@@ -173,7 +177,7 @@ function formatEndpoints(stack: Stack, consoleLink: string): string {
     ['console (signs in once)', consoleLink],
     ['pillar-api', stack.api.url],
     ['crypto-kms (JWKS)', `${stack.kms.url}/.well-known/jwks.json`],
-    ...stack.mergers.map((m, i) => [`pillar-merger ${i + 1} (health)`, `${m.url}/readyz`]),
+    ...stack.mergers.map((merger, i) => [`pillar-merger ${i + 1} (health)`, `${merger.url}/readyz`]),
     ['audit-sink (health)', `${stack.sink.url}/readyz`],
     ['audit log', stack.auditLog],
     ['hook-runner (health)', `${stack.hooks.url}/readyz`],
@@ -190,7 +194,7 @@ function formatEndpoints(stack: Stack, consoleLink: string): string {
 }
 
 function describeServices(stack: Stack): string[] {
-  const running = `Running: ${[...new Set(servicesOf(stack).map(({ name }) => name))].join(', ')}.`;
+  const running = `Running: ${[...new Set(listServices(stack).map(({ name }) => name))].join(', ')}.`;
   if (stack.rotator) return [running];
   return [
     running,
@@ -198,11 +202,13 @@ function describeServices(stack: Stack): string[] {
   ];
 }
 
-async function warnOfUnready({ api, rotator }: Stack): Promise<string[]> {
+async function listReadinessWarnings({ api, rotator }: Stack): Promise<string[]> {
   const manifests = path.relative('', path.join(PACKAGE_ROOT, 'infra', 'kubernetes', 'tls-rotator'));
   const warn = async (service: ServiceProcess | undefined, advice = '') => {
-    const why = service && (await findFailingChecks(service));
-    return why ? [`Warning: ${service.name} is not ready: ${why}. ${advice}Its log: ${service.logFile}`] : [];
+    const reason = service && (await findFailingChecks(service));
+    return reason
+      ? [`Warning: ${service.name} is not ready: ${reason}. ${advice}Its log: ${service.logFile}`]
+      : [];
   };
   const rotatorAdvice = `Check that the cluster is reachable, and apply namespace.yaml and crd.yaml from ${manifests}. `;
   return (await Promise.all([warn(api), warn(rotator, rotatorAdvice)])).flat();
@@ -214,16 +220,16 @@ function formatNextSteps(stack: Stack, cliEnv: string, command: string): string 
   return `Try: ${example}\nFrom another terminal, here: ${terminal}\nCtrl-C stops everything.\n`;
 }
 
-function servicesOf({ api, mergers, kms, sink, hooks, rotator }: Stack): ServiceProcess[] {
+function listServices({ api, mergers, kms, sink, hooks, rotator }: Stack): ServiceProcess[] {
   return [api, ...mergers, kms, sink, hooks, ...(rotator ? [rotator] : [])];
 }
 
-function partsOf(stack: Stack): readonly (readonly [string, RunningServer])[] {
+function listParts(stack: Stack): readonly (readonly [string, RunningServer])[] {
   return [
     ['nats-server', stack.nats],
     ['redis-server', stack.redis],
     ...(stack.exchange ? [['exchange', stack.exchange] as const] : []),
-    ...servicesOf(stack).map((service) => [service.name, service] as const),
+    ...listServices(stack).map((service) => [service.name, service] as const),
   ];
 }
 

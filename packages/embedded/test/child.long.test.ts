@@ -16,29 +16,29 @@ const fixture = path.join(import.meta.dirname, 'fixtures', 'hold-servers.ts');
  * Returns the first letter of a process's state (R, S, T for stopped, Z for zombie), or an empty string if it does not
  * exist.
  */
-async function stateOf(pid: number): Promise<string> {
+async function readProcessState(pid: number): Promise<string> {
   const { stdout } = spawn('ps', ['-o', 'stat=', '-p', String(pid)]);
   return (await stdout.setEncoding('utf8').toArray()).join('').trim().slice(0, 1);
 }
 
 /** A zombie counts as dead, because it is only waiting for its parent to reap it. */
 async function isAlive(pid: number): Promise<boolean> {
-  return !['', 'Z'].includes(await stateOf(pid));
+  return !['', 'Z'].includes(await readProcessState(pid));
 }
 
 describe('child processes exit with their parent', { skip, concurrency: 4 }, () => {
-  for (const ending of ['exit', 'throw', 'SIGTERM', 'SIGKILL'] as const) {
-    it(`when the parent ends with ${ending}`, async () => {
+  for (const exitMode of ['exit', 'throw', 'SIGTERM', 'SIGKILL'] as const) {
+    it(`when the parent ends with ${exitMode}`, async () => {
       await using dir = await tempDir('orphans');
-      const parent = spawn(process.execPath, [fixture, dir.path, ending], {
+      const parent = spawn(process.execPath, [fixture, dir.path, exitMode], {
         stdio: ['ignore', 'pipe', 'ignore'],
       });
       const [line] = await once(parent.stdout, 'data');
       const pids: number[] = JSON.parse(String(line));
       assert.equal(pids.length, 3);
-      if (ending.startsWith('SIG')) {
+      if (exitMode.startsWith('SIG')) {
         for (const pid of pids) assert.ok(await isAlive(pid));
-        parent.kill(ending as NodeJS.Signals);
+        parent.kill(exitMode as NodeJS.Signals);
       }
       for (const pid of pids) {
         await waitFor(`process ${pid} to end`, async () => !(await isAlive(pid)), { everyMs: 200 });
@@ -73,12 +73,12 @@ describe('startChild', () => {
 
   it('stops a child that ignores SIGTERM or is suspended', async () => {
     await using dir = await tempDir('child');
-    const deaf = await run(dir.path, 'trap "" TERM; echo deaf; while :; do sleep 0.1; done');
+    const stubbornChild = await run(dir.path, 'trap "" TERM; echo deaf; while :; do sleep 0.1; done');
     await waitFor('the trap', () => readFile(path.join(dir.path, 'log'), 'utf8'));
-    assert.deepEqual(await deaf.stop(100), { code: null, signal: 'SIGKILL' });
+    assert.deepEqual(await stubbornChild.stop(100), { code: null, signal: 'SIGKILL' });
     const stopped = await run(dir.path, 'exec sleep 60');
     stopped.signal('SIGSTOP');
-    await waitFor('it to be stopped', async () => (await stateOf(stopped.pid)) === 'T');
+    await waitFor('it to be stopped', async () => (await readProcessState(stopped.pid)) === 'T');
     assert.deepEqual(await stopped.stop(), { code: null, signal: 'SIGTERM' });
   });
 

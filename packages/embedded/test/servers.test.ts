@@ -21,7 +21,7 @@ function connectAdmin(redis: RedisServer): Redis & AsyncDisposable {
 }
 
 /** Returns the first data that a server sends on a new connection. */
-async function greeting(port: number): Promise<string> {
+async function readGreeting(port: number): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   const [text] = await once(socket, 'data');
   socket.destroy();
@@ -38,7 +38,7 @@ describe('startNats', { skip }, () => {
     await nats.restart();
     assert.equal(nats.port, port);
     assert.notEqual(nats.pid, pid);
-    assert.match(await greeting(port), new RegExp(`^INFO .*"port":${port}`));
+    assert.match(await readGreeting(port), new RegExp(`^INFO .*"port":${port}`));
   });
 
   it('is fully suspended once a SIGSTOP call resolves', { skip: process.platform !== 'linux' }, async () => {
@@ -75,8 +75,8 @@ describe('startRedis', { skip }, () => {
     await using redis = await redisForTests();
     await using admin = connectAdmin(redis);
     assert.equal(await admin.ping(), 'PONG');
-    await using nobody = connectAdmin({ ...redis, adminUser: 'default', adminPassword: '' });
-    await assert.rejects(nobody.ping());
+    await using anonymous = connectAdmin({ ...redis, adminUser: 'default', adminPassword: '' });
+    await assert.rejects(anonymous.ping());
     assert.ok(
       !JSON.stringify(redis).includes(redis.adminPassword),
       'the password shows when the server is printed',
@@ -88,12 +88,12 @@ describe('startRedis', { skip }, () => {
     const { path: binary } = await findForTests('redis');
     await using redis = await startRedis({ binary, dir: dir.path });
     await using admin = connectAdmin(redis);
-    const setting = async (name: string) => ((await admin.config('GET', name)) as string[])[1];
-    assert.equal(await setting('save'), '');
-    assert.equal(await setting('appendonly'), 'no');
-    assert.equal(await setting('repl-diskless-sync'), 'yes');
-    assert.equal(await setting('maxmemory-policy'), 'noeviction');
-    assert.equal(await setting('bind'), '127.0.0.1');
+    const getSetting = async (name: string) => ((await admin.config('GET', name)) as string[])[1];
+    assert.equal(await getSetting('save'), '');
+    assert.equal(await getSetting('appendonly'), 'no');
+    assert.equal(await getSetting('repl-diskless-sync'), 'yes');
+    assert.equal(await getSetting('maxmemory-policy'), 'noeviction');
+    assert.equal(await getSetting('bind'), '127.0.0.1');
     await admin.set('plain', 'text');
     await redis.kill('SIGTERM');
     assert.deepEqual((await readdir(dir.path)).sort(), ['redis.conf', 'redis.log', 'users.acl']);
@@ -110,11 +110,11 @@ describe('startRedis', { skip }, () => {
     await admin.set('key', 'value');
     const { port } = redis;
     await redis.restart();
-    await using again = connectAdmin(redis);
+    await using reconnected = connectAdmin(redis);
     assert.equal(redis.port, port);
-    const users = (await again.acl('USERS')) as string[];
+    const users = (await reconnected.acl('USERS')) as string[];
     assert.deepEqual(users.sort(), ['colonnade-admin', 'default', 'first', 'second']);
-    assert.equal(await again.get('key'), null);
+    assert.equal(await reconnected.get('key'), null);
   });
 
   it('also listens on a Unix socket if asked', async () => {
@@ -127,9 +127,9 @@ describe('startRedis', { skip }, () => {
       code: 'bad_request',
     });
     const { promise, resolve } = Promise.withResolvers<void>();
-    await using taken = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1', resolve);
+    await using blocker = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1', resolve);
     await promise;
-    const { port } = taken.address() as { port: number };
+    const { port } = blocker.address() as { port: number };
     await assert.rejects(redisForTests({ port }), { code: 'unavailable', message: /Address already in use/ });
   });
 });

@@ -17,18 +17,18 @@ test('waits for a component that takes hours to start, and reports progress', as
   await using child = await startChild({ command: 'sleep', args: ['600'], logFile: '/dev/null' });
   let nowMs = performance.now();
   t.mock.method(performance, 'now', () => nowMs);
-  let looks = 0;
+  let probeCount = 0;
   const probe = async () => {
-    looks += 1;
+    probeCount += 1;
     nowMs += 3_600_000;
-    return looks === 3 ? 'ready' : undefined;
+    return probeCount === 3 ? 'ready' : undefined;
   };
-  const said: string[] = [];
+  const messages: string[] = [];
   assert.equal(
-    await waitReady('part', child, logFile, probe, { report: (text) => said.push(text) }),
+    await waitReady('part', child, logFile, probe, { report: (text) => messages.push(text) }),
     'ready',
   );
-  assert.deepEqual(said, [
+  assert.deepEqual(messages, [
     `part is still starting after 3600 s; its log: ${logFile}`,
     `part is still starting after 7200 s; its log: ${logFile}`,
   ]);
@@ -46,11 +46,19 @@ test('stops waiting for a component that has exited', async () => {
 
 const ANY_PORTS = { api: 0, redis: 0, nats: 0, exchange: 0 };
 
-async function choosePorts(dir: string, wanted = {}) {
-  const said: string[] = [];
-  await using held = await holdLastingPorts(dir, { ...ANY_PORTS, ...wanted }, (text) => said.push(text));
-  const { api, redis, nats, exchange } = held;
-  return { api: api.port, redis: redis.port, nats: nats.port, exchange: Number(exchange?.port), said };
+async function choosePorts(dir: string, requestedPorts = {}) {
+  const messages: string[] = [];
+  await using heldPorts = await holdLastingPorts(dir, { ...ANY_PORTS, ...requestedPorts }, (text) =>
+    messages.push(text),
+  );
+  const { api, redis, nats, exchange } = heldPorts;
+  return {
+    api: api.port,
+    redis: redis.port,
+    nats: nats.port,
+    exchange: Number(exchange?.port),
+    said: messages,
+  };
 }
 
 test('reuses the previous ports, moves away from a busy one, and never replaces a requested port', async () => {

@@ -18,7 +18,7 @@ export function recordsFromMinionFiles(
   const records: BulkRecord[] = [{ kind: 'master', id: master }];
   const problems: Problem[] = [];
   const notes: Note[] = [];
-  const sealed = new Set<string>();
+  const matchedSecretGlobs = new Set<string>();
   const seen = new Map<string, string>();
   for (const file of [...files.keys()].sort()) {
     const pillars = readSls(file, files.get(file) ?? '', notes, secrets);
@@ -27,17 +27,18 @@ export function recordsFromMinionFiles(
       continue;
     }
     const id = file.slice(file.lastIndexOf('/') + 1).replace(SUFFIX, '');
-    const twin = seen.get(id);
-    if (twin !== undefined) problems.push({ file, reason: `is for the same minion as ${twin}` });
+    const duplicateFile = seen.get(id);
+    if (duplicateFile !== undefined)
+      problems.push({ file, reason: `is for the same minion as ${duplicateFile}` });
     seen.set(id, file);
-    add(records, problems, file, { kind: 'minion', master, id });
+    addRecord(records, problems, file, { kind: 'minion', master, id });
     addPillars(records, problems, file, { tgt_type: 'minion', master, minion_id: id }, pillars, {
       secrets,
-      sealed,
+      sealed: matchedSecretGlobs,
       notes,
     });
   }
-  return { records, problems, notes, sealed };
+  return { records, problems, notes, sealed: matchedSecretGlobs };
 }
 
 export type Target =
@@ -55,7 +56,11 @@ export function addPillars(
   file: string,
   target: Target,
   pillars: ValueObject,
-  { secrets, sealed, notes }: { secrets: readonly string[]; sealed: Set<string>; notes: Note[] },
+  {
+    secrets,
+    sealed: matchedSecretGlobs,
+    notes,
+  }: { secrets: readonly string[]; sealed: Set<string>; notes: Note[] },
 ): void {
   for (const key of Object.keys(pillars).sort()) {
     const [name, outline] = [readKey(key), pillars[key] as Value];
@@ -64,26 +69,26 @@ export function addPillars(
       continue;
     }
     const globs = secrets.filter((glob) => matchesGlob(glob, name));
-    for (const glob of globs) sealed.add(glob);
+    for (const glob of globs) matchedSecretGlobs.add(glob);
     const [record, value, isSecret] = [
       { kind: 'pillar', ...target, name },
       plainOf(outline),
       globs.length > 0,
     ];
     if (value !== undefined) {
-      add(records, problems, file, isSecret ? { ...record, is_secret: true } : record, { value });
+      addRecord(records, problems, file, isSecret ? { ...record, is_secret: true } : record, { value });
       continue;
     }
     if (isSecret && hasKeys(outline)) {
       const reason = `warning: each field of ${JSON.stringify(name)} is encrypted separately, so its keys stay readable`;
       notes.push({ file, reason });
     }
-    add(records, problems, file, record, { outline: isSecret ? sealScalars(outline) : outline });
+    addRecord(records, problems, file, record, { outline: isSecret ? sealScalars(outline) : outline });
   }
 }
 
 /** Validates the record as the import will, so that an error can name the file it came from. */
-function add(
+function addRecord(
   records: BulkRecord[],
   problems: Problem[],
   file: string,
@@ -93,8 +98,8 @@ function add(
   const tree = Object.assign(fromPlain(record) as ValueObject, content);
   try {
     records.push(decodeTree(zBulkRecord, tree));
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    problems.push({ file, reason: thrown.message });
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    problems.push({ file, reason: error.message });
   }
 }

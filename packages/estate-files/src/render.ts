@@ -19,7 +19,7 @@ export type Renderer = {
  * The SLS files read so far in one rendering, by name. As in Salt, including a file a second time contributes only its
  * own keys.
  */
-type Seen = Map<string, ValueObject>;
+type VisitedFiles = Map<string, ValueObject>;
 
 export function createRenderer(
   files: Files,
@@ -27,68 +27,68 @@ export function createRenderer(
   notes: Note[],
   secrets: readonly string[],
 ): Renderer {
-  const read = new Map<string, ValueObject | undefined>();
-  const told = new Set<string>();
-  const tell = (...found: Problem[]) => {
-    for (const problem of found) {
+  const cache = new Map<string, ValueObject | undefined>();
+  const reportedKeys = new Set<string>();
+  const report = (...newProblems: Problem[]) => {
+    for (const problem of newProblems) {
       const key = JSON.stringify(problem);
-      if (!told.has(key)) problems.push(problem);
-      told.add(key);
+      if (!reportedKeys.has(key)) problems.push(problem);
+      reportedKeys.add(key);
     }
   };
   const readFile = (file: string): ValueObject | undefined => {
-    if (read.has(file)) return read.get(file);
+    if (cache.has(file)) return cache.get(file);
     const text = files.get(file);
-    const found =
+    const result =
       text === undefined ? [{ file, reason: 'is not in the tree' }] : readSls(file, text, notes, secrets);
-    if (Array.isArray(found)) tell(...found);
-    const state = Array.isArray(found) ? undefined : found;
-    read.set(file, state);
+    if (Array.isArray(result)) report(...result);
+    const state = Array.isArray(result) ? undefined : result;
+    cache.set(file, state);
     return state;
   };
-  const available = namesOf(files);
-  const fitting = (name: string) =>
-    GLOB.test(name) ? available.filter((one) => matchesGlob(name, one)) : [];
-  const renderOne = (name: string, from: string, seen: Seen): ValueObject => {
-    const file = fileOf(files, name);
+  const available = listSlsNames(files);
+  const expandGlob = (name: string) =>
+    GLOB.test(name) ? available.filter((candidate) => matchesGlob(name, candidate)) : [];
+  const renderSls = (name: string, parentFile: string, seen: VisitedFiles): ValueObject => {
+    const file = findSlsFile(files, name);
     if (file === undefined) {
-      tell({ file: from, reason: `the SLS ${JSON.stringify(name)} is not in the tree` });
-      return none();
+      report({ file: parentFile, reason: `the SLS ${JSON.stringify(name)} is not in the tree` });
+      return createEmptyMapping();
     }
-    const { include = [], ...rest } = readFile(file) ?? none();
-    const own = Object.setPrototypeOf(rest, null) as ValueObject;
-    seen.set(name, own);
+    const { include = [], ...rest } = readFile(file) ?? createEmptyMapping();
+    const ownValues = Object.setPrototypeOf(rest, null) as ValueObject;
+    seen.set(name, ownValues);
     if (!Array.isArray(include) || include.some((item) => typeof item !== 'string')) {
-      tell({
+      report({
         file,
         reason: 'includes with options (key, defaults) are not supported; add those pillars by hand',
       });
-      return own;
+      return ownValues;
     }
-    let merged: Value = none();
+    let merged: Value = createEmptyMapping();
     for (const included of include.flatMap((item) =>
-      includedBy(files, name, file, item as string, fitting),
+      resolveInclude(files, name, file, item as string, expandGlob),
     )) {
-      merged = mergeValues(merged, seen.get(included) ?? renderOne(included, file, seen));
+      merged = mergeValues(merged, seen.get(included) ?? renderSls(included, file, seen));
     }
-    return mergeValues(merged, own) as ValueObject;
+    return mergeValues(merged, ownValues) as ValueObject;
   };
   return {
     read: readFile,
     render(names) {
-      const seen: Seen = new Map();
-      let pillar: Value = none();
-      for (const wanted of new Set(names)) {
+      const seen: VisitedFiles = new Map();
+      let pillar: Value = createEmptyMapping();
+      for (const pattern of new Set(names)) {
         // As in Salt, a file is merged again if a glob matches it again.
-        for (const name of orItself(fitting(wanted), wanted))
-          pillar = mergeValues(pillar, renderOne(name, 'top.sls', seen));
+        for (const name of withFallback(expandGlob(pattern), pattern))
+          pillar = mergeValues(pillar, renderSls(name, 'top.sls', seen));
       }
       return pillar as ValueObject;
     },
   };
 }
 
-function none(): ValueObject {
+function createEmptyMapping(): ValueObject {
   return Object.setPrototypeOf({}, null) as ValueObject;
 }
 
@@ -96,14 +96,14 @@ function none(): ValueObject {
 const GLOB = /[*?[]/u;
 
 /** Lists all SLS names in the order in which Salt expands a glob. */
-function namesOf(files: Files): readonly string[] {
+function listSlsNames(files: Files): readonly string[] {
   const paths = [...files.keys()].filter((path) => path.endsWith('.sls'));
   return [
     ...new Set(paths.map((path) => path.replace(/(?:\/init)?\.sls$/u, '').replaceAll('/', '.'))),
   ].sort();
 }
 
-function fileOf(files: Files, name: string): string | undefined {
+function findSlsFile(files: Files, name: string): string | undefined {
   const stem = name.replaceAll('.', '/');
   return [`${stem}.sls`, `${stem}/init.sls`].find((path) => files.has(path));
 }
@@ -112,21 +112,27 @@ function fileOf(files: Files, name: string): string | undefined {
  * Resolves an include, which may be a glob. `.x` means `a.x` in `a/b.sls` and `a.b.x` in `a/b/init.sls`. It also
  * includes the top-level `x`, if that exists.
  */
-function includedBy(
+function resolveInclude(
   files: Files,
   name: string,
   file: string,
   included: string,
-  fitting: (glob: string) => readonly string[],
+  expandGlob: (glob: string) => readonly string[],
 ): readonly string[] {
-  const plain = included.replace(/^\.+/u, '').replaceAll('/', '.');
-  if (!included.startsWith('.')) return GLOB.test(plain) ? orItself(fitting(plain), plain) : [plain];
+  const topLevelName = included.replace(/^\.+/u, '').replaceAll('/', '.');
+  if (!included.startsWith('.'))
+    return GLOB.test(topLevelName) ? withFallback(expandGlob(topLevelName), topLevelName) : [topLevelName];
   const folder = file.endsWith('/init.sls') ? name : name.split('.').slice(0, -1).join('.');
-  const near = folder === '' ? included.slice(1) : `${folder}${included}`;
-  if (GLOB.test(plain)) return orItself([...fitting(plain), ...fitting(near)], near);
-  return [...new Set(fileOf(files, plain) === undefined ? [near] : [plain, near])];
+  const relativeName = folder === '' ? included.slice(1) : `${folder}${included}`;
+  if (GLOB.test(topLevelName))
+    return withFallback([...expandGlob(topLevelName), ...expandGlob(relativeName)], relativeName);
+  return [
+    ...new Set(
+      findSlsFile(files, topLevelName) === undefined ? [relativeName] : [topLevelName, relativeName],
+    ),
+  ];
 }
 
-function orItself(found: readonly string[], name: string): readonly string[] {
-  return found.length > 0 ? found : [name];
+function withFallback(matches: readonly string[], name: string): readonly string[] {
+  return matches.length > 0 ? matches : [name];
 }

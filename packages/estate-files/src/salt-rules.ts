@@ -15,7 +15,7 @@ export type StoredCollection = {
  * minions. An existing rule is never replaced. Targets that get no rule are reported in `notes`.
  */
 export function ruleRecords(
-  { rule: present, ...collection }: StoredCollection,
+  { rule: existingRule, ...collection }: StoredCollection,
   entries: readonly TopEntry[],
   master: string,
   notes: Note[],
@@ -28,9 +28,9 @@ export function ruleRecords(
     .slice(0, LIMITS.ruleConditions - 1);
   const any = globs.map(({ match }): CollectionRule => ({ field: 'minion_id', op: 'glob', pattern: match }));
   const rule: CollectionRule = { all: [{ field: 'master', op: 'eq', value: master }, { any }] };
-  const hasOther = present !== undefined && !valuesEqual(present, fromPlain(rule));
-  for (const { match } of targets.filter((target) => hasOther || !globs.includes(target))) {
-    const reason = hasOther
+  const hasDifferentRule = existingRule !== undefined && !valuesEqual(existingRule, fromPlain(rule));
+  for (const { match } of targets.filter((target) => hasDifferentRule || !globs.includes(target))) {
+    const reason = hasDifferentRule
       ? `${id} keeps its membership rule; check that it covers ${JSON.stringify(match)} of ${master}`
       : `${JSON.stringify(match)} gets no membership rule, so new minions do not join ${id}; use "collection rule set" or "minion add"`;
     notes.push({ file: TOP, reason: `warning: ${reason}` });
@@ -42,5 +42,5 @@ export function ruleRecords(
     const reason = `warning: rules apply in order of collection id, so ${other} overrides ${id} for a new minion in both, unlike in ${TOP}`;
     notes.push({ file: TOP, reason });
   }
-  return present === undefined && globs.length > 0 ? [{ kind: 'collection', ...collection, rule }] : [];
+  return existingRule === undefined && globs.length > 0 ? [{ kind: 'collection', ...collection, rule }] : [];
 }

@@ -27,31 +27,31 @@ export function readTop(
   { collections = {}, environment = 'base' }: TopOptions,
   problems: Problem[],
 ): readonly TopEntry[] {
-  const lineOf = createKeyFinder(text);
-  const refuse = (path: readonly string[], reason: string) => {
-    const line = lineOf(path);
+  const findLine = createKeyFinder(text);
+  const addProblem = (path: readonly string[], reason: string) => {
+    const line = findLine(path);
     problems.push({ file: TOP, ...(line === undefined ? {} : { line }), reason });
     return [];
   };
   for (const other of Object.keys(top).filter((name) => name !== environment)) {
-    refuse([other], `found another environment, ${JSON.stringify(other)}; import it separately`);
+    addProblem([other], `found another environment, ${JSON.stringify(other)}; import it separately`);
   }
   const targets = top[environment];
   if (!isMapping(targets)) {
-    return refuse([environment], `no targets for the environment ${JSON.stringify(environment)}`);
+    return addProblem([environment], `no targets for the environment ${JSON.stringify(environment)}`);
   }
-  for (const named of Object.keys(collections)) {
-    if (!Object.hasOwn(targets, named)) refuse([], `there is no target ${JSON.stringify(named)}`);
+  for (const target of Object.keys(collections)) {
+    if (!Object.hasOwn(targets, target)) addProblem([], `there is no target ${JSON.stringify(target)}`);
   }
   return Object.entries(targets).flatMap(([match, list]) => {
-    const read = readTarget(match, list, collections);
-    if (typeof read !== 'string') return [read];
-    return refuse([environment, match], `the target ${JSON.stringify(match)} ${read}`);
+    const result = parseTarget(match, list, collections);
+    if (typeof result !== 'string') return [result];
+    return addProblem([environment, match], `the target ${JSON.stringify(match)} ${result}`);
   });
 }
 
 /** @returns the entry, or a message saying what is wrong with the target */
-function readTarget(
+function parseTarget(
   match: string,
   list: Value,
   collections: Readonly<Record<string, string>>,
@@ -60,14 +60,14 @@ function readTarget(
   const names = list.filter((item) => typeof item === 'string');
   const options = list.filter(isMapping);
   if (names.length + options.length < list.length) return 'has an entry in its list that is not an SLS name';
-  const unknown = options.flatMap((one) => Object.keys(one)).find((key) => key !== 'match');
+  const unknown = options.flatMap((option) => Object.keys(option)).find((key) => key !== 'match');
   if (unknown !== undefined) return `has the option ${JSON.stringify(unknown)}, which is not supported`;
   const matcher = options.at(-1)?.match ?? 'compound';
   const isPlain = matcher === 'compound' || matcher === 'glob';
   if (Object.hasOwn(collections, match)) {
     const isGlob = isPlain && GLOB.test(match);
-    const takes = isGlob ? (minion: string) => matchesGlob(match, minion) : undefined;
-    return { match, names, kind: 'collection', id: collections[match] as string, takes };
+    const matchesMinion = isGlob ? (minion: string) => matchesGlob(match, minion) : undefined;
+    return { match, names, kind: 'collection', id: collections[match] as string, takes: matchesMinion };
   }
   if (isPlain && match === '*') return { match, names, kind: 'root' };
   const ids = matcher === 'list' ? match.split(',') : [match];

@@ -6,9 +6,9 @@ import { recordsFromMinionFiles } from './minion-files.ts';
 import type { Converted } from './problem.ts';
 import { recordsFromSaltTree } from './salt-tree.ts';
 
-const tree = (files: Record<string, string>, options = {}) =>
+const convertTree = (files: Record<string, string>, options = {}) =>
   recordsFromSaltTree(new Map(Object.entries(files)), { master: 'salt-a', ...options });
-const plainOf = ({ records }: Converted) =>
+const toPlainRecords = ({ records }: Converted) =>
   [...linesOf(records)].map((line) => toPlain(parseValue(line.trim())) as Record<string, unknown>);
 
 const TREE = {
@@ -22,12 +22,12 @@ const TREE = {
 };
 
 test('converts a tree to root, minion and collection pillars, merging within each target as Salt does', () => {
-  const converted = tree(TREE, { collections: { 'web*': 'web' }, secrets: ['password'] });
+  const converted = convertTree(TREE, { collections: { 'web*': 'web' }, secrets: ['password'] });
   assert.deepEqual(converted.problems, []);
   const minion = { kind: 'pillar', tgt_type: 'minion', master: 'salt-a', minion_id: 'web-1.example' };
   const root = { kind: 'pillar', tgt_type: 'root' };
   const web = { kind: 'pillar', tgt_type: 'collection', collection_id: 'web' };
-  assert.deepEqual(plainOf(converted), [
+  assert.deepEqual(toPlainRecords(converted), [
     { kind: 'master', id: 'salt-a' },
     { kind: 'minion', master: 'salt-a', id: 'web-1.example', collections: ['web'] },
     { ...root, name: 'mode', value: 644 },
@@ -44,7 +44,7 @@ test('converts a tree to root, minion and collection pillars, merging within eac
     ['common.sls:2'],
   );
   const grains = { ...TREE, 'top.sls': TREE['top.sls'].replace('match: glob', 'match: grain') };
-  const { notes } = tree(grains, { collections: { 'web*': 'web' } });
+  const { notes } = convertTree(grains, { collections: { 'web*': 'web' } });
   assert.match(notes.at(-1)?.reason ?? '', /"ssh" is a mapping for "web-1.example" and "web\*"/u);
 });
 
@@ -61,10 +61,10 @@ test('expands a glob of SLS names in the same order as Salt', () => {
     'parts/sub/x.sls': 'x: 1\n',
     'parts/sub/z.sls': 'z: 1\n',
   };
-  const { problems } = tree(files);
+  const { problems } = convertTree(files);
   assert.deepEqual(problems, [{ file: 'top.sls', reason: 'the SLS "none.*" is not in the tree' }]);
-  const taken = tree({ ...files, 'top.sls': files['top.sls'].replace(", 'none.*'", '') });
-  const pillar = Object.fromEntries(plainOf(taken).map(({ name, value }) => [name, value]));
+  const result = convertTree({ ...files, 'top.sls': files['top.sls'].replace(", 'none.*'", '') });
+  const pillar = Object.fromEntries(toPlainRecords(result).map(({ name, value }) => [name, value]));
   assert.deepEqual(pillar, { who: 'bob', ann: 1, bob: 1, ops: 1, late: 1, part: 'b', x: 1, z: 1 });
 });
 
@@ -104,7 +104,7 @@ test('reports unsupported input by file and line without quoting any value', () 
     [{ 'a.sls': '' }, 'top.sls', undefined, /not in the tree/u],
   ];
   for (const [files, file, line, reason] of cases) {
-    const { problems } = tree(files);
+    const { problems } = convertTree(files);
     assert.deepEqual([problems[0]?.file, problems[0]?.line], [file, line], JSON.stringify(files));
     assert.match(problems[0]?.reason ?? '', reason);
     assert.ok(!JSON.stringify(problems).includes('hunter2'));
@@ -112,7 +112,7 @@ test('reports unsupported input by file and line without quoting any value', () 
 });
 
 test('suggests the export command once for each file that only Salt can render', () => {
-  const { problems } = tree({
+  const { problems } = convertTree({
     'top.sls': "base:\n  '*': [a, b]\n",
     'a.sls': 'x: {{ 1 }}\ny: 1\nz: {{ 2 }}\n',
     'b.sls': '#!py\n',
@@ -138,7 +138,7 @@ test('converts one file per minion', () => {
   ]);
   const converted = recordsFromMinionFiles(files, { master: 'salt-a', secrets: ['password'] });
   const target = { kind: 'pillar', tgt_type: 'minion', master: 'salt-a' };
-  assert.deepEqual(plainOf(converted), [
+  assert.deepEqual(toPlainRecords(converted), [
     { kind: 'master', id: 'salt-a' },
     { kind: 'minion', master: 'salt-a', id: 'b.example' },
     { ...target, minion_id: 'b.example', name: 'x', value: true },
@@ -160,7 +160,7 @@ test('tags, numeric keys and bytes produce an outline whose markers merge as lea
   const converted = recordsFromSaltTree(files, { master: 'salt', secrets: ['pins'] });
   const root = { kind: 'pillar', tgt_type: 'root' };
   const db = { host: { '!ref': 'x' }, pin: { '!secret': 'ab' }, blob: { '!binary': '/w==' } };
-  assert.deepEqual(plainOf(converted), [
+  assert.deepEqual(toPlainRecords(converted), [
     { ...root, name: '!odd', value: { '!key': 1 } },
     { ...root, name: 'db', outline: db },
     { ...root, name: 'pins', outline: { '!int 80': { '!secret': 'one' } } },

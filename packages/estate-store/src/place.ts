@@ -11,7 +11,7 @@ export type EstatePlace = { kind: 'sqlite'; path: string } | ({ kind: 'mongodb' 
  * @throws Error that names the problem without quoting the input, which might contain a password
  */
 export function parsePlace(text: string): EstatePlace {
-  if (text.startsWith('sqlite:')) return { kind: 'sqlite', path: readPath(text) };
+  if (text.startsWith('sqlite:')) return { kind: 'sqlite', path: parseSqlitePath(text) };
   const [, hosts, database, options = ''] =
     /^(mongodb(?:\+srv)?:\/\/[^/?]+)\/([^/?]+)(\?.*)?$/u.exec(text) ?? [];
   if (hosts === undefined || database === undefined) {
@@ -20,7 +20,7 @@ export function parsePlace(text: string): EstatePlace {
   return { kind: 'mongodb', url: `${hosts}/${options}`, database };
 }
 
-function readPath(text: string): string {
+function parseSqlitePath(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const path = url?.pathname ?? '';
   if (url?.host !== '' || url.search !== '' || url.hash !== '' || path.length < 2 || !path.startsWith('/')) {
@@ -34,7 +34,7 @@ function readPath(text: string): string {
  * @throws ColonnadeError `unavailable` | `misconfigured`
  */
 export function openEstateStore(
-  place: EstatePlace,
+  location: EstatePlace,
   {
     onWarning,
     ...options
@@ -44,9 +44,9 @@ export function openEstateStore(
     onWarning?: MongoOptions['onWarning'];
   } = {},
 ): Promise<EstateStore> {
-  return place.kind === 'sqlite'
-    ? openSqliteStore({ ...place, ...options })
-    : openMongoStore({ ...place, ...options, onWarning });
+  return location.kind === 'sqlite'
+    ? openSqliteStore({ ...location, ...options })
+    : openMongoStore({ ...location, ...options, onWarning });
 }
 
 /**
@@ -54,8 +54,10 @@ export function openEstateStore(
  * @throws ColonnadeError `misconfigured`
  */
 export function openEstateReader(
-  place: EstatePlace,
+  location: EstatePlace,
   onWarning?: MongoOptions['onWarning'],
 ): Promise<EstateReader> {
-  return place.kind === 'sqlite' ? openSqliteReader(place) : openMongoReader({ ...place, onWarning });
+  return location.kind === 'sqlite'
+    ? openSqliteReader(location)
+    : openMongoReader({ ...location, onWarning });
 }

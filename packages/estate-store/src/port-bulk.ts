@@ -38,7 +38,7 @@ export type ViewRows = Omit<
 > & { pillars: PillarRecord };
 
 /** Selects pillars by pid or by scope. */
-type PillarPick =
+type PillarSelector =
   | { pid: readonly string[] }
   | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true }
   /** Only the outlines that users wrote, which have an index of their own. */
@@ -47,13 +47,13 @@ type PillarPick =
 /** These reads are not paginated, so callers ask for a few hundred keys at a time. */
 export interface PickReads {
   /** Returns the pillars in pid order. */
-  pickPillars(pick: PillarPick): Promise<readonly PillarRecord[]>;
+  pickPillars(selector: PillarSelector): Promise<readonly PillarRecord[]>;
   /** Keys are `master/id`. */
   pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, Records['minions'] | undefined>>;
   /** Keys are `master/id`. */
   pickInventories(keys: readonly string[]): Promise<ReadonlyMap<string, Records['inventories'] | undefined>>;
   /** Returns `master/id` keys in no particular order. It reads only an index, so it can return a whole estate's. */
-  pickMinionKeys(pick: MinionPick): Promise<readonly string[]>;
+  pickMinionKeys(selector: MinionPick): Promise<readonly string[]>;
   /** Returns the collections in key order, as the same object until one of them changes. */
   listCollections(): Promise<readonly Records['collections'][]>;
 }

@@ -46,7 +46,7 @@ export interface HistoryStore {
   /** Lists the versions that entered, changed in or left these scopes. A short page is the last. */
   listNewestChanges(
     scopes: readonly string[],
-    ask: Omit<NewestAsk, 'fromTick'>,
+    query: Omit<NewestAsk, 'fromTick'>,
   ): Promise<readonly VersionMark[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote, unless it was purged or trimmed. */
   keepOutlined(pids: readonly string[]): Promise<readonly string[]>;

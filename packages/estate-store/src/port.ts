@@ -112,7 +112,7 @@ export interface EstateStore
    */
   noteTokenUse(id: string, atMs: number): Promise<void>;
   /** Stores evidence about minions, without advancing the clock. */
-  noteMinions(notes: MinionNotes): Promise<void>;
+  noteMinions(evidence: MinionNotes): Promise<void>;
   /**
    * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and `noteMinions` fails
    * with `unavailable`. Stores without roles omit this method.

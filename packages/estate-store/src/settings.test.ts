@@ -39,7 +39,7 @@ test('accepts MongoDB hosts and a database in the URL, with the user and TLS in 
 });
 
 test('rejects any other value without quoting it', () => {
-  const wrong = [
+  const invalidUrls = [
     '/a',
     'sqlite://a',
     'sqlite:relative.db',
@@ -49,7 +49,7 @@ test('rejects any other value without quoting it', () => {
     'mongodb://h/',
     'redis://hidden/x',
   ];
-  for (const STORE_URL of wrong) {
+  for (const STORE_URL of invalidUrls) {
     assert.throws(
       () => read({ STORE_URL }),
       (error: Error) => !error.message.includes('hidden'),

@@ -7,14 +7,14 @@ import { parseValue } from '@colonnade/value';
 import { Collection, type Db, type Document, Long, MongoClient, ObjectId } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 
-const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
+const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   assert.rejects(promise, (error: { code?: unknown; message: string }) => {
     assert.equal(error.code, code, error.message);
     assert.match(error.message, message);
     return true;
   });
 
-const root = (name: string, value: unknown = 1, more: object = {}): Document => ({
+const rootDocument = (name: string, value: unknown = 1, overrides: object = {}): Document => ({
   tgt_type: 'root',
   tgt_id: 'root',
   name,
@@ -22,7 +22,7 @@ const root = (name: string, value: unknown = 1, more: object = {}): Document => 
   value,
   is_secret: false,
   created_by: 'eve',
-  ...more,
+  ...overrides,
 });
 
 const $enc = {
@@ -39,18 +39,22 @@ const $enc = {
 const web1 = { tgt_type: 'minion', tgt_id: 'web1', pillarenv: 'minion_id:web1;master:m1' };
 const inC1 = { tgt_type: 'collection', tgt_id: 'c1', pillarenv: 'collection:c1;user:ada' };
 
-const FITTING = [
-  root('a', 1, { extra: 'of theirs' }),
-  root('b', { f: 1.5, list: [1, 'x', null] }),
-  root('secret', { $enc }, { is_secret: true }),
-  root('m', 'x', web1),
-  root('c', 'x', inC1),
-  root('other root', 'x', { tgt_id: 'global' }),
+const VALID_DOCUMENTS = [
+  rootDocument('a', 1, { extra: 'of theirs' }),
+  rootDocument('b', { f: 1.5, list: [1, 'x', null] }),
+  rootDocument('secret', { $enc }, { is_secret: true }),
+  rootDocument('m', 'x', web1),
+  rootDocument('c', 'x', inC1),
+  rootDocument('other root', 'x', { tgt_id: 'global' }),
 ];
 
-const MISFITS = [root('date', new Date()), root('open', 'plain', { is_secret: true }), root('', 1)];
+const INVALID_DOCUMENTS = [
+  rootDocument('date', new Date()),
+  rootDocument('open', 'plain', { is_secret: true }),
+  rootDocument('', 1),
+];
 
-const look = { since: undefined, collections: false, masters: [], minions: [] };
+const baseQuery = { since: undefined, collections: false, masters: [], minions: [] };
 
 describe("adopting another program's collection", { skip: await skipWithoutMongo() }, () => {
   let mongo: TestMongo;
@@ -86,18 +90,18 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
 
   async function dump(): Promise<unknown> {
     const names = (await db.listCollections().toArray()).map(({ name }) => name).sort();
-    const all = names.map(async (name) => {
+    const dumps = names.map(async (name) => {
       const collection = db.collection(name);
       return [name, await collection.find({}).sort({ _id: 1 }).toArray(), await collection.indexes()];
     });
-    return await Promise.all(all);
+    return await Promise.all(dumps);
   }
 
   const insert = (documents: readonly Document[], name = 'pillars') =>
     db.collection(name).insertMany(documents.map((document) => ({ ...document })));
 
   test('a plan reports what fits, what does not and what is missing, and changes nothing', async () => {
-    const { insertedIds } = await insert([...FITTING, ...MISFITS]);
+    const { insertedIds } = await insert([...VALID_DOCUMENTS, ...INVALID_DOCUMENTS]);
     const before = await dump();
     const commands = new Set<string>();
     const plan = await planAdoption({
@@ -127,22 +131,22 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
       },
       missing: { masters: ['m1'], minions: ['m1/web1'], collections: [{ id: 'c1', owner: 'ada' }] },
     });
-    await refuses(
+    await assertRefused(
       adopt({ ...options, confirm }),
       'conflict',
       /3 documents do not fit: correct or remove them/u,
     );
-    await refuses(adopt({ ...options, confirm, leaveOut: true }), 'conflict', /do not fit/u);
+    await assertRefused(adopt({ ...options, confirm, leaveOut: true }), 'conflict', /do not fit/u);
     assert.deepEqual(await dump(), before);
   });
 
   test('documents adopted in place keep all their fields and become pillars with a history', async () => {
-    const { insertedIds } = await insert(FITTING);
+    const { insertedIds } = await insert(VALID_DOCUMENTS);
     const before = await db.collection('pillars').find({}).sort({ _id: 1 }).toArray();
     const { confirm } = await planAdoption(options);
     assert.deepEqual(await adopt({ ...options, confirm }), { adopted: 6, leftOut: 0 });
-    const now = await db.collection('pillars').find({}).sort({ _id: 1 }).toArray();
-    for (const [i, document] of now.entries()) {
+    const currentDocuments = await db.collection('pillars').find({}).sort({ _id: 1 }).toArray();
+    for (const [i, document] of currentDocuments.entries()) {
       const { pid, tick, updated_by, created_at, updated_at, of_master, kid, ...theirs } = document;
       assert.deepEqual(theirs, before[i]);
       assert.equal(kid, theirs.value?.$enc?.kid);
@@ -157,9 +161,9 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     assert.deepEqual(await store.listVersions(pid), [{ ...secret, op: 'create', purged: false }]);
     assert.deepEqual((await store.getMinion('m1', 'web1'))?.registeredBy, 'adopter');
     assert.equal((await store.getCollection('c1'))?.owner, 'ada');
-    const seen = await store.snapshot({ ...look, scopes: ['base', web1.pillarenv, inC1.pillarenv] });
+    const snapshot = await store.snapshot({ ...baseQuery, scopes: ['base', web1.pillarenv, inC1.pillarenv] });
     assert.deepEqual(
-      [...seen.scopes.values()].map((rows) => rows.length),
+      [...snapshot.scopes.values()].map((rows) => rows.length),
       [4, 1, 1],
     );
     const update = {
@@ -174,22 +178,22 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
   });
 
   test("a new plan adopts another program's later writes into the running estate", async () => {
-    await insert(FITTING);
+    await insert(VALID_DOCUMENTS);
     await adopt({ ...options, ...(await planAdoption(options)) });
     await using store = await openMongoStore(options);
-    const { clock } = await store.snapshot({ ...look, scopes: [] });
-    await insert([root('later', 'y')]);
+    const { clock } = await store.snapshot({ ...baseQuery, scopes: [] });
+    await insert([rootDocument('later', 'y')]);
     const plan = await planAdoption(options);
     assert.deepEqual([plan.adopted, plan.fits, plan.missing.masters], [6, 1, []]);
     assert.deepEqual(await adopt({ ...options, confirm: plan.confirm }), { adopted: 1, leftOut: 0 });
-    const seen = await store.snapshot({ ...look, since: clock, scopes: ['base'] });
-    assert.deepEqual(seen.changed, ['scope:base']);
-    assert.equal(seen.scopes.get('base')?.length, 5);
+    const snapshot = await store.snapshot({ ...baseQuery, since: clock, scopes: ['base'] });
+    assert.deepEqual(snapshot.changed, ['scope:base']);
+    assert.equal(snapshot.scopes.get('base')?.length, 5);
     assert.equal((await planAdoption(options)).fits, 0);
   });
 
   test('an estate with reviews is refused, because no guard would see the writes', async () => {
-    await insert(FITTING);
+    await insert(VALID_DOCUMENTS);
     await adopt({ ...options, ...(await planAdoption(options)) });
     await using store = await openMongoStore(options);
     await store.write({
@@ -198,25 +202,33 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
       by: 'ada',
       atMs: 1,
     });
-    await insert([root('later', 'y')]);
+    await insert([rootDocument('later', 'y')]);
     const { confirm } = await planAdoption(options);
     const before = await dump();
-    await refuses(adopt({ ...options, confirm }), 'conflict', /reviews are enabled.*adopt with --from/u);
+    await assertRefused(
+      adopt({ ...options, confirm }),
+      'conflict',
+      /reviews are enabled.*adopt with --from/u,
+    );
     assert.deepEqual(await dump(), before);
   });
 
   test('adopts only what was confirmed', async () => {
-    await insert(FITTING);
+    await insert(VALID_DOCUMENTS);
     const { confirm } = await planAdoption(options);
     await db.collection('pillars').updateOne({ name: 'a' }, { $set: { value: 2 } });
     const before = await dump();
-    await refuses(adopt({ ...options, confirm }), 'conflict', /changed since the plan was confirmed/u);
-    await refuses(adopt({ ...options, confirm: '' }), 'conflict', /changed since the plan was confirmed/u);
+    await assertRefused(adopt({ ...options, confirm }), 'conflict', /changed since the plan was confirmed/u);
+    await assertRefused(
+      adopt({ ...options, confirm: '' }),
+      'conflict',
+      /changed since the plan was confirmed/u,
+    );
     assert.deepEqual(await dump(), before);
   });
 
   test('adopts a collection with other field names into a separate estate, leaving out what does not fit', async () => {
-    const renamed = [...FITTING, ...MISFITS].map(({ value, is_secret, ...rest }) => ({
+    const renamed = [...VALID_DOCUMENTS, ...INVALID_DOCUMENTS].map(({ value, is_secret, ...rest }) => ({
       ...rest,
       data: value,
       secret: is_secret,
@@ -225,7 +237,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const fields = { value: 'data', is_secret: 'secret' };
     const source = { source: { collection: 'their_pillars' }, fields };
     await using store = await openMongoStore(options);
-    const twin = {
+    const duplicate = {
       tgtType: 'root',
       tgtId: 'root',
       pillarenv: 'base',
@@ -235,7 +247,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
       isSecret: false,
     } as const;
     await store.write({
-      mutations: [{ kind: 'pillar.create', record: twin }],
+      mutations: [{ kind: 'pillar.create', record: duplicate }],
       events: [],
       by: 'ada',
       atMs: 1,
@@ -243,96 +255,116 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const before = await db.collection('their_pillars').find({}).toArray();
     const plan = await planAdoption({ ...options, ...source });
     assert.deepEqual([plan.inPlace, plan.fits, plan.misfits.reasons.taken], [false, 5, 1]);
-    await refuses(adopt({ ...options, ...source, confirm: plan.confirm }), 'conflict', /leave them out/u);
-    const done = await adopt({ ...options, ...source, confirm: plan.confirm, leaveOut: true });
-    assert.deepEqual(done, { adopted: 5, leftOut: 4 });
+    await assertRefused(
+      adopt({ ...options, ...source, confirm: plan.confirm }),
+      'conflict',
+      /leave them out/u,
+    );
+    const report = await adopt({ ...options, ...source, confirm: plan.confirm, leaveOut: true });
+    assert.deepEqual(report, { adopted: 5, leftOut: 4 });
     assert.deepEqual(await db.collection('their_pillars').find({}).toArray(), before);
     const [b] = (await store.listPillars({ tgtTypes: ['root'], name: 'b' }, { after: undefined, limit: 1 }))
       .rows;
     assert.deepEqual(b?.value, parseValue('{"f":1.5,"list":[1,"x",null]}'));
     assert.ok(ObjectId.isValid(b?.pid ?? ''));
-    const again = await planAdoption({ ...options, ...source });
-    assert.deepEqual([again.adopted, again.fits, again.misfits.reasons.taken], [5, 0, 1], 'nothing is twice');
-    await refuses(planAdoption({ ...options, fields }), 'misconfigured', /cannot be adopted in place/u);
+    const secondPlan = await planAdoption({ ...options, ...source });
+    assert.deepEqual(
+      [secondPlan.adopted, secondPlan.fits, secondPlan.misfits.reasons.taken],
+      [5, 0, 1],
+      'nothing is twice',
+    );
+    await assertRefused(planAdoption({ ...options, fields }), 'misconfigured', /cannot be adopted in place/u);
   });
 
-  const THEIRS = { source: { collection: 'theirs' } };
+  const FOREIGN_SOURCE = { source: { collection: 'theirs' } };
 
   test('a document with a duplicate place or pid does not fit, and nothing is created until it is fixed', async () => {
-    const twins = [root('a'), root('a', 2), root('b')];
-    await insert(twins);
+    const duplicates = [rootDocument('a'), rootDocument('a', 2), rootDocument('b')];
+    await insert(duplicates);
     const plan = await planAdoption(options);
     assert.deepEqual([plan.fits, plan.misfits.reasons], [2, { twice: 1 }]);
     const before = await dump();
-    await refuses(adopt({ ...options, confirm: plan.confirm }), 'conflict', /1 document does not fit/u);
+    await assertRefused(adopt({ ...options, confirm: plan.confirm }), 'conflict', /1 document does not fit/u);
     assert.deepEqual(await dump(), before);
 
-    const more = { ...THEIRS, fields: { pid: 'key' } };
+    const overrides = { ...FOREIGN_SOURCE, fields: { pid: 'key' } };
     await insert(
-      [...twins, root('c')].map((one, i) => ({ ...one, key: `k${i % 3}` })),
+      [...duplicates, rootDocument('c')].map((document, i) => ({ ...document, key: `k${i % 3}` })),
       'theirs',
     );
     await db.collection('pillars').drop();
-    const beside = await planAdoption({ ...options, ...more });
-    assert.deepEqual([beside.fits, beside.misfits.reasons], [2, { twice: 2 }]);
-    const done = await adopt({ ...options, ...more, confirm: beside.confirm, leaveOut: true });
-    assert.deepEqual(done, { adopted: 2, leftOut: 2 });
+    const copyPlan = await planAdoption({ ...options, ...overrides });
+    assert.deepEqual([copyPlan.fits, copyPlan.misfits.reasons], [2, { twice: 2 }]);
+    const report = await adopt({ ...options, ...overrides, confirm: copyPlan.confirm, leaveOut: true });
+    assert.deepEqual(report, { adopted: 2, leftOut: 2 });
   });
 
   test('a confirmation is valid only for the destination and the changes that were planned', async () => {
-    await insert([root('m', 'x', web1)]);
+    await insert([rootDocument('m', 'x', web1)]);
     const { confirm } = await planAdoption(options);
-    const elsewhere = { ...options, database: mongo.freshDatabase(), source: { database: options.database } };
-    await refuses(adopt({ ...elsewhere, confirm }), 'conflict', /changed since the plan/u);
-    assert.deepEqual(await client.db(elsewhere.database).listCollections().toArray(), []);
+    const otherDatabaseOptions = {
+      ...options,
+      database: mongo.freshDatabase(),
+      source: { database: options.database },
+    };
+    await assertRefused(adopt({ ...otherDatabaseOptions, confirm }), 'conflict', /changed since the plan/u);
+    assert.deepEqual(await client.db(otherDatabaseOptions.database).listCollections().toArray(), []);
 
-    const { confirm: beside } = await planAdoption(elsewhere);
-    await using store = await openMongoStore(elsewhere);
+    const { confirm: copyConfirm } = await planAdoption(otherDatabaseOptions);
+    await using store = await openMongoStore(otherDatabaseOptions);
     const master = { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'register' } as const;
     const put = { kind: 'master.put', expect: 'absent', record: master } as const;
     await store.write({ mutations: [put], events: [], by: 'ada', atMs: 1 });
-    await refuses(adopt({ ...elsewhere, confirm: beside }), 'conflict', /changed since the plan/u);
+    await assertRefused(
+      adopt({ ...otherDatabaseOptions, confirm: copyConfirm }),
+      'conflict',
+      /changed since the plan/u,
+    );
     await db.collection('pillars').updateOne({}, { $set: { updated_by: 'mallory' } });
-    const now = await planAdoption(elsewhere);
-    assert.deepEqual(now.missing.masters, []);
-    assert.notEqual(now.confirm, beside);
+    const currentPlan = await planAdoption(otherDatabaseOptions);
+    assert.deepEqual(currentPlan.missing.masters, []);
+    assert.notEqual(currentPlan.confirm, copyConfirm);
   });
 
   test('an interrupted adoption resumes after a new plan, and a secret under a closed key does not fit', async (t) => {
-    const many = Array.from({ length: 110 }, (_, i) => root(`n${i}`));
-    await insert([...many, root('secret', { $enc }, { is_secret: true })], 'theirs');
-    const first = await planAdoption({ ...options, ...THEIRS });
+    const documents = Array.from({ length: 110 }, (_, i) => rootDocument(`n${i}`));
+    await insert([...documents, rootDocument('secret', { $enc }, { is_secret: true })], 'theirs');
+    const first = await planAdoption({ ...options, ...FOREIGN_SOURCE });
     // During the adoption, another writer creates a pillar that collides with one of the last documents.
     let isTaken: Promise<unknown> | undefined;
     const onCommand = ({ commandName, command }: { commandName: string; command: Document }) => {
       if (commandName !== 'insert' || command.insert !== 'pillars') return;
       isTaken ??= db
         .collection('pillars')
-        .insertOne({ ...root('n109'), pid: 'p1', tick: Long.fromNumber(1) });
+        .insertOne({ ...rootDocument('n109'), pid: 'p1', tick: Long.fromNumber(1) });
     };
     // Pause the adoption until the colliding pillar has been written.
     const { insertMany } = Collection.prototype;
-    t.mock.method(Collection.prototype, 'insertMany', async function (this: Collection, ...given: unknown[]) {
+    t.mock.method(Collection.prototype, 'insertMany', async function (this: Collection, ...args: unknown[]) {
       await isTaken;
-      return await Reflect.apply(insertMany, this, given);
+      return await Reflect.apply(insertMany, this, args);
     });
-    const cut = adopt({ ...options, ...THEIRS, confirm: first.confirm, onCommand });
-    await refuses(cut, 'already_exists', /a record with this key already exists/u);
+    const interruptedAdoption = adopt({ ...options, ...FOREIGN_SOURCE, confirm: first.confirm, onCommand });
+    await assertRefused(interruptedAdoption, 'already_exists', /a record with this key already exists/u);
     await isTaken;
     await db.collection('pillars').deleteOne({ pid: 'p1' });
     await using store = await openMongoStore(options);
     await store.closeKids(['core-kek-v1']);
-    const plan = await planAdoption({ ...options, ...THEIRS });
+    const plan = await planAdoption({ ...options, ...FOREIGN_SOURCE });
     assert.deepEqual([plan.adopted, plan.fits, plan.misfits.reasons], [100, 10, { kid_closed: 1 }]);
     await store.closeKids([]);
-    const { confirm } = await planAdoption({ ...options, ...THEIRS });
-    assert.deepEqual(await adopt({ ...options, ...THEIRS, confirm }), { adopted: 11, leftOut: 0 });
+    const { confirm } = await planAdoption({ ...options, ...FOREIGN_SOURCE });
+    assert.deepEqual(await adopt({ ...options, ...FOREIGN_SOURCE, confirm }), { adopted: 11, leftOut: 0 });
   });
 
   test('a missing collection is an error rather than an empty one, and creates no estate', async () => {
     for (const source of [{ collection: 'nope' }, { database: mongo.freshDatabase() }])
-      await refuses(planAdoption({ ...options, source }), 'misconfigured', /no such collection to adopt/u);
-    await refuses(adopt({ ...options, confirm: '' }), 'misconfigured', /no such collection to adopt/u);
+      await assertRefused(
+        planAdoption({ ...options, source }),
+        'misconfigured',
+        /no such collection to adopt/u,
+      );
+    await assertRefused(adopt({ ...options, confirm: '' }), 'misconfigured', /no such collection to adopt/u);
     assert.deepEqual(await dump(), []);
   });
 });

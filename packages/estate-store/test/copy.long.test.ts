@@ -32,20 +32,20 @@ const VALUES = [
     '1.7976931348623157e+308',
   ],
 ];
-const TICK_LIMIT = { after: undefined, limit: 500 };
+const FULL_PAGE = { after: undefined, limit: 500 };
 
-const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
+const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   assert.rejects(promise, (error: { code?: unknown; message: string }) => {
     assert.equal(error.code, code, error.message);
     assert.match(error.message, message);
     return true;
   });
 
-function create(pid: string, text = '1', more: object = {}): Mutation {
+function create(pid: string, text = '1', overrides: object = {}): Mutation {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   return {
     kind: 'pillar.create',
-    record: { ...target, pid, name: pid, value: parseValue(text), isSecret: false, ...more },
+    record: { ...target, pid, name: pid, value: parseValue(text), isSecret: false, ...overrides },
   };
 }
 
@@ -57,7 +57,7 @@ const write = (store: EstateStore, ...mutations: Mutation[]) =>
     atMs: 5,
   });
 
-const ANSWER = { scope: 'ada POST k', fingerprint: 'f', response: parseValue('{"i":1,"f":1.0}') };
+const SAVED_RESPONSE = { scope: 'ada POST k', fingerprint: 'f', response: parseValue('{"i":1,"f":1.0}') };
 
 const REWRAP = {
   key: 'pillars',
@@ -71,7 +71,7 @@ const REWRAP = {
   left: 4,
 };
 
-async function fill(store: EstateStore): Promise<void> {
+async function seedEstate(store: EstateStore): Promise<void> {
   const collection = (id: string, parentId?: string): Mutation => ({
     kind: 'collection.put',
     expect: 'absent',
@@ -139,8 +139,14 @@ async function fill(store: EstateStore): Promise<void> {
   await write(store, { kind: 'task.setState', id: 'k2', expectTick: undefined, state: 'failed' });
   await write(store, create('gone'), create('é'), create('🦊'), create('\uffff'));
   await write(store, { kind: 'pillar.delete', pid: 'gone', expectTick: undefined });
-  const kept = { ...ANSWER, expiresAtMs: Date.now() + 3_600_000 };
-  await store.write({ mutations: [create('idem')], events: [], by: 'ada', atMs: 6, idempotency: kept });
+  const savedResponse = { ...SAVED_RESPONSE, expiresAtMs: Date.now() + 3_600_000 };
+  await store.write({
+    mutations: [create('idem')],
+    events: [],
+    by: 'ada',
+    atMs: 6,
+    idempotency: savedResponse,
+  });
   await store.acquireLease('relay', 'r1', 60_000);
   await write(store, create('sealed', '{"$enc":{"kid":"k2"}}', { isSecret: true }));
   await store.closeKids(['k1']);
@@ -150,27 +156,27 @@ async function fill(store: EstateStore): Promise<void> {
 /** Reads everything that the store exposes. */
 async function dump(store: EstateStore) {
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
-  const pillars = (await store.listPillars({ tgtTypes }, TICK_LIMIT)).rows;
+  const pillars = (await store.listPillars({ tgtTypes }, FULL_PAGE)).rows;
   const pids = [...pillars.map(({ pid }) => pid), 'gone'];
   return {
     pillars,
     versions: await Promise.all(pids.map((pid) => store.listVersions(pid))),
     collections: await store.listCollections(),
     masters: await store.listMasters(),
-    minions: await store.listMinions({}, TICK_LIMIT),
+    minions: await store.listMinions({}, FULL_PAGE),
     tokens: await store.listTokens(),
-    templates: await store.listTemplates(TICK_LIMIT),
-    tasks: await store.listTasks({}, TICK_LIMIT),
-    inventories: await store.listInventories({}, TICK_LIMIT),
-    services: await store.listServices(TICK_LIMIT),
+    templates: await store.listTemplates(FULL_PAGE),
+    tasks: await store.listTasks({}, FULL_PAGE),
+    inventories: await store.listInventories({}, FULL_PAGE),
+    services: await store.listServices(FULL_PAGE),
     outbox: await store.readOutbox(1000),
-    answer: await store.findIdempotent(ANSWER.scope),
+    answer: await store.findIdempotent(SAVED_RESPONSE.scope),
     keys: [await store.readClosedKids(), await store.readRewrap(), await store.countKeyUse()],
   };
 }
 
-const open = (place: EstatePlace) =>
-  place.kind === 'sqlite' ? openSqliteStore(place) : openMongoStore(place);
+const open = (location: EstatePlace) =>
+  location.kind === 'sqlite' ? openSqliteStore(location) : openMongoStore(location);
 
 describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   let mongo: TestMongo;
@@ -185,8 +191,11 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   });
   afterEach(() => dir[Symbol.asyncDispose]());
 
-  const sqlite = (): EstatePlace => ({ kind: 'sqlite', path: path.join(dir.path, `${count++}.db`) });
-  const mongodb = () => {
+  const newSqliteLocation = (): EstatePlace => ({
+    kind: 'sqlite',
+    path: path.join(dir.path, `${count++}.db`),
+  });
+  const newMongoLocation = () => {
     const { url, user, password } = mongo;
     return {
       kind: 'mongodb',
@@ -198,70 +207,80 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     } as const;
   };
 
-  async function filled(place: EstatePlace): Promise<EstatePlace> {
-    await using store = await open(place);
-    await fill(store);
-    return place;
+  async function createSeededEstate(location: EstatePlace): Promise<EstatePlace> {
+    await using store = await open(location);
+    await seedEstate(store);
+    return location;
   }
 
   test('a copy from SQLite to MongoDB and back preserves everything and remains usable', async () => {
-    const first = await filled(sqlite());
-    const [second, third] = [mongodb(), sqlite()];
-    const there = await copyStore(first, second);
-    const back = await copyStore(second, third);
-    assert.deepEqual(back.tables, there.tables);
-    assert.equal(there.tables.pillars.rows, VALUES.length + 6);
+    const first = await createSeededEstate(newSqliteLocation());
+    const [second, third] = [newMongoLocation(), newSqliteLocation()];
+    const toMongoReport = await copyStore(first, second);
+    const toSqliteReport = await copyStore(second, third);
+    assert.deepEqual(toSqliteReport.tables, toMongoReport.tables);
+    assert.equal(toMongoReport.tables.pillars.rows, VALUES.length + 6);
     await using original = await open(first);
     const before = await dump(original);
-    for (const place of [second, third]) {
-      await using copy = await open(place);
+    for (const location of [second, third]) {
+      await using copy = await open(location);
       assert.deepEqual(await dump(copy), before);
-      await refuses(write(copy, create('gone')), 'conflict', /pid was used before/u);
+      await assertRefused(write(copy, create('gone')), 'conflict', /pid was used before/u);
       const { clock } = await write(copy, create('new'));
-      assert.ok(clock.tick > there.from.tick + 1_000_000 && clock.incarnation !== there.from.incarnation);
-      const again = { ...ANSWER, response: null, expiresAtMs: Date.now() + 1000 };
+      assert.ok(
+        clock.tick > toMongoReport.from.tick + 1_000_000 &&
+          clock.incarnation !== toMongoReport.from.incarnation,
+      );
+      const repeatedRequest = { ...SAVED_RESPONSE, response: null, expiresAtMs: Date.now() + 1000 };
       const replay = await copy.write({
         mutations: [create('x')],
         events: [],
         by: 'a',
         atMs: 1,
-        idempotency: again,
+        idempotency: repeatedRequest,
       });
-      assert.deepEqual(replay.replayed && replay.response, ANSWER.response);
+      assert.deepEqual(replay.replayed && replay.response, SAVED_RESPONSE.response);
       const lease = await copy.acquireLease('relay', 'r2', 1000);
       assert.equal(lease?.fence, 2, 'held by nobody, its fence higher');
     }
   });
 
   test('refuses to copy over an existing estate', async () => {
-    const source = await filled(sqlite());
-    for (const place of [await filled(sqlite()), await filled(mongodb())]) {
-      await refuses(copyStore(source, place), 'conflict', /already holds an estate/u);
-      await using store = await open(place);
+    const source = await createSeededEstate(newSqliteLocation());
+    for (const location of [
+      await createSeededEstate(newSqliteLocation()),
+      await createSeededEstate(newMongoLocation()),
+    ]) {
+      await assertRefused(copyStore(source, location), 'conflict', /already holds an estate/u);
+      await using store = await open(location);
       assert.equal(
-        (await store.listPillars({ tgtTypes: ['root'] }, TICK_LIMIT)).rows.length,
+        (await store.listPillars({ tgtTypes: ['root'] }, FULL_PAGE)).rows.length,
         VALUES.length + 5,
       );
     }
-    for (const place of [sqlite(), mongodb()]) {
-      await (await open(place))[Symbol.asyncDispose]();
-      assert.ok(await copyStore(source, place), 'an estate nothing was ever written to counts as empty');
+    for (const location of [newSqliteLocation(), newMongoLocation()]) {
+      await (await open(location))[Symbol.asyncDispose]();
+      assert.ok(await copyStore(source, location), 'an estate nothing was ever written to counts as empty');
     }
-    await refuses(copyStore(sqlite(), mongodb()), 'unavailable', /does not exist/u);
-    await refuses(copyStore(mongodb(), sqlite()), 'unavailable', /holds no estate yet/u);
+    await assertRefused(copyStore(newSqliteLocation(), newMongoLocation()), 'unavailable', /does not exist/u);
+    await assertRefused(
+      copyStore(newMongoLocation(), newSqliteLocation()),
+      'unavailable',
+      /holds no estate yet/u,
+    );
   });
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
     test(`a write to ${kind} during the copy makes it fail, and leaves no estate`, async () => {
-      const source = await filled(kind === 'sqlite' ? sqlite() : mongodb());
+      const source = await createSeededEstate(kind === 'sqlite' ? newSqliteLocation() : newMongoLocation());
       await using store = await open(source);
-      let written: Promise<unknown> | undefined;
+      let pendingWrite: Promise<unknown> | undefined;
       const onProgress = async () => {
-        written ??= write(store, create('late'));
-        await written;
+        pendingWrite ??= write(store, create('late'));
+        await pendingWrite;
       };
-      const target = kind === 'sqlite' ? mongodb() : sqlite();
-      await refuses(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
+      const target = kind === 'sqlite' ? newMongoLocation() : newSqliteLocation();
+      await assertRefused(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
       assert.ok(await copyStore(source, target), 'and may be done again');
       await using copy = await open(target);
       assert.deepEqual(await dump(copy), await dump(store));
@@ -270,36 +289,36 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
     test(`detects changes to ${kind} that make no tick: a value rewrapped after the comparison, or a closed key`, async () => {
-      const source = await filled(kind === 'sqlite' ? sqlite() : mongodb());
+      const source = await createSeededEstate(kind === 'sqlite' ? newSqliteLocation() : newMongoLocation());
       await using store = await open(source);
-      let done: Promise<unknown> | undefined;
+      let pendingChange: Promise<unknown> | undefined;
       const onProgress = async () => {
-        done ??= store.writeRewrap({ ...REWRAP, rewrapped: 4 });
-        await done;
+        pendingChange ??= store.writeRewrap({ ...REWRAP, rewrapped: 4 });
+        await pendingChange;
       };
-      const target = kind === 'sqlite' ? mongodb() : sqlite();
-      await refuses(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
-      done = undefined;
-      const closing = async () => {
-        done ??= store.closeKids(['k1', 'k3']);
-        await done;
+      const target = kind === 'sqlite' ? newMongoLocation() : newSqliteLocation();
+      await assertRefused(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
+      pendingChange = undefined;
+      const closeKeys = async () => {
+        pendingChange ??= store.closeKids(['k1', 'k3']);
+        await pendingChange;
       };
-      await refuses(
-        copyStore(source, target, { onProgress: closing }),
+      await assertRefused(
+        copyStore(source, target, { onProgress: closeKeys }),
         'conflict',
         /changed during the copy/u,
       );
       assert.ok(await copyStore(source, target));
       await using copy = await open(target);
       assert.deepEqual(await copy.readClosedKids(), ['k1', 'k3']);
-      const late = create('late', '{"$enc":{"kid":"k1"}}', { isSecret: true });
-      await refuses(write(copy, late), 'conflict', /which is barred/u);
+      const lateMutation = create('late', '{"$enc":{"kid":"k1"}}', { isSecret: true });
+      await assertRefused(write(copy, lateMutation), 'conflict', /which is barred/u);
     });
   }
 
   test('does not finish a copy that differs from its source', async () => {
-    const source = await filled(sqlite());
-    const target = mongodb();
+    const source = await createSeededEstate(newSqliteLocation());
+    const target = newMongoLocation();
     const auth =
       target.user === undefined ? {} : { auth: { username: target.user, password: target.password ?? '' } };
     await using client = new MongoClient(target.url, auth);
@@ -311,38 +330,38 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
         .updateOne({ pid: 'p3' }, { $set: { value: 1 } });
     };
     const copying = copyStore(source, target, { onProgress });
-    await refuses(copying, 'conflict', /the copy differs from the original in the table pillars/u);
-    await refuses(open(target), 'misconfigured', /did not finish/u);
+    await assertRefused(copying, 'conflict', /the copy differs from the original in the table pillars/u);
+    await assertRefused(open(target), 'misconfigured', /did not finish/u);
   });
 
   test('an interrupted copy is not an estate, and restarts from scratch', async () => {
-    const source = await filled(sqlite());
+    const source = await createSeededEstate(newSqliteLocation());
     const onProgress = (table: string) => {
       if (table === 'versions') throw new Error('cut short');
     };
-    const target = mongodb();
+    const target = newMongoLocation();
     await assert.rejects(copyStore(source, target, { onProgress }), /cut short/u);
-    await refuses(open(target), 'misconfigured', /did not finish/u);
-    const file = sqlite();
+    await assertRefused(open(target), 'misconfigured', /did not finish/u);
+    const file = newSqliteLocation();
     await assert.rejects(copyStore(source, file, { onProgress }), /cut short/u);
-    for (const place of [target, file]) {
-      assert.ok(await copyStore(source, place));
-      await using store = await open(place);
+    for (const location of [target, file]) {
+      assert.ok(await copyStore(source, location));
+      await using store = await open(location);
       assert.equal((await store.listCollections()).length, 3);
     }
   });
 
   test('a store that was opened on the empty database cannot write during a copy', async () => {
-    const source = await filled(sqlite());
-    const target = mongodb();
-    await using early = await openMongoStore(target);
+    const source = await createSeededEstate(newSqliteLocation());
+    const target = newMongoLocation();
+    await using earlyStore = await openMongoStore(target);
     let outcome: Promise<unknown> | undefined;
     const onProgress = async () => {
-      outcome ??= write(early, create('x')).catch((thrown: { code: string }) => thrown.code);
+      outcome ??= write(earlyStore, create('x')).catch((error: { code: string }) => error.code);
       await outcome;
     };
     await copyStore(source, target, { onProgress });
     assert.equal(await outcome, 'unavailable');
-    assert.ok((await write(early, create('y'))).clock.tick > 1_000_000);
+    assert.ok((await write(earlyStore, create('y'))).clock.tick > 1_000_000);
   });
 });

@@ -18,7 +18,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { putMaster, putMinion } from './adapter-suite/harness.ts';
 
-const look = {
+const query = {
   since: undefined,
   scopes: ['base'],
   collections: true,
@@ -27,10 +27,10 @@ const look = {
   tasks: ['k1'],
 };
 
-const refusal = (promise: Promise<unknown>) =>
+const captureRefusal = (promise: Promise<unknown>) =>
   promise.then(
     () => 'nothing was refused',
-    (thrown: ColonnadeError) => `${thrown.code}: ${thrown.message}`,
+    (error: ColonnadeError) => `${error.code}: ${error.message}`,
   );
 
 async function useStore(options: Parameters<typeof openMongoStore>[0]): Promise<void> {
@@ -54,25 +54,33 @@ async function useStore(options: Parameters<typeof openMongoStore>[0]): Promise<
 const openssl = (...args: readonly string[]) => promisify(execFile)('openssl', args);
 
 /** Creates PEM files for a CA, its certificate for 127.0.0.1, and an unrelated CA. */
-async function makeCertificates(dir: string) {
-  const at = (name: string) => path.join(dir, name);
+async function createCertificates(dir: string) {
+  const toPath = (name: string) => path.join(dir, name);
   const key = (name: string) => [
-    ...['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-keyout', at(`${name}.key`)],
+    ...[
+      '-newkey',
+      'ec',
+      '-pkeyopt',
+      'ec_paramgen_curve:prime256v1',
+      '-nodes',
+      '-keyout',
+      toPath(`${name}.key`),
+    ],
   ];
   for (const name of ['ca', 'other']) {
-    const subject = ['-subj', `/CN=${name}`, '-days', '2', '-out', at(`${name}.pem`)];
+    const subject = ['-subj', `/CN=${name}`, '-days', '2', '-out', toPath(`${name}.pem`)];
     await openssl('req', '-x509', ...key(name), ...subject);
   }
-  const ca = authority(dir, { certFile: at('ca.pem'), keyFile: at('ca.key') });
+  const ca = authority(dir, { certFile: toPath('ca.pem'), keyFile: toPath('ca.key') });
   const { certFile, keyFile } = ca.issue('mongo', { names: ['IP:127.0.0.1'], notAfter: inDays(2) });
-  const tls = { caFile: at('ca.pem'), certFile, keyFile };
-  return { tls, otherCa: at('other.pem') };
+  const tls = { caFile: toPath('ca.pem'), certFile, keyFile };
+  return { tls, otherCa: toPath('other.pem') };
 }
 
 describe('access to the database', { skip: await skipWithoutMongod() }, () => {
   test('the roles are sufficient, and the merger cannot write or read tokens or history', async () => {
-    let asksUsers = false;
-    await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8', auth: () => asksUsers });
+    let isAuthEnabled = false;
+    await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8', auth: () => isAuthEnabled });
     const database = nameDatabase();
     await using client = new MongoClient(mongo.url);
     const db = client.db(database);
@@ -84,44 +92,50 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
       await db.command({ createUser: user, pwd: `${user}-password`, roles: [{ role, db: database }] });
     }
     const { privileges } = apiRole(database);
-    const earlier = privileges.map((one) => ({
-      ...one,
-      actions: one.actions.filter((may) => may !== 'dbStats'),
+    const earlierPrivileges = privileges.map((privilege) => ({
+      ...privilege,
+      actions: privilege.actions.filter((action) => action !== 'dbStats'),
     }));
-    await db.command({ createRole: 'earlier', privileges: earlier, roles: [] });
+    await db.command({ createRole: 'earlier', privileges: earlierPrivileges, roles: [] });
     await db.command({ createUser: 'earlier', pwd: 'earlier-password', roles: ['earlier'] });
-    const older = privileges.filter(({ resource }) => resource.collection !== 'colonnade_former');
-    await db.command({ createRole: 'older', privileges: older, roles: [] });
+    const olderPrivileges = privileges.filter(({ resource }) => resource.collection !== 'colonnade_former');
+    await db.command({ createRole: 'older', privileges: olderPrivileges, roles: [] });
     await db.command({ createUser: 'older', pwd: 'older-password', roles: ['older'] });
-    asksUsers = true;
+    isAuthEnabled = true;
     await mongo.members[0]?.restart();
 
     const options = { url: mongo.url, database, authDatabase: database };
-    const as = (user: string) => ({ ...options, user, password: `${user}-password` });
-    await useStore(as('api'));
+    const getUserOptions = (user: string) => ({ ...options, user, password: `${user}-password` });
+    await useStore(getUserOptions('api'));
     for (const user of ['api', 'earlier']) {
-      await using store = await openMongoStore(as(user));
+      await using store = await openMongoStore(getUserOptions(user));
       assert.equal((await store.readDisk?.()) !== undefined, user === 'api', `${user} and the disk`);
     }
-    assert.match(await refusal(openMongoStore(as('older'))), /colonnade_former: .*mongo-roles.*updateRole/u);
-    await using reader = await openMongoReader(as('merger'));
-    await reader.snapshot({ ...look, inventories: ['m1/web-1'] });
+    assert.match(
+      await captureRefusal(openMongoStore(getUserOptions('older'))),
+      /colonnade_former: .*mongo-roles.*updateRole/u,
+    );
+    await using reader = await openMongoReader(getUserOptions('merger'));
+    await reader.snapshot({ ...query, inventories: ['m1/web-1'] });
     await reader.listMasters();
     await reader.ping();
-    assert.match(await refusal(openMongoStore(as('merger'))), /^misconfigured: .*lacks a privilege/u);
     assert.match(
-      await refusal(openMongoStore({ ...as('api'), password: 'x' })),
+      await captureRefusal(openMongoStore(getUserOptions('merger'))),
+      /^misconfigured: .*lacks a privilege/u,
+    );
+    assert.match(
+      await captureRefusal(openMongoStore({ ...getUserOptions('api'), password: 'x' })),
       /^misconfigured: .*password/u,
     );
-    assert.match(await refusal(openMongoStore(options)), /^misconfigured: /u);
+    assert.match(await captureRefusal(openMongoStore(options)), /^misconfigured: /u);
 
-    const asUser = (user: string) =>
+    const connectAs = (user: string) =>
       new MongoClient(mongo.url, {
         auth: { username: user, password: `${user}-password` },
         authSource: database,
       });
-    await using merger = asUser('merger');
-    await using api = asUser('api');
+    await using merger = connectAs('merger');
+    await using api = connectAs('api');
     await assert.rejects(merger.db(database).collection('pillars').deleteMany({}), { code: 13 });
     for (const name of ['tokens', 'versions', 'outbox', 'answers']) {
       const collection = merger.db(database).collection(`colonnade_${name}`);
@@ -136,20 +150,20 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
   });
 
   test("0.4.0's role is enough for everything but the states of minions, until it is updated", async () => {
-    let asksUsers = false;
-    await using mongo = await startReplicaSet({ members: 1, auth: () => asksUsers });
+    let isAuthEnabled = false;
+    await using mongo = await startReplicaSet({ members: 1, auth: () => isAuthEnabled });
     const database = nameDatabase();
     const { privileges } = apiRole(database);
-    const older = privileges.filter(
+    const olderPrivileges = privileges.filter(
       ({ resource }) => !/_(?:minion_states|reports)$/u.test(resource.collection),
     );
     {
       await using client = new MongoClient(mongo.url);
-      await client.db(database).command({ createRole: 'api', privileges: older, roles: [] });
+      await client.db(database).command({ createRole: 'api', privileges: olderPrivileges, roles: [] });
       await client.db(database).command({ createUser: 'api', pwd: 'api-password', roles: ['api'] });
       await client.db('admin').command({ createUser: 'root', pwd: 'root-password', roles: ['root'] });
     }
-    asksUsers = true;
+    isAuthEnabled = true;
     await mongo.members[0]?.restart();
     const options = {
       url: mongo.url,
@@ -166,17 +180,18 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await write(putMaster('m1'), putMaster('m2'), putMinion('m1', 'web'), putMinion('m2', 'db'));
     await write({ kind: 'minion.delete', master: 'm2', id: 'db', expect: undefined });
     await write({ kind: 'master.delete', id: 'm2', expect: undefined });
-    const { clock } = await store.snapshot(look);
-    const note = () => store.noteMinions({ clock, nowMs: 2, outcomes: [{ ...web, at_ms: 1, clock: 1 }] });
-    const read = async (of = clock.incarnation) => [
+    const { clock } = await store.snapshot(query);
+    const recordEvidence = () =>
+      store.noteMinions({ clock, nowMs: 2, outcomes: [{ ...web, at_ms: 1, clock: 1 }] });
+    const read = async (incarnation = clock.incarnation) => [
       await store.canKeepEvidence?.(),
-      (await store.getMinionStates(of, [web]))[0]?.state,
-      await store.countMinionStates(of, { state: 'current' }),
-      await store.findMinionStates(of, { isRejected: true }, 1),
-      await store.getMasterReports(of, ['m1']),
-      await store.getReportedGeneration(of),
+      (await store.getMinionStates(incarnation, [web]))[0]?.state,
+      await store.countMinionStates(incarnation, { state: 'current' }),
+      await store.findMinionStates(incarnation, { isRejected: true }, 1),
+      await store.getMasterReports(incarnation, ['m1']),
+      await store.getReportedGeneration(incarnation),
     ];
-    assert.match(await refusal(note()), /^unavailable: .*MongoDB role/u);
+    assert.match(await captureRefusal(recordEvidence()), /^unavailable: .*MongoDB role/u);
     assert.deepEqual(await read(), [false, undefined, 0, [], [undefined], undefined]);
 
     const url = new URL(mongo.url);
@@ -192,7 +207,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await using root = new MongoClient(mongo.url, { auth: { username: 'root', password: 'root-password' } });
     await root.db(database).command({ updateRole: 'api', privileges });
     assert.equal(await store.canKeepEvidence?.(), true);
-    await note();
+    await recordEvidence();
     assert.deepEqual((await read()).slice(0, 3), [true, 'current', 1]);
     const isCleared = async () => !/MongoDB role/u.test(await health.lines());
     await waitFor('the problem to clear', isCleared, { limitMs: 120_000, everyMs: 500 });
@@ -202,15 +217,18 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
 
   test('TLS requires a certificate from the given CA, and health reports its expiry and a filling disk', async (t) => {
     await using dir = await tempDir('certs');
-    const { tls, otherCa } = await makeCertificates(dir.path);
+    const { tls, otherCa } = await createCertificates(dir.path);
     await using disk = skipWithoutMount() ? undefined : await smallDisk(1024);
     await using mongo = await startReplicaSet({ members: 1, tls, root: disk?.path });
     const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 1000 };
     await useStore({ ...options, selectTimeoutMs: 30_000, tls: { caFile: tls.caFile } });
-    assert.match(await refusal(openMongoStore({ ...options, tls: { caFile: otherCa } })), /^unavailable: /u);
-    assert.match(await refusal(openMongoStore(options)), /^unavailable: /u, 'nor one of the system');
+    assert.match(
+      await captureRefusal(openMongoStore({ ...options, tls: { caFile: otherCa } })),
+      /^unavailable: /u,
+    );
+    assert.match(await captureRefusal(openMongoStore(options)), /^unavailable: /u, 'nor one of the system');
     const missing = { caFile: path.join(dir.path, 'absent.pem') };
-    assert.match(await refusal(openMongoStore({ ...options, tls: missing })), /^misconfigured: /u);
+    assert.match(await captureRefusal(openMongoStore({ ...options, tls: missing })), /^misconfigured: /u);
     const url = new URL(mongo.url);
     url.pathname = options.database;
     await using bus = await startRealBus();
@@ -236,33 +254,33 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await using mongo = await startReplicaSet({ members: 1, tls: { ...server, caFile: clients } });
     const caFile = path.join(dir.path, 'trusted.pem');
     const certificateKeyFile = path.join(dir.path, 'own.pem');
-    const give = async (authority: typeof first) => {
-      const own = await authority.issue('own');
-      const pair = [await readFile(own.certFile), await readFile(own.keyFile)];
+    const installCertificates = async (authority: typeof first) => {
+      const clientCertificate = await authority.issue('own');
+      const pair = [await readFile(clientCertificate.certFile), await readFile(clientCertificate.keyFile)];
       await writeFile(certificateKeyFile, Buffer.concat(pair));
       await writeFile(caFile, await readFile(authority.certFile));
     };
-    await give(first);
+    await installCertificates(first);
     const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 5000 };
     await using store = await openMongoStore({ ...options, tls: { caFile, certificateKeyFile } });
-    const works = () => waitFor('an answer', () => store.ping().then(() => true), { limitMs: 20_000 });
-    await works();
+    const waitForPing = () => waitFor('an answer', () => store.ping().then(() => true), { limitMs: 20_000 });
+    await waitForPing();
 
-    const whole = await readFile(caFile, 'utf8');
-    for (const text of ['half a certi', whole.slice(0, -100), `${whole}${whole.slice(0, 200)}`]) {
+    const caPem = await readFile(caFile, 'utf8');
+    for (const text of ['half a certi', caPem.slice(0, -100), `${caPem}${caPem.slice(0, 200)}`]) {
       await writeFile(caFile, text);
       const broken = { ...options, tls: { caFile } };
-      assert.match(await refusal(openMongoStore(broken)), /^misconfigured: /u);
+      assert.match(await captureRefusal(openMongoStore(broken)), /^misconfigured: /u);
     }
     await mongo.members[0]?.restart();
-    await works();
+    await waitForPing();
 
     const renewed = await next.issue('server');
     for (const file of ['certFile', 'keyFile'] as const)
       await writeFile(server[file], await readFile(renewed[file]));
     await mongo.members[0]?.restart();
-    assert.match(await refusal(store.ping()), /^unavailable: /u);
-    await give(next);
-    await works();
+    assert.match(await captureRefusal(store.ping()), /^unavailable: /u);
+    await installCertificates(next);
+    await waitForPing();
   });
 });

@@ -17,13 +17,13 @@ function create(store: EstateStore, pid: string, value = parseValue('"x"'), isSe
   return store.write({ mutations: [{ kind: 'pillar.create', record }], events: [], by: 'ada', atMs: 1 });
 }
 
-const look = (reader: EstateReader, scopes: string[] = []) =>
+const readSnapshot = (reader: EstateReader, scopes: string[] = []) =>
   reader.snapshot({ since: undefined, scopes, collections: false, masters: [], minions: [] });
 
-const pidsOf = async (reader: EstateReader) =>
-  (await look(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid);
+const listPids = async (reader: EstateReader) =>
+  (await readSnapshot(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid);
 
-const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
+const assertRefused = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   assert.rejects(promise, (error: { code?: unknown; message: string }) => {
     assert.equal(error.code, code, error.message);
     assert.match(error.message, message);
@@ -31,7 +31,7 @@ const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
   });
 
 /** Builds a document as another program would write it. */
-const foreign = (name: string, value: unknown) => ({
+const buildForeignDocument = (name: string, value: unknown) => ({
   tgt_type: 'root',
   tgt_id: 'root',
   pillarenv: 'base',
@@ -93,7 +93,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
 
   test('switching to or from a value that BSON cannot hold leaves no stale value behind', async () => {
     await using store = await openMongoStore(options);
-    const fieldsOf = async () => Object.keys((await db.collection('pillars').findOne({})) ?? {});
+    const readFieldNames = async () => Object.keys((await db.collection('pillars').findOne({})) ?? {});
     const update = (text: string) =>
       store.write({
         mutations: [
@@ -110,16 +110,16 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
         atMs: 1,
       });
     await create(store, 'p1', parseValue('{"a\\u0000":1}'));
-    assert.ok((await fieldsOf()).includes('value_json') && !(await fieldsOf()).includes('value'));
+    assert.ok((await readFieldNames()).includes('value_json') && !(await readFieldNames()).includes('value'));
     await update('{"a":1}');
-    assert.ok(!(await fieldsOf()).includes('value_json') && (await fieldsOf()).includes('value'));
+    assert.ok(!(await readFieldNames()).includes('value_json') && (await readFieldNames()).includes('value'));
     await update('{"$ref":1}');
     assert.deepEqual((await store.getPillar('p1'))?.value, parseValue('{"$ref":1}'));
   });
 
   test('stores that open a new database concurrently all find it migrated, with the same clock', async () => {
     const stores = await Promise.all(Array.from({ length: 5 }, () => openMongoStore(options)));
-    const clocks = await Promise.all(stores.map(async (store) => (await look(store)).clock));
+    const clocks = await Promise.all(stores.map(async (store) => (await readSnapshot(store)).clock));
     assert.equal(new Set(clocks.map(({ incarnation }) => incarnation)).size, 1);
     await Promise.all(stores.map((store) => store[Symbol.asyncDispose]()));
     assert.equal(await db.collection('colonnade_writers').countDocuments(), 0, 'who is gone is not listed');
@@ -143,7 +143,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     const key = { tgt_type: 1, tgt_id: 1, name: 1, pillarenv: 1 } as const;
     for (const other of [{}, { unique: true, partialFilterExpression: { is_secret: true } }]) {
       await db.collection('pillars').createIndex(key, { ...other, name: 'of_another' });
-      await refuses(openMongoStore(options), 'misconfigured', /another program's index/u);
+      await assertRefused(openMongoStore(options), 'misconfigured', /another program's index/u);
       await db.collection('pillars').dropIndex('of_another');
     }
     await using store = await openMongoStore(options);
@@ -155,56 +155,58 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     await using reader = await openMongoReader(options);
     await reader.ping();
     await db.collection('colonnade_meta').updateOne({}, { $inc: { schema_version: 1 } });
-    await using again = await openMongoStore(options);
-    await create(again, 'p0');
-    await look(reader);
+    await using reopened = await openMongoStore(options);
+    await create(reopened, 'p0');
+    await readSnapshot(reader);
     await db.collection('colonnade_meta').updateOne({}, { $set: { schema_version: 99 } });
-    await refuses(
+    await assertRefused(
       openMongoStore(options),
       'misconfigured',
       /schema 99, but this release supports only up to \d+:/u,
     );
-    await refuses(look(reader), 'misconfigured', /schema 99/u);
-    await refuses(create(store, 'p1'), 'misconfigured', /schema 99/u);
+    await assertRefused(readSnapshot(reader), 'misconfigured', /schema 99/u);
+    await assertRefused(create(store, 'p1'), 'misconfigured', /schema 99/u);
   });
 
   test("opening a store does not adopt another program's pillars", async () => {
-    await db.collection<object>('pillars').insertOne(foreign('a', 'x'));
-    await refuses(openMongoStore(options), 'misconfigured', /adopt them first/u);
+    await db.collection<object>('pillars').insertOne(buildForeignDocument('a', 'x'));
+    await assertRefused(openMongoStore(options), 'misconfigured', /adopt them first/u);
     assert.equal(await db.collection('colonnade_meta').countDocuments(), 0);
   });
 
   test("another program's writes appear in the next snapshot, and a non-JSON value fails its scope", async () => {
     await using store = await openMongoStore(options);
     await create(store, 'p1');
-    const { insertedId } = await db.collection<object>('pillars').insertOne(foreign('a', { n: 1, f: 1.5 }));
-    const [seen] = (await look(store, ['base'])).scopes.get('base') ?? [];
+    const { insertedId } = await db
+      .collection<object>('pillars')
+      .insertOne(buildForeignDocument('a', { n: 1, f: 1.5 }));
+    const [pillar] = (await readSnapshot(store, ['base'])).scopes.get('base') ?? [];
     assert.deepEqual(
-      { pid: seen?.pid, value: seen?.value, createdBy: seen?.createdBy, tick: seen?.tick },
+      { pid: pillar?.pid, value: pillar?.value, createdBy: pillar?.createdBy, tick: pillar?.tick },
       { pid: String(insertedId), value: parseValue('{"f":1.5,"n":1}'), createdBy: 'eve', tick: 0 },
     );
-    await refuses(create(store, 'a'), 'already_exists', /a pillar with this name/u);
-    await db.collection<object>('pillars').insertOne(foreign('b', new Date()));
-    await refuses(look(store, ['base']), 'internal', /a type that JSON does not support/u);
-    await look(store, ['prod']);
+    await assertRefused(create(store, 'a'), 'already_exists', /a pillar with this name/u);
+    await db.collection<object>('pillars').insertOne(buildForeignDocument('b', new Date()));
+    await assertRefused(readSnapshot(store, ['base']), 'internal', /a type that JSON does not support/u);
+    await readSnapshot(store, ['prod']);
   });
 
   test('a store that saw newer data refuses an older copy restored without a new incarnation', async () => {
     await using store = await openMongoStore(options);
     await create(store, 'p1');
     await create(store, 'p2');
-    await look(store);
+    await readSnapshot(store);
     await db.collection('colonnade_meta').updateOne({}, { $set: { tick: Long.fromNumber(1) } });
-    await refuses(look(store), 'unavailable', /clock went back/u);
+    await assertRefused(readSnapshot(store), 'unavailable', /clock went back/u);
     await using _restored = await openMongoStore({ ...options, newIncarnation: true });
-    assert.deepEqual(await pidsOf(store), ['p1', 'p2']);
+    assert.deepEqual(await listPids(store), ['p1', 'p2']);
   });
 
   test('deletes expired change lists', async () => {
     await using store = await openMongoStore({ ...options, changeTicksKept: 5 });
     await Promise.all(Array.from({ length: 300 }, (_, i) => create(store, `p${i}`)));
-    const left = await db.collection('colonnade_changes').countDocuments();
-    assert.ok(left < 120, `${left} are left`);
+    const remainingCount = await db.collection('colonnade_changes').countDocuments();
+    assert.ok(remainingCount < 120, `${remainingCount} are left`);
   });
 
   test('a refused write does not affect the writes queued with it', async () => {
@@ -212,10 +214,12 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     const pids = ['a', 'b', 'a', 'c', 'd'];
     const outcomes = await Promise.allSettled(pids.map((pid) => create(store, pid)));
     assert.deepEqual(
-      outcomes.map((one) => (one.status === 'fulfilled' ? one.value.clock.tick : one.reason.code)),
+      outcomes.map((outcome) =>
+        outcome.status === 'fulfilled' ? outcome.value.clock.tick : outcome.reason.code,
+      ),
       [1, 2, 'conflict', 3, 4],
     );
-    assert.deepEqual(await pidsOf(store), ['a', 'b', 'c', 'd']);
+    assert.deepEqual(await listPids(store), ['a', 'b', 'c', 'd']);
   });
 
   test('restarts a multi-query read when the server kills its transaction', async (t) => {
@@ -227,7 +231,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       killed ??= db.command({ killSessions: [command.lsid] });
     };
     await using store = await openMongoStore(options);
-    await using reading = await openMongoStore({ ...options, onCommand });
+    await using readingStore = await openMongoStore({ ...options, onCommand });
     const ids = Array.from({ length: 30 }, (_, i) => `c${String(i).padStart(2, '0')}`);
     const mutations = ids.map((id, i) => {
       const record = { id, name: id, parentId: i === 0 ? undefined : ids[i - 1], owner: 'ada' };
@@ -240,7 +244,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       await killed;
       return await toArray.call(this);
     });
-    const branch = await reading.getBranch('c29');
+    const branch = await readingStore.getBranch('c29');
     await killed;
     assert.deepEqual(
       branch.map(({ id }) => id),
@@ -249,14 +253,14 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     assert.ok(reads.filter((id) => id === 'c29').length > 1, 'it started over');
   });
 
-  for (const held of ['colonnade_meta', 'pillars']) {
-    test(`a writer that died during a transaction on ${held} blocks others for a second rather than a minute`, async () => {
+  for (const lockedCollection of ['colonnade_meta', 'pillars']) {
+    test(`a writer that died during a transaction on ${lockedCollection} blocks others for a second rather than a minute`, async () => {
       await using store = await openMongoStore(options);
       await create(store, 'p1');
       await using session = client.startSession();
       const hold = async () => {
         session.startTransaction();
-        await db.collection(held).updateOne({}, { $set: { held: true } }, { session });
+        await db.collection(lockedCollection).updateOne({}, { $set: { held: true } }, { session });
       };
       const update = {
         kind: 'pillar.update',
@@ -268,7 +272,7 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       const batch = { mutations: [update], events: [], by: 'ada', atMs: 1 };
 
       await hold();
-      await refuses(store.write(batch), 'unavailable', /temporarily unavailable/u);
+      await assertRefused(store.write(batch), 'unavailable', /temporarily unavailable/u);
       await session.abortTransaction();
       assert.equal((await store.write(batch)).clock.tick, 2);
 

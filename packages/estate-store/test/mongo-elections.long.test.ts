@@ -19,19 +19,19 @@ function create(store: EstateStore, pid: string) {
   return store.write({ mutations: [{ kind: 'pillar.create', record }], events: [event], by: 'ada', atMs: 1 });
 }
 
-const codeOf = (promise: Promise<unknown>) =>
+const captureErrorCode = (promise: Promise<unknown>) =>
   promise.then(
     () => 'ok',
     ({ code, message }: ColonnadeError) => (code === 'unavailable' ? code : `${code}: ${message}`),
   );
 
 /** Keeps writing pillars until it is told to stop. */
-function writeOn(store: EstateStore, name: string) {
+function startWriting(store: EstateStore, name: string) {
   const [acked, codes] = [new Set<string>(), new Set<string>()];
   let stopped = false;
   const run = async () => {
     for (let i = 0; !stopped; i++) {
-      const code = await codeOf(create(store, `${name}-${i}`));
+      const code = await captureErrorCode(create(store, `${name}-${i}`));
       codes.add(code);
       if (code === 'ok') acked.add(`${name}-${i}`);
       // Back off after a failure, as a real caller would.
@@ -47,37 +47,38 @@ function writeOn(store: EstateStore, name: string) {
 }
 
 describe('a replica set', { skip: await skipWithoutMongod() }, () => {
-  let set: ReplicaSet;
+  let replicaSet: ReplicaSet;
   let options: { url: string; database: string; writeTimeoutMs: number };
   /** A busy machine can trigger an election at any moment, so retry anything that must succeed. */
   const start = async (electionTimeoutMs = ELECTION_TIMEOUT_MS) => {
-    set = await startReplicaSet({ electionTimeoutMs });
-    options = { url: set.url, database: nameDatabase(), writeTimeoutMs: WRITE_TIMEOUT_MS };
+    replicaSet = await startReplicaSet({ electionTimeoutMs });
+    options = { url: replicaSet.url, database: nameDatabase(), writeTimeoutMs: WRITE_TIMEOUT_MS };
     return await waitFor('the store', () => openMongoStore(options), WAIT);
   };
-  afterEach(() => set[Symbol.asyncDispose]());
+  afterEach(() => replicaSet[Symbol.asyncDispose]());
 
   test('keeps writing after an election, loses no acknowledged write, and fails only with `unavailable`', async () => {
     await using store = await start();
     await using reader = await openMongoReader(options);
-    const lanes = ['a', 'b', 'c'].map((name) => writeOn(store, name));
+    const lanes = ['a', 'b', 'c'].map((name) => startWriting(store, name));
     const acked = () => new Set(lanes.flatMap((lane) => [...lane.acked]));
-    const more = (than: number) => waitFor('more writes', () => acked().size > than + 10, WAIT);
+    const waitForMoreWrites = (baseline: number) =>
+      waitFor('more writes', () => acked().size > baseline + 10, WAIT);
     for (let round = 0; round < 3; round++) {
-      await more(acked().size);
-      const primary = await set.primary();
+      await waitForMoreWrites(acked().size);
+      const primary = await replicaSet.primary();
       await primary.kill('SIGKILL');
-      await more(acked().size);
+      await waitForMoreWrites(acked().size);
       await primary.restart();
     }
     for (const lane of lanes) await lane.stop();
     const codes = new Set(lanes.flatMap((lane) => [...lane.codes]));
     assert.deepEqual([...codes.difference(new Set(['ok', 'unavailable']))], []);
-    const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-    const { clock, scopes } = await waitFor('a snapshot', () => reader.snapshot(look), WAIT);
-    const there = new Set(scopes.get('base')?.map(({ pid }) => pid));
-    assert.deepEqual([...acked().difference(there)], []);
-    assert.equal(clock.tick, there.size, 'one tick for each write that is there');
+    const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
+    const { clock, scopes } = await waitFor('a snapshot', () => reader.snapshot(query), WAIT);
+    const storedPids = new Set(scopes.get('base')?.map(({ pid }) => pid));
+    assert.deepEqual([...acked().difference(storedPids)], []);
+    assert.equal(clock.tick, storedPids.size, 'one tick for each write that is there');
   });
 
   soakTest(
@@ -86,29 +87,29 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
       // Use the same value as `colonnade deploy`.
       await using store = await start(4000);
       await using reader = await openMongoReader(options);
-      const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-      const lanes = ['a', 'b', 'c'].map((name) => writeOn(store, name));
+      const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
+      const lanes = ['a', 'b', 'c'].map((name) => startWriting(store, name));
       const stopLanes = () => Promise.all(lanes.map((lane) => lane.stop()));
       await using _stopped = { [Symbol.asyncDispose]: async () => void (await stopLanes()) };
       await waitFor('writes', () => lanes.every(({ acked }) => acked.size > 3), WAIT);
-      await reader.snapshot(look);
-      const primary = await set.primary();
+      await reader.snapshot(query);
+      const primary = await replicaSet.primary();
       await primary.kill('SIGSTOP');
       await using _ended = { [Symbol.asyncDispose]: () => primary.kill('SIGKILL') };
       const silentSinceMs = performance.now();
-      const timed = (what: string, isDone: () => unknown) =>
-        waitFor(what, isDone, WAIT).then(() => Math.round(performance.now() - silentSinceMs));
+      const measureWait = (label: string, isDone: () => unknown) =>
+        waitFor(label, isDone, WAIT).then(() => Math.round(performance.now() - silentSinceMs));
       const counts = lanes.map(({ acked }) => acked.size);
       const tookMs = await Promise.all([
-        timed('a read', () => reader.snapshot(look)),
-        timed('writes', () => lanes.every(({ acked }, i) => acked.size > (counts[i] ?? 0) + 1)),
+        measureWait('a read', () => reader.snapshot(query)),
+        measureWait('writes', () => lanes.every(({ acked }, i) => acked.size > (counts[i] ?? 0) + 1)),
       ]);
       t.diagnostic(`reads and writes resumed after ${tookMs.join(' and ')} ms`);
       assert.ok(tookMs[0] < 20_000 && tookMs[1] < 30_000, tookMs.join());
       await stopLanes();
-      const there = new Set((await reader.snapshot(look)).scopes.get('base')?.map(({ pid }) => pid));
+      const storedPids = new Set((await reader.snapshot(query)).scopes.get('base')?.map(({ pid }) => pid));
       for (const { acked, codes } of lanes) {
-        assert.deepEqual([...acked.difference(there)], []);
+        assert.deepEqual([...acked.difference(storedPids)], []);
         assert.deepEqual([...codes.difference(new Set(['ok', 'unavailable']))], []);
       }
     },
@@ -117,24 +118,27 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   test('refuses a write and the one queued behind it without a majority, and recovers with one', async () => {
     await using store = await start();
     let tries = 0;
-    const written = () => waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
-    await written();
-    const primary = await set.primary();
-    const others = set.members.filter((member) => member !== primary);
+    const waitForWrite = () => waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
+    await waitForWrite();
+    const primary = await replicaSet.primary();
+    const others = replicaSet.members.filter((member) => member !== primary);
     for (const member of others) await member.kill('SIGSTOP');
-    const behind = delay(1000).then(() => codeOf(create(store, 'behind')));
-    assert.deepEqual([await codeOf(create(store, 'p2')), await behind], ['unavailable', 'unavailable']);
+    const queuedWrite = delay(1000).then(() => captureErrorCode(create(store, 'behind')));
+    assert.deepEqual(
+      [await captureErrorCode(create(store, 'p2')), await queuedWrite],
+      ['unavailable', 'unavailable'],
+    );
     for (const member of others) await member.kill('SIGCONT');
-    await written();
+    await waitForWrite();
   });
 
   test('reads the latest write despite a lagging member, even after an election', async () => {
     await using store = await start(5000);
     await using reader = await openMongoReader(options);
-    const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-    const read = async () => (await reader.snapshot(look)).scopes.get('base')?.length;
-    const primary = await set.primary();
-    const lagging = set.members.find((member) => member !== primary);
+    const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
+    const read = async () => (await reader.snapshot(query)).scopes.get('base')?.length;
+    const primary = await replicaSet.primary();
+    const lagging = replicaSet.members.find((member) => member !== primary);
     await lagging?.kill('SIGSTOP');
     for (let count = 1; count <= 20; count++) {
       await create(store, `p${count}`);
@@ -142,23 +146,24 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     }
     // A reader that has seen no write for a while reads without a transaction.
     let readsInSession = 0;
-    await using quiet = await openMongoReader({
+    await using idleReader = await openMongoReader({
       ...options,
       onCommand: ({ command }) => {
         if (command.find === 'pillars' && command.readConcern?.afterClusterTime) readsInSession++;
       },
     });
-    const { clock: since } = await quiet.snapshot(look);
-    const readQuietly = async () => (await quiet.snapshot({ ...look, since })).scopes.get('base')?.length;
-    await readQuietly();
+    const { clock: since } = await idleReader.snapshot(query);
+    const readWhileIdle = async () =>
+      (await idleReader.snapshot({ ...query, since })).scopes.get('base')?.length;
+    await readWhileIdle();
     // Only one of the two remaining members has all the writes.
     await lagging?.kill('SIGCONT');
     await primary.kill('SIGKILL');
-    const counts = [read, readQuietly].map((count) => waitFor('a snapshot', count, WAIT));
+    const counts = [read, readWhileIdle].map((count) => waitFor('a snapshot', count, WAIT));
     assert.deepEqual(await Promise.all(counts), [20, 20]);
     assert.ok(readsInSession > 0);
     let tries = 0;
     const { clock } = await waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
-    assert.equal(await waitFor('a snapshot', readQuietly, WAIT), clock.tick);
+    assert.equal(await waitFor('a snapshot', readWhileIdle, WAIT), clock.tick);
   });
 });

@@ -19,34 +19,38 @@ const ATLAS_ERROR = 8000;
 const BATCH = { mutations: [putMaster('m1')], events: [], by: 'ada', atMs: 1 };
 
 async function dump(db: Db): Promise<unknown[]> {
-  const all = (await db.collections()).sort((a, b) => a.namespace.localeCompare(b.namespace));
+  const collections = (await db.collections()).sort((a, b) => a.namespace.localeCompare(b.namespace));
   return Promise.all(
-    all.map(async (one) => [one.namespace, await one.indexes(), await one.find().toArray()]),
+    collections.map(async (collection) => [
+      collection.namespace,
+      await collection.indexes(),
+      await collection.find().toArray(),
+    ]),
   );
 }
 
 describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }, () => {
-  const owned = new AsyncDisposableStack();
+  const disposables = new AsyncDisposableStack();
   let mongo: ReplicaSet;
   let client: MongoClient;
   let source: { kind: 'sqlite'; path: string };
 
   before(async () => {
     const flags = ['--setParameter', 'enableTestCommands=1'];
-    mongo = owned.use(await startReplicaSet({ members: 2, hasArbiter: true, flags }));
-    client = owned.use(new MongoClient(mongo.url, { appName: 'test' }));
-    source = { kind: 'sqlite', path: path.join(owned.use(await tempDir('source')).path, 'estate.db') };
+    mongo = disposables.use(await startReplicaSet({ members: 2, hasArbiter: true, flags }));
+    client = disposables.use(new MongoClient(mongo.url, { appName: 'test' }));
+    source = { kind: 'sqlite', path: path.join(disposables.use(await tempDir('source')).path, 'estate.db') };
     await using store = await openSqliteStore(source);
     await store.write(BATCH);
   });
-  after(() => owned.disposeAsync());
+  after(() => disposables.disposeAsync());
 
-  const placeOf = (database = nameDatabase()) =>
+  const buildLocation = (database = nameDatabase()) =>
     ({ kind: 'mongodb', url: mongo.url, database, selectTimeoutMs: 30_000 }) as const;
-  const ours = nameDatabase();
+  const estateDatabase = nameDatabase();
 
   /** Makes the server answer these commands with Atlas's error code. */
-  async function refuse(...failCommands: string[]): Promise<AsyncDisposable> {
+  async function injectCommandFailure(...failCommands: string[]): Promise<AsyncDisposable> {
     const data = { failCommands, errorCode: ATLAS_ERROR };
     const set = (mode: string) =>
       client.db('admin').command({ configureFailPoint: 'failCommand', mode, data });
@@ -54,7 +58,7 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
     return { [Symbol.asyncDispose]: async () => void (await set('off')) };
   }
 
-  const theirs: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
+  const foreignSetups: Readonly<Record<string, (db: Db) => Promise<unknown>>> = {
     documents: (db) => db.collection('pillars').insertOne({ height: 3 }),
     'an index': (db) => db.collection('pillars').createIndex({ height: 1 }),
     'an index on the same fields': (db) => db.collection('pillars').createIndex({ pid: 1 }),
@@ -64,42 +68,42 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
       await db.collection('pillars').insertOne({ height: 3 });
     },
   };
-  for (const [what, create] of Object.entries(theirs))
-    test(`changes nothing if another program's collection has ${what}`, async () => {
-      const place = placeOf();
-      const db = client.db(place.database, { writeConcern: { w: 'majority' } });
+  for (const [label, create] of Object.entries(foreignSetups))
+    test(`changes nothing if another program's collection has ${label}`, async () => {
+      const location = buildLocation();
+      const db = client.db(location.database, { writeConcern: { w: 'majority' } });
       await create(db);
-      const earlier = await dump(db);
-      const copied = await copyStore(source, place).catch((thrown) => thrown);
-      assert.deepEqual(await dump(db), earlier);
-      assert.match(copied.message, new RegExp(`${place.database}\\.pillars.*another program`, 'u'));
+      const initialDump = await dump(db);
+      const copied = await copyStore(source, location).catch((error) => error);
+      assert.deepEqual(await dump(db), initialDump);
+      assert.match(copied.message, new RegExp(`${location.database}\\.pillars.*another program`, 'u'));
       assert.match(copied.message, /: choose another database/u);
       assert.doesNotMatch(copied.message, /drop|remove/u);
-      await assert.rejects(openMongoStore(place), { code: 'misconfigured' });
-      assert.deepEqual(await dump(db), earlier);
+      await assert.rejects(openMongoStore(location), { code: 'misconfigured' });
+      assert.deepEqual(await dump(db), initialDump);
     });
 
   test('accepts ssl=false, unless there are TLS files', async () => {
-    const place = { ...placeOf(ours), url: `${mongo.url}&ssl=false` };
-    await using _store = await openMongoStore(place);
-    await assert.rejects(openMongoStore({ ...place, tls: { caFile: '/ca.pem' } }), /turns TLS off/u);
+    const location = { ...buildLocation(estateDatabase), url: `${mongo.url}&ssl=false` };
+    await using _store = await openMongoStore(location);
+    await assert.rejects(openMongoStore({ ...location, tls: { caFile: '/ca.pem' } }), /turns TLS off/u);
   });
 
   test('a blocked write keeps trying if the server refuses killSessions', async () => {
     let kills = 0;
-    await using _other = await openMongoStore(placeOf(ours));
+    await using _other = await openMongoStore(buildLocation(estateDatabase));
     await using store = await openMongoStore({
-      ...placeOf(ours),
+      ...buildLocation(estateDatabase),
       writeTimeoutMs: 120_000,
       onCommand({ commandName }) {
         if (commandName === 'killSessions') kills += 1;
       },
     });
-    await using _refusing = await refuse('killSessions');
+    await using _refusing = await injectCommandFailure('killSessions');
     await using session = client.startSession();
     session.startTransaction();
     await client
-      .db(ours)
+      .db(estateDatabase)
       .collection('colonnade_meta')
       .updateMany({}, { $set: { held: true } }, { session });
     const release = waitFor('killSessions', () => kills > 0).then(() => session.abortTransaction());
@@ -107,56 +111,64 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
   });
 
   test("warns of all missing privileges, and takes Atlas's error at login for a wrong password", async () => {
-    const place = { ...placeOf(ours), user: 'ada', password: 'right' };
+    const location = { ...buildLocation(estateDatabase), user: 'ada', password: 'right' };
     await client
       .db('admin')
-      .command({ createUser: 'ada', pwd: 'right', roles: [{ role: 'read', db: ours }] });
+      .command({ createUser: 'ada', pwd: 'right', roles: [{ role: 'read', db: estateDatabase }] });
     {
-      await using _refusing = await refuse('saslContinue');
-      assert.equal(await inspectMongo(place, apiRole(ours)), undefined);
-      await assert.rejects(openMongoStore(place), {
+      await using _refusing = await injectCommandFailure('saslContinue');
+      assert.equal(await inspectMongo(location, apiRole(estateDatabase)), undefined);
+      await assert.rejects(openMongoStore(location), {
         code: 'misconfigured',
         message: /password.*authSource/u,
       });
     }
     const warnings: string[] = [];
-    await using _store = await openMongoStore({ ...place, onWarning: (text) => warnings.push(text) });
+    await using _store = await openMongoStore({ ...location, onWarning: (text) => warnings.push(text) });
     assert.match(warnings.join(), /ada lacks insert, update, remove.* on .*pillars.*mongo-roles/u);
   });
 
   test('warns of an arbiter, and still knows it for one when it is down', async () => {
     const warnings: string[] = [];
-    await using store = await openMongoStore({ ...placeOf(ours), onWarning: (text) => warnings.push(text) });
+    await using store = await openMongoStore({
+      ...buildLocation(estateDatabase),
+      onWarning: (text) => warnings.push(text),
+    });
     assert.match(warnings.join(), /arbiter/u);
     await mongo.members[1]?.kill('SIGKILL');
-    const down = await waitFor('a fault', () => store.listMembers?.().find(({ fault }) => fault !== null));
-    assert.equal(down.role, 'arbiter');
+    const downMember = await waitFor('a fault', () =>
+      store.listMembers?.().find(({ fault }) => fault !== null),
+    );
+    assert.equal(downMember.role, 'arbiter');
   });
 
   test('store copy presents a client certificate, and errors name a missing or incomplete one', async () => {
     await using dir = await tempDir('certificates');
     const ca = await makeAuthority(dir.path, 'ca');
-    const own = await ca.issue('client');
+    const clientCertificate = await ca.issue('client');
     const clientFile = path.join(dir.path, 'client.pem');
-    await writeFile(clientFile, [await readFile(own.certFile), await readFile(own.keyFile)]);
+    await writeFile(clientFile, [
+      await readFile(clientCertificate.certFile),
+      await readFile(clientCertificate.keyFile),
+    ]);
     const tls = { ...(await ca.issue('server')), caFile: ca.certFile, clientFile };
     await using strict = await startReplicaSet({ members: 1, tls });
-    const places = ['--from', `sqlite://${source.path}`, '--to', strict.url.replace('/?', '/estate?')];
+    const locationArgs = ['--from', `sqlite://${source.path}`, '--to', strict.url.replace('/?', '/estate?')];
     const files = ['--ca-file', ca.certFile, '--certificate-key-file', clientFile];
-    const args = [programOf('colonnade'), 'store', 'copy', ...places, ...files];
+    const args = [programOf('colonnade'), 'store', 'copy', ...locationArgs, ...files];
     assert.match((await promisify(execFile)(process.execPath, args)).stdout, /masters +1 rows/u);
 
-    const open = (more: object) =>
+    const open = (overrides: object) =>
       openMongoStore({
-        ...placeOf(),
+        ...buildLocation(),
         url: strict.url,
         selectTimeoutMs: 500,
-        tls: { caFile: ca.certFile, ...more },
+        tls: { caFile: ca.certFile, ...overrides },
       });
     await assert.rejects(open({}), { code: 'unavailable', message: /client certificate/u });
-    await assert.rejects(open({ certificateKeyFile: own.certFile }), {
+    await assert.rejects(open({ certificateKeyFile: clientCertificate.certFile }), {
       code: 'misconfigured',
-      message: `${own.certFile} must be a readable PEM file with both a certificate and its key`,
+      message: `${clientCertificate.certFile} must be a readable PEM file with both a certificate and its key`,
     });
   });
 });

@@ -2,11 +2,11 @@ import { openMongoStore } from '@colonnade/estate-store';
 
 /** A process that stages and applies an import, but kills itself before the commit. */
 const { options, rows } = JSON.parse(process.env.COLONNADE_TEST_IMPORT ?? '{}');
-let isSwitching = false;
+let isApplying = false;
 const store = await openMongoStore({
   ...options,
   onCommand({ commandName }) {
-    if (isSwitching && commandName === 'commitTransaction') process.kill(process.pid, 'SIGKILL');
+    if (isApplying && commandName === 'commitTransaction') process.kill(process.pid, 'SIGKILL');
   },
 });
 const root = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
@@ -19,6 +19,6 @@ for (let start = 0; start < rows; start += 100) {
     })),
   );
 }
-isSwitching = true;
+isApplying = true;
 await store.applyImport('killed', { changes: rows, by: 'ada', atMs: 1, events: [] });
 await store[Symbol.asyncDispose]();

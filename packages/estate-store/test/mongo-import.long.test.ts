@@ -33,7 +33,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
   });
   after(() => mongo?.[Symbol.asyncDispose]());
 
-  const place = () => {
+  const newLocation = () => {
     const { url, user, password } = mongo;
     // On a busy machine the client takes seconds to find the members.
     return { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
@@ -41,8 +41,8 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
 
   test('writes many minions with few queries, under the same rules as a single minion', async () => {
     let queries = 0;
-    await using store = await openMongoStore({ ...place(), onCommand: () => void queries++ });
-    const head = { by: 'ada', atMs: 1, events: [] };
+    await using store = await openMongoStore({ ...newLocation(), onCommand: () => void queries++ });
+    const header = { by: 'ada', atMs: 1, events: [] };
     const put = (id: string, collections = ['web'], master = 'm1') =>
       ({
         kind: 'minion.put',
@@ -51,10 +51,10 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
       }) as const;
     const run = async (id: string, changes: readonly ImportChange[]) => {
       await store.stageImport(id, changes);
-      return store.applyImport(id, { ...head, changes: changes.length });
+      return store.applyImport(id, { ...header, changes: changes.length });
     };
     await store.write({
-      ...head,
+      ...header,
       mutations: [
         ...[putMaster('m1'), putCollection('web'), putCollection('ruled')],
         { ...put('old', []), byRule: ['ruled'] },
@@ -82,37 +82,37 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
   });
 
   test('finishes even though another process writes continuously', async () => {
-    const options = place();
+    const options = newLocation();
     await using store = await openMongoStore(options);
     await using other = await openMongoStore(options);
     await stage(store, 'i');
-    let written = 0;
-    let isOver = false;
+    let writeCount = 0;
+    let isDone = false;
     const writing = (async () => {
-      for (let n = 0; !isOver; n++) {
+      for (let n = 0; !isDone; n++) {
         try {
           await other.write({ mutations: [create(`w${n}`)], events: [], by: 'eve', atMs: 1 });
-          written += 1;
-        } catch (thrown) {
+          writeCount += 1;
+        } catch (error) {
           // The other writer's normal timeout also applies while it waits for the import.
-          assert.ok(thrown instanceof ColonnadeError && thrown.code === 'unavailable', String(thrown));
+          assert.ok(error instanceof ColonnadeError && error.code === 'unavailable', String(error));
         }
         await setImmediate();
       }
     })();
-    await waitFor('a first write', () => written > 0);
-    const before = written;
+    await waitFor('a first write', () => writeCount > 0);
+    const before = writeCount;
     const { clock } = await store.applyImport('i', { changes: ROWS, by: 'ada', atMs: 1, events: [] });
-    isOver = true;
+    isDone = true;
     await writing;
-    assert.ok(written > before && clock.tick > 1, `${written} writes, tick ${clock.tick}`);
+    assert.ok(writeCount > before && clock.tick > 1, `${writeCount} writes, tick ${clock.tick}`);
     const { rows } = await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 500 });
     assert.equal(rows.filter(({ tick }) => tick === clock.tick).length, ROWS);
     await other.write({ mutations: [create('last')], events: [], by: 'eve', atMs: 1 });
   });
 
   test('leaves nothing behind if it is killed while being applied, and other writers continue', async () => {
-    const options = place();
+    const options = newLocation();
     await using store = await openMongoStore(options);
     const auth = { username: options.user ?? '', password: options.password ?? '' };
     await using client = new MongoClient(options.url, options.user === undefined ? {} : { auth });
@@ -120,9 +120,9 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     const env = { ...process.env, COLONNADE_TEST_IMPORT: JSON.stringify({ options, rows: ROWS }) };
     const script = fileURLToPath(new URL('./mongo-import-writer.ts', import.meta.url));
     const child = spawn(process.execPath, [script], { env, stdio: 'inherit' });
-    const inSwitch = { held_until: { $gt: new Date() } };
+    const activeHoldFilter = { held_until: { $gt: new Date() } };
     assert.deepEqual(await once(child, 'exit'), [null, 'SIGKILL']);
-    assert.equal(await writers.countDocuments(inSwitch), 1);
+    assert.equal(await writers.countDocuments(activeHoldFilter), 1);
     const { rows } = await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 500 });
     assert.deepEqual(rows, []);
     const clock = await waitFor(

@@ -12,25 +12,25 @@ const secret = (pid: string, kid: string, wrap = 'w0') => ({ pid, value: sealed(
 test('handles many secrets on MongoDB with few commands', { skip: await skipWithoutMongo() }, async (t) => {
   await using mongo = await mongoForTests();
   const { url, user, password } = mongo;
-  const place = { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
+  const location = { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
   const commands: string[] = [];
   await using store = await openMongoStore({
-    ...place,
+    ...location,
     onCommand: ({ commandName }) => void commands.push(commandName),
   });
-  const head = { by: 'ada', atMs: 1, events: [] };
+  const header = { by: 'ada', atMs: 1, events: [] };
   const pids = Array.from({ length: 20 }, (_, n) => `p${n}`);
-  await store.write({ ...head, mutations: pids.map((pid) => createPillar(pid, secret(pid, 'old'))) });
+  await store.write({ ...header, mutations: pids.map((pid) => createPillar(pid, secret(pid, 'old'))) });
   for (const wrap of ['w1', 'w2', 'w3']) {
     const updates = [secret('p1', 'old', wrap), secret('p7', 'new', wrap)];
     const mutations = updates.map(
-      (one) => ({ kind: 'pillar.update', expectTick: undefined, ...one }) as const,
+      (update) => ({ kind: 'pillar.update', expectTick: undefined, ...update }) as const,
     );
-    await store.write({ ...head, mutations });
+    await store.write({ ...header, mutations });
   }
 
   await t.test("counts them in steps, which may end in the middle of a pillar's versions", async () => {
-    await using connection = openConnection(place);
+    await using connection = openConnection(location);
     for (const step of [1, 2, 3, 19, 23, 100]) {
       const counts = await countKeyUse(connection.tables, connection.limit, step);
       assert.deepEqual(Object.fromEntries(counts), { old: 19 + 23, new: 1 + 3 }, `steps of ${step}`);
@@ -48,7 +48,7 @@ test('handles many secrets on MongoDB with few commands', { skip: await skipWith
 
   await t.test('a swap also updates a version written earlier in the same transaction', async () => {
     const [, swapped] = await Promise.all([
-      store.write({ ...head, mutations: [createPillar('late', secret('late', 'before'))] }),
+      store.write({ ...header, mutations: [createPillar('late', secret('late', 'before'))] }),
       store.swapSealed([{ pid: 'late', from: sealed('before', 'w0'), to: sealed('after', 'w9') }]),
     ]);
     assert.equal(swapped, 1);

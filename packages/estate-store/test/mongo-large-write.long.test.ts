@@ -10,15 +10,15 @@ import { createWriteQueue, type WriteJob } from '../src/mongo/write-queue.ts';
 test('reports a write that is too large or too slow for MongoDB as too large, and other writes continue', {
   skip: await skipWithoutMongod(),
 }, async () => {
-  await using set = await startReplicaSet({ members: 1 });
-  const options = { url: set.url, database: 'large', operationTimeoutMs: 60_000 };
+  await using replicaSet = await startReplicaSet({ members: 1 });
+  const options = { url: replicaSet.url, database: 'large', operationTimeoutMs: 60_000 };
   const migrations: number[] = [];
   await using store = await openMongoStore({ ...options, onMigrate: (schema) => migrations.push(schema) });
   assert.deepEqual(migrations, [7]);
   await using connection = openConnection(options);
-  await using owner = new AsyncDisposableStack();
+  await using disposables = new AsyncDisposableStack();
   const queue = createWriteQueue(connection, { changeTicksKept: 10, writeTimeoutMs: 60_000 });
-  owner.defer(queue.close);
+  disposables.defer(queue.close);
   const table = await connection.db.createCollection('bulk');
   const refusal = { code: 'too_large', message: /in smaller parts/u };
 

@@ -9,49 +9,51 @@ export type RecordedQuery = {
 
 /** Records each distinct kind of query that a store sends. */
 export function recordQueries() {
-  const seen = new Map<string, RecordedQuery>();
+  const queriesByLabel = new Map<string, RecordedQuery>();
   const actions = new Set<string>();
   return {
     record(event: CommandStartedEvent): void {
-      for (const action of actionsOf(event.commandName, event.command)) {
+      for (const action of listRequiredActions(event.commandName, event.command)) {
         actions.add(`${event.command[event.commandName]} ${action}`);
       }
-      for (const find of findsOf(event.commandName, event.command)) {
-        const label = `${event.commandName} ${shapeOf(find)}`;
-        if (!seen.has(label)) seen.set(label, { database: event.databaseName, label, find });
+      for (const find of toFindCommands(event.commandName, event.command)) {
+        const label = `${event.commandName} ${formatQueryShape(find)}`;
+        if (!queriesByLabel.has(label))
+          queriesByLabel.set(label, { database: event.databaseName, label, find });
       }
     },
-    all: (): readonly RecordedQuery[] => [...seen.values()],
+    all: (): readonly RecordedQuery[] => [...queriesByLabel.values()],
     /** The privileges that were used, as `collection action`. */
     actions: (): readonly string[] => [...actions].sort(),
   };
 }
 
 /** Returns the actions that this command requires on its collection. */
-function actionsOf(name: string, command: Document): string[] {
+function listRequiredActions(name: string, command: Document): string[] {
   const upserts = [command, ...(command.updates ?? [])].some(({ upsert }) => upsert === true);
-  const more = upserts ? ['insert'] : [];
+  const upsertActions = upserts ? ['insert'] : [];
   if (['find', 'aggregate', 'count', 'distinct'].includes(name)) return ['find'];
-  if (name === 'findAndModify') return ['find', command.remove === true ? 'remove' : 'update', ...more];
-  if (name === 'update') return ['find', 'update', ...more];
+  if (name === 'findAndModify')
+    return ['find', command.remove === true ? 'remove' : 'update', ...upsertActions];
+  if (name === 'update') return ['find', 'update', ...upsertActions];
   if (name === 'delete') return ['find', 'remove'];
   return name === 'insert' ? ['insert'] : [];
 }
 
 /** Converts the query part of a command to a `find` with the same hint. */
-function findsOf(name: string, command: Document): Document[] {
+function toFindCommands(name: string, command: Document): Document[] {
   const { hint, sort } = command;
-  const more = { ...(hint === undefined ? {} : { hint }), ...(sort === undefined ? {} : { sort }) };
-  if (name === 'find') return [{ find: command.find, filter: command.filter, ...more }];
-  if (name === 'findAndModify') return [{ find: command.findAndModify, filter: command.query, ...more }];
-  if (name === 'aggregate') return [{ find: command.aggregate, filter: matchOf(command), ...more }];
+  const options = { ...(hint === undefined ? {} : { hint }), ...(sort === undefined ? {} : { sort }) };
+  if (name === 'find') return [{ find: command.find, filter: command.filter, ...options }];
+  if (name === 'findAndModify') return [{ find: command.findAndModify, filter: command.query, ...options }];
+  if (name === 'aggregate') return [{ find: command.aggregate, filter: getMatchFilter(command), ...options }];
   if (name === 'count' || name === 'distinct')
-    return [{ find: command[name], filter: command.query ?? {}, ...more }];
+    return [{ find: command[name], filter: command.query ?? {}, ...options }];
   if (name !== 'update' && name !== 'delete') return [];
-  return [...(command.updates ?? []), ...(command.deletes ?? [])].map((one: Document) => ({
+  return [...(command.updates ?? []), ...(command.deletes ?? [])].map((statement: Document) => ({
     find: command[name],
-    filter: one.q,
-    ...(one.hint === undefined ? {} : { hint: one.hint }),
+    filter: statement.q,
+    ...(statement.hint === undefined ? {} : { hint: statement.hint }),
   }));
 }
 
@@ -59,25 +61,25 @@ function findsOf(name: string, command: Document): Document[] {
  * Returns the filter of the first stage, since later stages only process its results.
  * @throws Error if the pipeline starts with another kind of stage
  */
-function matchOf({ pipeline }: Document): Document {
+function getMatchFilter({ pipeline }: Document): Document {
   const [first] = pipeline as Document[];
   if (first?.$match === undefined) throw new Error('a pipeline must begin with $match');
   return first.$match;
 }
 
-function shapeOf(find: Document): string {
-  const blank = (value: unknown): unknown => {
-    if (Array.isArray(value)) return value.slice(0, 1).map(blank);
+function formatQueryShape(find: Document): string {
+  const maskValues = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.slice(0, 1).map(maskValues);
     if (value === null || typeof value !== 'object' || '_bsontype' in value) return '?';
-    return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, blank(one)]));
+    return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, maskValues(child)]));
   };
-  return JSON.stringify({ ...find, filter: mapOr(find.filter, blank) });
+  return JSON.stringify({ ...find, filter: mapOr(find.filter, maskValues) });
 }
 
 /** Each branch of an `$or` has its own shape. */
-function mapOr(filter: Document, blank: (value: unknown) => unknown): unknown {
+function mapOr(filter: Document, maskValues: (value: unknown) => unknown): unknown {
   const { $or: branches, ...rest } = filter;
-  return { ...(blank(rest) as object), ...(branches ? { $or: branches.map(blank) } : {}) };
+  return { ...(maskValues(rest) as object), ...(branches ? { $or: branches.map(maskValues) } : {}) };
 }
 
 /** Returns the names of the plan's stages that read data. */

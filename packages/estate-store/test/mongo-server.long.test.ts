@@ -18,15 +18,16 @@ function create(store: EstateStore, pid: string) {
   return store.write({ mutations: [{ kind: 'pillar.create', record }], events: [event], by: 'ada', atMs: 1 });
 }
 
-const look = (reader: EstateReader) =>
+const readSnapshot = (reader: EstateReader) =>
   reader.snapshot({ since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] });
 
-const pidsOf = async (reader: EstateReader) => (await look(reader)).scopes.get('base')?.map(({ pid }) => pid);
+const listPids = async (reader: EstateReader) =>
+  (await readSnapshot(reader)).scopes.get('base')?.map(({ pid }) => pid);
 
-const codeOf = (promise: Promise<unknown>) =>
+const captureErrorCode = (promise: Promise<unknown>) =>
   promise.then(
     () => 'nothing was refused',
-    (thrown: ColonnadeError) => thrown.code,
+    (error: ColonnadeError) => error.code,
   );
 
 describe('a server that comes and goes', { skip: await skipWithoutMongod() }, () => {
@@ -42,7 +43,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
   test('a URL that prefers Snappy works, although its module is not installed', async () => {
     await using store = await openMongoStore({ ...options, url: `${mongo.url}&compressors=snappy,zlib` });
     await create(store, 'compressed');
-    assert.deepEqual(await pidsOf(store), ['compressed']);
+    assert.deepEqual(await listPids(store), ['compressed']);
   });
 
   const kill = async () => mongo.members[0]?.kill('SIGKILL');
@@ -69,43 +70,48 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
       stop = true;
       assert.deepEqual(refused, ['unavailable', 'unavailable', 'unavailable']);
       await restart();
-      const { clock } = await waitFor('a snapshot', () => look(reader), { limitMs: 20_000 });
-      const there = new Set(await pidsOf(store));
+      const { clock } = await waitFor('a snapshot', () => readSnapshot(reader), { limitMs: 20_000 });
+      const storedPids = new Set(await listPids(store));
       assert.deepEqual(
-        acked.filter((pid) => !there.has(pid)),
+        acked.filter((pid) => !storedPids.has(pid)),
         [],
       );
-      assert.equal(clock.tick, there.size, 'one tick for each write that is there');
-      assert.equal((await store.readOutbox(1000)).length, there.size);
+      assert.equal(clock.tick, storedPids.size, 'one tick for each write that is there');
+      assert.equal((await store.readOutbox(1000)).length, storedPids.size);
     }
   });
 
   test('calls to a frozen server fail as unavailable instead of hanging, and work again when it resumes', async () => {
-    await using patient = await openMongoStore(options);
-    await create(patient, 'p1');
+    await using longTimeoutStore = await openMongoStore(options);
+    await create(longTimeoutStore, 'p1');
     // These two have short timeouts, so retry anything that must succeed.
-    const hasty = { ...options, operationTimeoutMs: 1000, selectTimeoutMs: 1000, writeTimeoutMs: 1000 };
-    await using store = await waitFor('the store', () => openMongoStore(hasty));
-    await using reader = await openMongoReader(hasty);
-    await waitFor('a first snapshot', () => look(reader));
+    const shortTimeoutOptions = {
+      ...options,
+      operationTimeoutMs: 1000,
+      selectTimeoutMs: 1000,
+      writeTimeoutMs: 1000,
+    };
+    await using store = await waitFor('the store', () => openMongoStore(shortTimeoutOptions));
+    await using reader = await openMongoReader(shortTimeoutOptions);
+    await waitFor('a first snapshot', () => readSnapshot(reader));
     await mongo.members[0]?.kill('SIGSTOP');
-    const calls = [create(store, 'p2'), look(reader), reader.ping(), store.getPillar('p1')];
-    const codes = await Promise.all(calls.map(codeOf));
+    const calls = [create(store, 'p2'), readSnapshot(reader), reader.ping(), store.getPillar('p1')];
+    const codes = await Promise.all(calls.map(captureErrorCode));
     assert.deepEqual(new Set(codes), new Set(['unavailable']));
     await mongo.members[0]?.kill('SIGCONT');
-    await waitFor('a write', async () => (await codeOf(create(store, 'p3'))) !== 'unavailable');
-    const pids = await waitFor('a snapshot', () => pidsOf(reader));
+    await waitFor('a write', async () => (await captureErrorCode(create(store, 'p3'))) !== 'unavailable');
+    const pids = await waitFor('a snapshot', () => listPids(reader));
     assert.ok(pids.includes('p1') && pids.includes('p3'));
   });
 
   test('without a server, a store fails to open, but a reader opens and works once the server is up', async () => {
     await kill();
-    assert.equal(await codeOf(openMongoStore(options)), 'unavailable');
+    assert.equal(await captureErrorCode(openMongoStore(options)), 'unavailable');
     await using reader = await openMongoReader(options);
-    assert.equal(await codeOf(reader.ping()), 'unavailable');
+    assert.equal(await captureErrorCode(reader.ping()), 'unavailable');
     await restart();
     await using store = await openMongoStore(options);
     await create(store, 'p1');
-    assert.deepEqual(await pidsOf(reader), ['p1']);
+    assert.deepEqual(await listPids(reader), ['p1']);
   });
 });

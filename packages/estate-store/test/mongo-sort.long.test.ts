@@ -7,16 +7,16 @@ import { startReplicaSet } from '../../../test/support/replica-set.ts';
 import * as h from './adapter-suite/harness.ts';
 
 const skip = await skipWithoutMongod();
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 test("a page of pillars can exceed MongoDB's limit for sorting in memory", { skip }, async () => {
-  await using set = await startReplicaSet({ members: 1 });
-  await using client = new MongoClient(set.url);
+  await using replicaSet = await startReplicaSet({ members: 1 });
+  await using client = new MongoClient(replicaSet.url);
   // MongoDB 5.0 sorts on disk only when asked to, and the largest page exceeds its 100 MiB limit for sorting in memory.
   const limits = { allowDiskUseByDefault: false, internalQueryMaxBlockingSortMemoryUsageBytes: 200_000 };
   await client.db('admin').command({ setParameter: 1, ...limits });
-  const patience = { selectTimeoutMs: PATIENCE_MS, writeTimeoutMs: PATIENCE_MS };
-  await using store = await openMongoStore({ url: set.url, database: nameDatabase(), ...patience });
+  const timeouts = { selectTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
+  await using store = await openMongoStore({ url: replicaSet.url, database: nameDatabase(), ...timeouts });
   const pids = [...'abcdefgh'];
   await store.write(h.batch(pids.map((pid) => h.createPillar(pid, { value: 'x'.repeat(50_000) }))));
   const page = { after: undefined, limit: 10 };

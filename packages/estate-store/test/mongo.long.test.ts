@@ -19,44 +19,44 @@ const queries = recordQueries();
 after(() => mongo?.[Symbol.asyncDispose]());
 
 /** On a busy machine, a write or member discovery can take longer than the normal timeouts. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /**
  * Databases from finished tests. They are reused because creating one takes a second, ten times as long as emptying
  * one.
  */
-const used: string[] = [];
+const reusableDatabases: string[] = [];
 
 /** All tests in this file share one server, and each gets an empty database. */
 async function createHarness(): Promise<EstateHarness> {
   mongo ??= await mongoForTests();
   const { url, user, password, freshDatabase } = mongo;
   let database: string | undefined;
-  const place = () => {
+  const getLocation = () => {
     database ??= freshDatabase();
-    return { url, user, password, database, selectTimeoutMs: PATIENCE_MS };
+    return { url, user, password, database, selectTimeoutMs: TIMEOUT_MS };
   };
-  let isLeftAlone = true;
+  let isReusable = true;
   const spawnWriter = () => {
-    isLeftAlone = false;
+    isReusable = false;
     const env = {
       ...process.env,
-      COLONNADE_TEST_STORE: JSON.stringify({ ...place(), writeTimeoutMs: PATIENCE_MS }),
+      COLONNADE_TEST_STORE: JSON.stringify({ ...getLocation(), writeTimeoutMs: TIMEOUT_MS }),
     };
     return spawn(process.execPath, [WRITER], { stdio: ['ignore', 'pipe', 'inherit'], env });
   };
   return {
-    openStore: (more) => {
+    openStore: (overrides) => {
       // A test that opens a reader first expects that there is no estate yet.
-      database ??= used.pop();
-      const options = { ...place(), ...more, writeTimeoutMs: PATIENCE_MS };
+      database ??= reusableDatabases.pop();
+      const options = { ...getLocation(), ...overrides, writeTimeoutMs: TIMEOUT_MS };
       return openMongoStore({ ...options, onCommand: queries.record });
     },
-    openReader: () => openMongoReader({ ...place(), onCommand: queries.record }),
+    openReader: () => openMongoReader({ ...getLocation(), onCommand: queries.record }),
     spawnWriter,
     [Symbol.asyncDispose]: async () => {
       // A killed writer may have left a transaction open, which blocks the database for a minute.
-      if (!isLeftAlone || database === undefined) return;
-      if (await emptyEstate(connect(mongo as TestMongo), database)) used.push(database);
+      if (!isReusable || database === undefined) return;
+      if (await emptyEstate(connect(mongo as TestMongo), database)) reusableDatabases.push(database);
     },
   };
 }
@@ -89,16 +89,18 @@ runAdapterSuite('MongoDB', createHarness, { skip });
 test("listing root pillars reads no minion's pillars", { skip }, async () => {
   mongo ??= await mongoForTests();
   const { url, user, password, freshDatabase } = mongo;
-  const own = recordQueries();
-  const patience = { selectTimeoutMs: PATIENCE_MS, writeTimeoutMs: PATIENCE_MS };
-  const place = { url, user, password, database: freshDatabase(), ...patience };
-  await using store = await openMongoStore({ ...place, onCommand: own.record });
-  const ofMinion = ['a', 'b', 'c'].map((pid) => h.createPillar(pid, minionTarget('web', 'm')));
-  await store.write(h.batch([h.putMaster('m'), h.putMinion('m', 'web'), ...ofMinion, h.createPillar('r')]));
+  const recorder = recordQueries();
+  const timeouts = { selectTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
+  const location = { url, user, password, database: freshDatabase(), ...timeouts };
+  await using store = await openMongoStore({ ...location, onCommand: recorder.record });
+  const minionPillars = ['a', 'b', 'c'].map((pid) => h.createPillar(pid, minionTarget('web', 'm')));
+  await store.write(
+    h.batch([h.putMaster('m'), h.putMinion('m', 'web'), ...minionPillars, h.createPillar('r')]),
+  );
   await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 10 });
-  const { find } = own.all().findLast((one) => one.find.find === 'pillars') ?? {};
+  const { find } = recorder.all().findLast((query) => query.find.find === 'pillars') ?? {};
   await using client = connect(mongo);
-  const plan = await client.db(place.database).command({ explain: find, verbosity: 'executionStats' });
+  const plan = await client.db(location.database).command({ explain: find, verbosity: 'executionStats' });
   assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
 });
 
@@ -107,21 +109,24 @@ test('while nobody writes, a reader gets rows without a transaction', {
 }, async () => {
   mongo ??= await mongoForTests();
   const { url, user, password, freshDatabase } = mongo;
-  const place = {
+  const location = {
     url,
     user,
     password,
-    database: used.pop() ?? freshDatabase(),
-    selectTimeoutMs: PATIENCE_MS,
+    database: reusableDatabases.pop() ?? freshDatabase(),
+    selectTimeoutMs: TIMEOUT_MS,
   };
-  await using store = await openMongoStore({ ...place, writeTimeoutMs: PATIENCE_MS });
+  await using store = await openMongoStore({ ...location, writeTimeoutMs: TIMEOUT_MS });
   await h.writeTick(store, h.createPillar('p1'));
-  const sent: Document[] = [];
-  await using reader = await openMongoReader({ ...place, onCommand: ({ command }) => sent.push(command) });
-  const readsOf = async (since: Clock | undefined) => {
-    sent.length = 0;
+  const commands: Document[] = [];
+  await using reader = await openMongoReader({
+    ...location,
+    onCommand: ({ command }) => commands.push(command),
+  });
+  const captureReads = async (since: Clock | undefined) => {
+    commands.length = 0;
     await h.look(reader, { since, scopes: ['base'] });
-    return sent.map(({ find, readConcern }) => [
+    return commands.map(({ find, readConcern }) => [
       find,
       readConcern?.level,
       'afterClusterTime' in (readConcern ?? {}),
@@ -131,22 +136,22 @@ test('while nobody writes, a reader gets rows without a transaction', {
   await h.look(reader, { since: clock });
   const newestClock = ['colonnade_meta', 'linearizable', false];
   const inSession = ['colonnade_meta', 'pillars'].map((table) => [table, 'majority', true]);
-  assert.deepEqual((await readsOf(clock)).sort(), [newestClock, ...inSession]);
+  assert.deepEqual((await captureReads(clock)).sort(), [newestClock, ...inSession]);
   // With CACHE=off, a merger keeps no clock and other programs may be writing.
-  assert.deepEqual((await readsOf(undefined)).slice(0, 2), [
+  assert.deepEqual((await captureReads(undefined)).slice(0, 2), [
     newestClock,
     ['colonnade_meta', 'snapshot', false],
   ]);
   await reader.listMasters();
-  assert.deepEqual(Object.keys(sent.at(-1)?.readConcern), ['level'], 'the time stays in its session');
+  assert.deepEqual(Object.keys(commands.at(-1)?.readConcern), ['level'], 'the time stays in its session');
 });
 
 test('none of the queries above scans a whole collection', { skip }, async () => {
   assert.ok(mongo !== undefined);
   await using client = connect(mongo);
-  const asked = queries.all();
-  assert.ok(asked.length > 40, `only ${asked.length} queries were seen`);
-  for (const { database, label, find } of asked) {
+  const recordedQueries = queries.all();
+  assert.ok(recordedQueries.length > 40, `only ${recordedQueries.length} queries were seen`);
+  for (const { database, label, find } of recordedQueries) {
     const plan = await client.db(database).command({ explain: find, verbosity: 'queryPlanner' });
     const leaves = leavesOf(plan.queryPlanner.winningPlan);
     assert.ok(leaves.length > 0, label);

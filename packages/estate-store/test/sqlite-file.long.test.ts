@@ -28,7 +28,7 @@ import { openConnection } from '../src/sqlite/connection.ts';
 import { migrate } from '../src/sqlite/migrate.ts';
 import { MIGRATIONS, SCHEMA_VERSION } from '../src/sqlite/schema.ts';
 
-const modeOf = (path: string) => (statSync(path).mode & 0o777).toString(8);
+const readMode = (path: string) => (statSync(path).mode & 0o777).toString(8);
 
 function create(store: EstateStore, pid: string, value = 'x') {
   const target = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
@@ -36,7 +36,7 @@ function create(store: EstateStore, pid: string, value = 'x') {
   return store.write({ mutations: [{ kind: 'pillar.create', record }], events: [], by: 'ada', atMs: 1 });
 }
 
-const look = (reader: EstateReader, scopes: string[] = []) =>
+const readSnapshot = (reader: EstateReader, scopes: string[] = []) =>
   reader.snapshot({ since: undefined, scopes, collections: false, masters: [], minions: [] });
 
 async function assertRefused(
@@ -44,22 +44,22 @@ async function assertRefused(
   code: ErrorCode,
   message: RegExp,
 ): Promise<ColonnadeError> {
-  const thrown = await promise.then(
+  const error = await promise.then(
     () => undefined,
     (error: unknown) => error,
   );
-  assert.ok(thrown instanceof ColonnadeError, String(thrown));
-  assert.equal(thrown.code, code);
-  assert.match(thrown.message, message);
-  return thrown;
+  assert.ok(error instanceof ColonnadeError, String(error));
+  assert.equal(error.code, code);
+  assert.match(error.message, message);
+  return error;
 }
 
 /** Mounts a small file system with a ballast file on it, if the process is allowed to. */
-function mountSmallDisk(at: string) {
-  const ballast = join(at, 'ballast');
+function mountSmallDisk(mountPoint: string) {
+  const ballast = join(mountPoint, 'ballast');
   let isMounted = false;
   try {
-    execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', 'size=1200k', 'tmpfs', at], { stdio: 'ignore' });
+    execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', 'size=1200k', 'tmpfs', mountPoint], { stdio: 'ignore' });
     isMounted = true;
     writeFileSync(ballast, Buffer.alloc(400_000));
   } catch {}
@@ -67,7 +67,7 @@ function mountSmallDisk(at: string) {
     isMounted,
     makeRoom: () => rmSync(ballast, { force: true }),
     [Symbol.dispose]: () => {
-      if (isMounted) execFileSync('/bin/umount', [at]);
+      if (isMounted) execFileSync('/bin/umount', [mountPoint]);
     },
   };
 }
@@ -85,26 +85,26 @@ describe('the estate file', () => {
   test('only the owner can read the file, its folder and its journals', async () => {
     await using store = await openSqliteStore({ path });
     await create(store, 'p1');
-    assert.equal(modeOf(join(folder, 'data')), '700');
+    assert.equal(readMode(join(folder, 'data')), '700');
     const files = readdirSync(join(folder, 'data')).sort();
     assert.deepEqual(files, ['estate.db', 'estate.db-shm', 'estate.db-wal']);
-    for (const file of files) assert.equal(modeOf(join(folder, 'data', file)), '600', file);
+    for (const file of files) assert.equal(readMode(join(folder, 'data', file)), '600', file);
   });
 
   test('tightens the permissions of a file that others can read', async () => {
     mkdirSync(join(folder, 'data'));
     writeFileSync(path, '', { mode: 0o644 });
     await using _store = await openSqliteStore({ path });
-    assert.equal(modeOf(path), '600');
+    assert.equal(readMode(path), '600');
   });
 
   test('makes a read-only estate and its WAL files writable and private', async () => {
     await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
     chmodSync(path, 0o444);
     await using reader = await openSqliteReader({ path });
-    await look(reader);
+    await readSnapshot(reader);
     await using _store = await openSqliteStore({ path });
-    for (const suffix of ['', '-wal', '-shm']) assert.equal(modeOf(path + suffix), '600', suffix);
+    for (const suffix of ['', '-wal', '-shm']) assert.equal(readMode(path + suffix), '600', suffix);
   });
 
   test('uses WAL mode and has no foreign key violations', async () => {
@@ -141,9 +141,9 @@ describe('the estate file', () => {
       { ...pillar, op: 'update', purged: false },
     ]);
     const page = { after: undefined, limit: 5 };
-    const ofMaster = async (master: string) =>
+    const countMasterPillars = async (master: string) =>
       (await store.listPillars({ tgtTypes: ['minion'], master }, page)).rows.length;
-    assert.deepEqual([await ofMaster('m1'), await ofMaster('1')], [1, 0]);
+    assert.deepEqual([await countMasterPillars('m1'), await countMasterPillars('1')], [1, 0]);
   });
 
   test('adds a new table or column once, and earlier releases can still open the file', async () => {
@@ -164,7 +164,7 @@ describe('the estate file', () => {
 
   test('stores that open a new file concurrently all find it migrated, with the same clock', async () => {
     const stores = await Promise.all(Array.from({ length: 6 }, () => openSqliteStore({ path })));
-    const clocks = await Promise.all(stores.map(async (store) => (await look(store)).clock));
+    const clocks = await Promise.all(stores.map(async (store) => (await readSnapshot(store)).clock));
     assert.equal(new Set(clocks.map(({ incarnation }) => incarnation)).size, 1);
     await Promise.all(stores.map((store) => store[Symbol.asyncDispose]()));
   });
@@ -175,7 +175,7 @@ describe('the estate file', () => {
     db.exec('UPDATE meta SET schema_version = schema_version + 1');
     await using store = await openSqliteStore({ path, newIncarnation: true });
     const { clock } = await create(store, 'p1');
-    assert.equal((await look(store)).clock.tick, clock.tick);
+    assert.equal((await readSnapshot(store)).clock.tick, clock.tick);
     assert.equal(db.prepare('SELECT schema_version AS n FROM meta').get()?.n, SCHEMA_VERSION + 1);
   });
 
@@ -191,7 +191,7 @@ describe('the estate file', () => {
       new RegExp(`schema 99, but this release supports only up to ${SCHEMA_VERSION + 3}`, 'u'),
     );
     await assertRefused(openSqliteStore({ path, newIncarnation: true }), 'misconfigured', /schema 99/u);
-    await assertRefused(look(reader), 'misconfigured', /schema 99/u);
+    await assertRefused(readSnapshot(reader), 'misconfigured', /schema 99/u);
     await reader[Symbol.asyncDispose]();
   });
 
@@ -233,7 +233,7 @@ describe('the estate file', () => {
       chmodSync(path, mode);
       const bytes = readFileSync(path);
       await assertRefused(openSqliteStore({ path }), 'misconfigured', /not an estate/u);
-      assert.equal(modeOf(path), mode);
+      assert.equal(readMode(path), mode);
       assert.ok(readFileSync(path).equals(bytes), 'the content changed');
     });
 
@@ -243,7 +243,7 @@ describe('the estate file', () => {
     const corrupt = await assertRefused(openSqliteStore({ path }), 'unavailable', /not a database/u);
     assert.ok(corrupt.cause instanceof Error);
     await using reader = await openSqliteReader({ path });
-    await assertRefused(look(reader), 'unavailable', /not a database/u);
+    await assertRefused(readSnapshot(reader), 'unavailable', /not a database/u);
     await assertRefused(openSqliteStore({ path: join(path, 'below', 'a-file') }), 'unavailable', /ENOTDIR/u);
     await assertRefused(openSqliteStore({ path: folder }), 'unavailable', /cannot be opened/u);
   });
@@ -256,7 +256,7 @@ describe('the estate file', () => {
       stdio: 'ignore',
     });
     await using reader = await openSqliteReader({ path });
-    await assertRefused(look(reader, ['base']), 'unavailable', /corrupt/u);
+    await assertRefused(readSnapshot(reader, ['base']), 'unavailable', /corrupt/u);
   });
 
   test('a write beyond the size limit fails atomically as unavailable, and the writer keeps running', async () => {
@@ -272,17 +272,17 @@ describe('the estate file', () => {
     other.exec('BEGIN IMMEDIATE');
     const pids = ['waits', 'a', 'big', 'b'];
     const writes = pids.map((pid) => create(store, pid, pid === 'big' ? 'x'.repeat(1_000_000) : 'x'));
-    await look(store);
+    await readSnapshot(store);
     other.exec('ROLLBACK');
     other.close();
     const outcomes = (await Promise.allSettled(writes)).map(({ status }) => status);
     assert.deepEqual(outcomes, ['fulfilled', 'fulfilled', 'rejected', 'fulfilled']);
-    const seen = await look(store, ['base']);
+    const snapshot = await readSnapshot(store, ['base']);
     assert.deepEqual(
-      seen.scopes.get('base')?.map(({ pid }) => pid),
+      snapshot.scopes.get('base')?.map(({ pid }) => pid),
       ['a', 'b', 'small', 'waits'],
     );
-    assert.equal(seen.clock.tick, 4);
+    assert.equal(snapshot.clock.tick, 4);
   });
 
   test('writes fail atomically on a full disk, and succeed again once there is room', async (t) => {
@@ -297,23 +297,23 @@ describe('the estate file', () => {
         await create(store, pid, 'x'.repeat(30_000));
         acked.push(pid);
       };
-      const filling = async () => {
+      const fillDisk = async () => {
         for (let i = 0; i < 1000; i++) await write(`p${String(i).padStart(4, '0')}`);
       };
-      await assertRefused(filling(), 'unavailable', /full/u);
+      await assertRefused(fillDisk(), 'unavailable', /full/u);
       assert.ok(acked.length > 2);
       await assertRefused(write('q'), 'unavailable', /full/u);
-      assert.equal((await look(store)).clock.tick, acked.length);
+      assert.equal((await readSnapshot(store)).clock.tick, acked.length);
       disk.makeRoom();
       if (disk.isMounted) await write('r');
     }
     await using reopened = await openSqliteStore({ path });
-    const seen = await look(reopened, ['base']);
+    const snapshot = await readSnapshot(reopened, ['base']);
     assert.deepEqual(
-      seen.scopes.get('base')?.map(({ pid }) => pid),
+      snapshot.scopes.get('base')?.map(({ pid }) => pid),
       acked,
     );
-    assert.equal(seen.clock.tick, acked.length);
+    assert.equal(snapshot.clock.tick, acked.length);
   });
 
   test('restarts the writer when its thread dies, and loses no acknowledged write', async () => {
@@ -332,9 +332,11 @@ describe('the estate file', () => {
     const [a, b] = await Promise.all([create(store, 'a'), create(store, 'b')]);
     assert.equal(b.clock.tick, a.clock.tick + 1);
     const acked = (await settled).flatMap(({ status }, i) => (status === 'fulfilled' ? [`p${i}`] : []));
-    const there = new Set((await look(store, ['base'])).scopes.get('base')?.map(({ pid }) => pid));
+    const storedPids = new Set(
+      (await readSnapshot(store, ['base'])).scopes.get('base')?.map(({ pid }) => pid),
+    );
     assert.deepEqual(
-      [...acked, 'a', 'b'].filter((pid) => !there.has(pid)),
+      [...acked, 'a', 'b'].filter((pid) => !storedPids.has(pid)),
       [],
     );
   });
@@ -345,7 +347,7 @@ describe('the estate file', () => {
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
     await assertRefused(create(store, 'p2'), 'unavailable', /locked/u);
-    assert.equal((await look(store)).clock.tick, 1);
+    assert.equal((await readSnapshot(store)).clock.tick, 1);
     other.exec('ROLLBACK');
     other.close();
     assert.equal((await create(store, 'p2')).clock.tick, 2);
@@ -372,10 +374,10 @@ describe('the estate file', () => {
     assert.deepEqual({ ...other.prepare('SELECT tick FROM meta').get() }, { tick: 1 });
     for (let i = 2; i <= 20; i++) await create(store, `p${i}`);
     assert.deepEqual({ ...other.prepare('SELECT tick FROM meta').get() }, { tick: 1 });
-    assert.equal((await look(store)).clock.tick, 20);
+    assert.equal((await readSnapshot(store)).clock.tick, 20);
     other.exec('COMMIT');
     await using reader = await openSqliteReader({ path });
-    await look(reader, ['base']);
+    await readSnapshot(reader, ['base']);
     const checkpoint = new DatabaseSync(path);
     assert.equal(
       checkpoint.prepare('PRAGMA wal_checkpoint(TRUNCATE)').get()?.busy,
@@ -390,18 +392,18 @@ describe('the estate file', () => {
     await using store = await openSqliteStore({ path });
     await using reader = await openSqliteReader({ path });
     await create(store, 'p1');
-    await look(reader);
-    const aside = join(folder, 'aside.db');
-    renameSync(path, aside);
+    await readSnapshot(reader);
+    const movedPath = join(folder, 'aside.db');
+    renameSync(path, movedPath);
     await assertRefused(create(store, 'p2'), 'unavailable', /does not exist/u);
-    await assertRefused(look(reader), 'unavailable', /does not exist/u);
+    await assertRefused(readSnapshot(reader), 'unavailable', /does not exist/u);
     rmSync(`${path}-wal`);
     rmSync(`${path}-shm`);
     await using fresh = await openSqliteStore({ path });
     await create(fresh, 'of the new file');
     await assertRefused(create(store, 'p2'), 'unavailable', /replaced/u);
     assert.deepEqual(
-      (await look(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid),
+      (await readSnapshot(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid),
       ['of the new file'],
     );
   });
@@ -413,16 +415,16 @@ describe('the estate file', () => {
     await create(store, 'p1');
     await store[Symbol.asyncDispose]();
     copyFileSync(path, backup);
-    const again = await openSqliteStore({ path });
-    await create(again, 'p2');
-    await look(reader);
-    await again[Symbol.asyncDispose]();
-    for (const end of ['', '-wal', '-shm']) rmSync(`${path}${end}`, { force: true });
+    const reopened = await openSqliteStore({ path });
+    await create(reopened, 'p2');
+    await readSnapshot(reader);
+    await reopened[Symbol.asyncDispose]();
+    for (const suffix of ['', '-wal', '-shm']) rmSync(`${path}${suffix}`, { force: true });
     copyFileSync(backup, path);
-    await assertRefused(look(reader), 'unavailable', /clock went back/u);
+    await assertRefused(readSnapshot(reader), 'unavailable', /clock went back/u);
     await using _restored = await openSqliteStore({ path, newIncarnation: true });
     assert.deepEqual(
-      (await look(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid),
+      (await readSnapshot(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid),
       ['p1'],
     );
   });

@@ -23,10 +23,10 @@ test('the statements that read a scope, a minion and a pillar are compiled once,
   for (const db of new Set(prepare.mock.calls.map((call) => call.this as DatabaseSync)))
     db.setAuthorizer(authorize);
   await read('b');
-  const asked = authorize.mock.callCount();
-  assert.ok(asked > 0);
+  const callCount = authorize.mock.callCount();
+  assert.ok(callCount > 0);
   await read('c');
-  assert.equal(authorize.mock.callCount(), asked);
+  assert.equal(authorize.mock.callCount(), callCount);
 });
 
 test('counting policies reads only the pillars that have a slash in their name', async (t) => {

@@ -7,7 +7,7 @@ const MAX_BYTES = 256 * 1024;
 const MAX_QUOTED_CHARS = 500;
 
 /** The codes for a certificate whose CA is unknown. */
-const UNTRUSTED = [
+const UNTRUSTED_CA_CODES = [
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
@@ -27,37 +27,37 @@ export function quoteIssuer(text: string): string {
 
 /**
  * Fetches a JSON document.
- * @param what describes the expected document, such as `a key set`
+ * @param description describes the expected document, such as `a key set`
  * @throws Error that names the URL and the cause. For a status other than 200, its `cause` is the response
  */
 export async function fetchJson<T>(
   url: string,
   schema: z.ZodType<T>,
-  what: string,
+  description: string,
   headers: Record<string, string> = {},
 ): Promise<T> {
-  const where = quoteIssuer(url);
+  const displayUrl = quoteIssuer(url);
   const init = { headers: { accept: 'application/json', ...headers } };
   const response = await fetchBounded(url, init).catch((cause: unknown) => {
-    throw new Error(`cannot fetch ${where} (${describeFailure(cause)})`, { cause });
+    throw new Error(`cannot fetch ${displayUrl} (${describeFailure(cause)})`, { cause });
   });
   if (response.status !== 200)
-    throw new Error(`${where} returned status ${response.status}`, { cause: response });
+    throw new Error(`${displayUrl} returned status ${response.status}`, { cause: response });
   try {
     return schema.parse(await response.json());
   } catch (cause) {
-    throw new Error(`${where} did not return ${what}`, { cause });
+    throw new Error(`${displayUrl} did not return ${description}`, { cause });
   }
 }
 
 /** Prefers an error's code to its message, which can hold an internal address that anonymous callers should not see. */
-function describeFailure(thrown: unknown): string {
-  if (!(thrown instanceof Error)) return String(thrown);
-  if (thrown.name === 'TimeoutError') return `no response within ${ISSUER_TIMEOUT_MS / 1000} seconds`;
-  if (thrown.cause !== undefined) return describeFailure(thrown.cause);
-  const { code } = thrown as NodeJS.ErrnoException;
-  if (typeof code !== 'string') return thrown.message;
-  return UNTRUSTED.includes(code) ? `${code}: add the issuer's CA to NODE_EXTRA_CA_CERTS` : code;
+function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  if (error.name === 'TimeoutError') return `no response within ${ISSUER_TIMEOUT_MS / 1000} seconds`;
+  if (error.cause !== undefined) return describeFailure(error.cause);
+  const { code } = error as NodeJS.ErrnoException;
+  if (typeof code !== 'string') return error.message;
+  return UNTRUSTED_CA_CODES.includes(code) ? `${code}: add the issuer's CA to NODE_EXTRA_CA_CERTS` : code;
 }
 
 /** Fetches a URL with a timeout and a size limit, and without following redirects. */

@@ -30,11 +30,14 @@ export async function verifyIssuerToken(
   token: string,
   keys: IssuerKeys,
   options: JWTVerifyOptions & { issuer: string; audience: string; requiredClaims: string[] },
-  words: TokenWording,
+  wording: TokenWording,
 ): Promise<JWTPayload> {
   if (token.length > LIMITS.oidcTokenChars)
-    throw refuseToken(words, `it has more than ${LIMITS.oidcTokenChars} characters. ${words.fewerGroups}`);
-  if (!isCompactToken(token)) throw refuseToken(words, 'not well formed');
+    throw refuseToken(
+      wording,
+      `it has more than ${LIMITS.oidcTokenChars} characters. ${wording.fewerGroups}`,
+    );
+  if (!isCompactToken(token)) throw refuseToken(wording, 'not well formed');
   const getKey = await keys.get();
   try {
     const { payload } = await jwtVerify(token, getKey, {
@@ -44,26 +47,26 @@ export async function verifyIssuerToken(
       requiredClaims: ['exp', ...options.requiredClaims],
     });
     return payload;
-  } catch (thrown) {
-    const why = faultOf(thrown, words);
-    throw why === undefined ? unavailable(thrown) : refuseToken(words, why);
+  } catch (error) {
+    const reason = describeTokenProblem(error, wording);
+    throw reason === undefined ? unavailable(error) : refuseToken(wording, reason);
   }
 }
 
-export function refuseToken({ subject }: TokenWording, why: string): ColonnadeError {
-  return new ColonnadeError('unauthorized', `${subject} was rejected: ${why}`);
+export function refuseToken({ subject }: TokenWording, reason: string): ColonnadeError {
+  return new ColonnadeError('unauthorized', `${subject} was rejected: ${reason}`);
 }
 
 /** Describes what is wrong with the token, or returns undefined if the problem lies with the issuer. */
-function faultOf(thrown: unknown, { maxAge }: TokenWording): string | undefined {
-  if (thrown instanceof errors.JWTExpired)
-    return thrown.claim === 'iat' ? `it is older than ${maxAge}` : 'it has expired';
-  if (thrown instanceof errors.JWTClaimValidationFailed) return `wrong or missing "${thrown.claim}"`;
-  if (thrown instanceof errors.JOSEAlgNotAllowed) return 'signed with an algorithm that is not allowed';
-  if (thrown instanceof errors.JWKSNoMatchingKey) return 'signed with a key the issuer does not have';
-  if (thrown instanceof errors.JWKSMultipleMatchingKeys) return 'its header does not identify a key';
-  if (thrown instanceof errors.JWSSignatureVerificationFailed) return 'its signature is invalid';
-  if (thrown instanceof errors.JWTInvalid || thrown instanceof errors.JWSInvalid) return 'not well formed';
-  if (thrown instanceof errors.JOSENotSupported) return 'it uses a JWT feature that is not supported';
+function describeTokenProblem(error: unknown, { maxAge }: TokenWording): string | undefined {
+  if (error instanceof errors.JWTExpired)
+    return error.claim === 'iat' ? `it is older than ${maxAge}` : 'it has expired';
+  if (error instanceof errors.JWTClaimValidationFailed) return `wrong or missing "${error.claim}"`;
+  if (error instanceof errors.JOSEAlgNotAllowed) return 'signed with an algorithm that is not allowed';
+  if (error instanceof errors.JWKSNoMatchingKey) return 'signed with a key the issuer does not have';
+  if (error instanceof errors.JWKSMultipleMatchingKeys) return 'its header does not identify a key';
+  if (error instanceof errors.JWSSignatureVerificationFailed) return 'its signature is invalid';
+  if (error instanceof errors.JWTInvalid || error instanceof errors.JWSInvalid) return 'not well formed';
+  if (error instanceof errors.JOSENotSupported) return 'it uses a JWT feature that is not supported';
   return undefined;
 }

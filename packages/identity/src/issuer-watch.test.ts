@@ -36,9 +36,9 @@ test('says what is wrong with an issuer', async () => {
     [{ [DISCOVERY]: { ...document, issuer: 'other\n\u001b[2J' } }, /calls itself "other \?\[2J"/u],
     [{ [DISCOVERY]: document, '/keys': {} }, /\/keys did not return any signing keys$/u],
   ];
-  for (const [served, why] of cases) {
-    pages = served;
-    assert.match(String(await findIssuerFault(issuer)), why);
+  for (const [servedPages, expectedMessage] of cases) {
+    pages = servedPages;
+    assert.match(String(await findIssuerFault(issuer)), expectedMessage);
   }
   pages = { [DISCOVERY]: document, '/keys': { keys: [{ kty: 'RSA' }] } };
   assert.equal(await findIssuerFault(issuer), undefined);

@@ -10,16 +10,16 @@ type Issuers = Pick<SignInSettings, 'people' | 'ci'>;
 /** The result of the last check of each issuer: its fault, or undefined if it works. */
 export type IssuerFaults = Map<string, string | undefined>;
 
-const KEPT_MS = 5000;
+const RESULT_TTL_MS = 5000;
 /** Vitals are collected for only one second, so a slower issuer's result goes into the next reading. */
-const PATIENCE_MS = 300;
+const CHECK_WAIT_MS = 300;
 
 const zKeySet = z.object({ keys: z.array(z.unknown()).min(1) });
 
 /** Lists the issuers that a service has to reach. A CI rule with its own `jwks` needs none. */
 export function issuersOf({ people, ci = [] }: Partial<Issuers> = {}): string[] {
-  const used = [...(people ? [people] : []), ...ci.filter(({ jwks }) => jwks === undefined)];
-  return [...new Set(used.map(({ issuer }) => issuer))];
+  const remoteRules = [...(people ? [people] : []), ...ci.filter(({ jwks }) => jwks === undefined)];
+  return [...new Set(remoteRules.map(({ issuer }) => issuer))];
 }
 
 /** @returns why the issuer's configuration or keys are unusable, or undefined if they are fine */
@@ -27,34 +27,34 @@ export async function findIssuerFault(issuer: string): Promise<string | undefine
   try {
     await fetchJson((await readDiscovery(issuer)).jwks_uri, zKeySet, 'any signing keys');
     return undefined;
-  } catch (thrown) {
-    return reasonOf(thrown);
+  } catch (error) {
+    return reasonOf(error);
   }
 }
 
 /**
  * Extends a service's vitals with the state of its issuers. The first check starts at once.
- * @param faults receives the results
+ * @param problems receives the results
  */
 export function withIssuerVitals(
   settings: Issuers | undefined,
-  readOthers: () => Promise<OwnVitals>,
-  faults: IssuerFaults = new Map(),
+  readBaseVitals: () => Promise<OwnVitals>,
+  problems: IssuerFaults = new Map(),
 ): () => Promise<OwnVitals> {
   const issuers = issuersOf(settings);
-  if (issuers.length === 0) return readOthers;
+  if (issuers.length === 0) return readBaseVitals;
   const check = () => ({
     atMs: performance.now(),
-    done: Promise.all(issuers.map(async (issuer) => faults.set(issuer, await findIssuerFault(issuer)))),
+    done: Promise.all(issuers.map(async (issuer) => problems.set(issuer, await findIssuerFault(issuer)))),
   });
-  let last = check();
+  let lastCheck = check();
   return async () => {
-    if (performance.now() - last.atMs > KEPT_MS) last = check();
-    const patience = sleep(PATIENCE_MS, undefined, { ref: false });
-    const [others] = await Promise.all([readOthers(), Promise.race([last.done, patience])]);
+    if (performance.now() - lastCheck.atMs > RESULT_TTL_MS) lastCheck = check();
+    const timeout = sleep(CHECK_WAIT_MS, undefined, { ref: false });
+    const [baseVitals] = await Promise.all([readBaseVitals(), Promise.race([lastCheck.done, timeout])]);
     return {
-      ...others,
-      issuers: Array.from(faults, ([issuer, fault]) => ({ issuer, fault: fault ?? null })),
+      ...baseVitals,
+      issuers: Array.from(problems, ([issuer, problem]) => ({ issuer, fault: problem ?? null })),
     };
   };
 }

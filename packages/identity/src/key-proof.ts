@@ -5,21 +5,21 @@ import { ed25519Key } from '@colonnade/service-kit/ed25519';
 import { SignJWT } from 'jose';
 
 const ISSUER = 'colonnade:key';
-const PROOF_LIFE_S = 120;
+const PROOF_TTL_S = 120;
 
-function signingKeyOf(secret: Uint8Array): KeyObject {
+function deriveSigningKey(secret: Uint8Array): KeyObject {
   return ed25519Key(new Uint8Array(hkdfSync('sha256', secret, '', 'colonnade/sign-in/v1', 32)));
 }
 
 /** Returns the base64url Ed25519 public key that verifies proofs made with this secret. */
 export function publicKeyOf(secret: Uint8Array): string {
-  return String(createPublicKey(signingKeyOf(secret)).export({ format: 'jwk' }).x);
+  return String(createPublicKey(deriveSigningKey(secret)).export({ format: 'jwk' }).x);
 }
 
 /** Builds the CI rule that lets the holder of a secret sign in. */
-export function ruleOfKey(name: string, publicKey: string, role: Role, lifeS: number): CiRule {
+export function ruleOfKey(name: string, publicKey: string, role: Role, ttlS: number): CiRule {
   const jwks = { keys: [{ kty: 'OKP', crv: 'Ed25519', x: publicKey }] };
-  return { name, issuer: ISSUER, jwks, claims: { sub: name }, roles: [{ role }], life_s: lifeS };
+  return { name, issuer: ISSUER, jwks, claims: { sub: name }, roles: [{ role }], life_s: ttlS };
 }
 
 /**
@@ -27,7 +27,7 @@ export function ruleOfKey(name: string, publicKey: string, role: Role, lifeS: nu
  * record of its use.
  */
 export function ageLimitOf(issuer: string): { maxTokenAge?: number } {
-  return issuer === ISSUER ? { maxTokenAge: PROOF_LIFE_S } : {};
+  return issuer === ISSUER ? { maxTokenAge: PROOF_TTL_S } : {};
 }
 
 /**
@@ -42,6 +42,6 @@ export function proveKey(secret: Uint8Array, rule: string, url: string): Promise
     .setAudience(url)
     .setJti(randomUUID())
     .setIssuedAt()
-    .setExpirationTime(`${PROOF_LIFE_S}s`)
-    .sign(signingKeyOf(secret));
+    .setExpirationTime(`${PROOF_TTL_S}s`)
+    .sign(deriveSigningKey(secret));
 }

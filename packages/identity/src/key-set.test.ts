@@ -35,8 +35,8 @@ function newIssuer(...kids: string[]) {
 test('shares one fetch among concurrent callers', async () => {
   const { state, fetchKeys } = newIssuer('a');
   const keys = createKeySet({ fetchKeys });
-  const found = await Promise.all(Array.from({ length: 20 }, () => keys.find('a')));
-  assert.ok(found.every((key) => key?.alg === 'EdDSA'));
+  const results = await Promise.all(Array.from({ length: 20 }, () => keys.find('a')));
+  assert.ok(results.every((key) => key?.alg === 'EdDSA'));
   assert.equal(await keys.issuer(), 'https://colonnade.example');
   assert.equal(state.reads, 1);
 });
@@ -45,7 +45,7 @@ test('refetches the keys for an unknown kid, at most once per cooldown', async (
   const { state, fetchKeys } = newIssuer('a');
   const keys = createKeySet({ fetchKeys, cooldownMs: 60_000 });
   await keys.find('a');
-  for (let at = 0; at < 100; at += 1) assert.equal(await keys.find(`made-up-${at}`), undefined);
+  for (let i = 0; i < 100; i += 1) assert.equal(await keys.find(`made-up-${i}`), undefined);
   assert.equal(state.reads, 1);
   const eager = createKeySet({ fetchKeys, cooldownMs: 0 });
   await eager.find('a');
@@ -73,7 +73,7 @@ test('reports an unknown kid as unavailable during the cooldown after a failed f
   assert.ok(await keys.find('a'));
   state.isAway = true;
   now += 6000;
-  for (let at = 0; at < 3; at += 1) {
+  for (let i = 0; i < 3; i += 1) {
     await assert.rejects(keys.find('b'), { code: 'kms_unavailable' });
     now += 1;
   }
@@ -121,15 +121,15 @@ test('never makes a frequent caller wait for a fetch, and reuses unchanged key o
   state.isHung = true;
   assert.equal(await keys.find('a'), before);
   assert.equal(state.reads, 2);
-  const again = createKeySet({ fetchKeys, nowMs: () => now });
+  const freshKeys = createKeySet({ fetchKeys, nowMs: () => now });
   state.isHung = false;
-  const first = await again.find('a');
+  const first = await freshKeys.find('a');
   now += JWKS_MAX_AGE_MS + 1;
-  assert.equal(await again.find('a'), first);
+  assert.equal(await freshKeys.find('a'), first);
   assert.equal(state.reads, 4);
   state.keys = [newKey('a')];
   now += JWKS_MAX_AGE_MS + 1;
-  assert.notEqual(await again.find('a'), first);
+  assert.notEqual(await freshKeys.find('a'), first);
 });
 
 test('uses a key for either master tokens or identities, never both', async () => {

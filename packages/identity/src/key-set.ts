@@ -56,7 +56,7 @@ export type KeySetOptions = {
   nowMs?: () => number;
 };
 
-type Known = {
+type CachedKeys = {
   jwks: Jwks;
   identities: ReadonlyMap<string, VerifyKey>;
   masters: ReadonlyMap<string, VerifyKey>;
@@ -66,47 +66,47 @@ type Known = {
 export function createKeySet(options: KeySetOptions): KeySet {
   const { fetchKeys, cooldownMs = 5000, maxAgeMs = JWKS_MAX_AGE_MS, fetchTimeoutMs = 1000 } = options;
   const { trustMs = JWKS_TRUST_MS, nowMs = () => performance.now() } = options;
-  let known: Known | undefined;
+  let cached: CachedKeys | undefined;
   let readAtMs = Number.NEGATIVE_INFINITY;
   let triedAtMs = Number.NEGATIVE_INFINITY;
-  let reading: Promise<void> | undefined;
+  let pendingRead: Promise<void> | undefined;
 
   const read = async (): Promise<void> => {
     const startedMs = nowMs();
     triedAtMs = startedMs;
-    known = importAll(await fetchKeys(startCall(fetchTimeoutMs)), known);
+    cached = importAll(await fetchKeys(startCall(fetchTimeoutMs)), cached);
     readAtMs = startedMs;
   };
   // Concurrent callers share one fetch.
   const readShared = (): Promise<void> => {
-    reading ??= read().finally(() => {
-      reading = undefined;
+    pendingRead ??= read().finally(() => {
+      pendingRead = undefined;
     });
-    return reading;
+    return pendingRead;
   };
   const refresh = async (isUnknown: boolean): Promise<void> => {
     const ageMs = nowMs() - readAtMs;
-    const mayTry = reading !== undefined || nowMs() - triedAtMs > cooldownMs;
+    const canFetch = pendingRead !== undefined || nowMs() - triedAtMs > cooldownMs;
     // If the last fetch failed, we can't tell whether the key exists.
-    if (!mayTry && isUnknown && triedAtMs > readAtMs) unavailable(undefined);
-    if (!mayTry) return;
-    if (isUnknown) await readShared().catch(unavailable);
+    if (!canFetch && isUnknown && triedAtMs > readAtMs) throwUnavailable(undefined);
+    if (!canFetch) return;
+    if (isUnknown) await readShared().catch(throwUnavailable);
     else if (ageMs > maxAgeMs) await readShared().catch(() => {});
     // Refresh early in the background, so that under load no request has to wait.
     else if (ageMs > maxAgeMs / 2) readShared().catch(() => {});
   };
-  const get = async (): Promise<Known> => {
-    if (known === undefined) await readShared().catch(unavailable);
-    return known ?? unavailable(undefined);
+  const get = async (): Promise<CachedKeys> => {
+    if (cached === undefined) await readShared().catch(throwUnavailable);
+    return cached ?? throwUnavailable(undefined);
   };
   const findIn = async (use: 'identities' | 'masters', kid: string | undefined) => {
     if (kid === undefined) return undefined;
     const before = await get();
     await refresh(!before[use].has(kid));
-    return known?.[use].get(kid);
+    return cached?.[use].get(kid);
   };
   const checkAge = (): void => {
-    if (nowMs() - readAtMs > trustMs) unavailable(undefined);
+    if (nowMs() - readAtMs > trustMs) throwUnavailable(undefined);
   };
 
   return {
@@ -128,23 +128,25 @@ export function createKeySet(options: KeySetOptions): KeySet {
 }
 
 /** Imports the keys, reusing the existing object for each key that hasn't changed. */
-function importAll(jwks: Jwks, before: Known | undefined): Known {
-  const keyOf = (use: 'identities' | 'masters', jwk: PublicJwk): VerifyKey => {
+function importAll(jwks: Jwks, before: CachedKeys | undefined): CachedKeys {
+  const reuseOrImportKey = (use: 'identities' | 'masters', jwk: PublicJwk): VerifyKey => {
     const key = importKey(jwk);
-    const kept = before?.[use].get(jwk.kid);
-    return kept?.alg === key.alg && kept.publicKey.equals(key.publicKey) ? kept : key;
+    const previous = before?.[use].get(jwk.kid);
+    return previous?.alg === key.alg && previous.publicKey.equals(key.publicKey) ? previous : key;
   };
-  const mapOf = (use: 'identities' | 'masters') => {
-    const own = jwks.keys.filter(({ kid }) => jwks.master_kids.includes(kid) === (use === 'masters'));
-    return new Map(own.map((jwk) => [jwk.kid, keyOf(use, jwk)]));
+  const buildKeyMap = (use: 'identities' | 'masters') => {
+    const matchingKeys = jwks.keys.filter(
+      ({ kid }) => jwks.master_kids.includes(kid) === (use === 'masters'),
+    );
+    return new Map(matchingKeys.map((jwk) => [jwk.kid, reuseOrImportKey(use, jwk)]));
   };
-  return { jwks, identities: mapOf('identities'), masters: mapOf('masters') };
+  return { jwks, identities: buildKeyMap('identities'), masters: buildKeyMap('masters') };
 }
 
 function importKey(jwk: PublicJwk): VerifyKey {
   return { alg: jwk.alg, publicKey: createPublicKey({ format: 'jwk', key: { ...jwk } }) };
 }
 
-function unavailable(cause: unknown): never {
+function throwUnavailable(cause: unknown): never {
   throw new ColonnadeError('kms_unavailable', 'the identity keys cannot be read', { cause });
 }

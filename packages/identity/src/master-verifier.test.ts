@@ -21,7 +21,7 @@ async function setUp() {
     findKey: createKeySet({ fetchKeys }).findOfMasters,
     verifyWorkload: () => assert.fail(),
   });
-  const good = {
+  const validClaims = {
     iss: masterTokenRules.issuer,
     aud: masterTokenRules.audience,
     sub: masterSubject('m1'),
@@ -31,24 +31,29 @@ async function setUp() {
     jti: 'token-1',
   };
   const sign = (claims: Readonly<Record<string, unknown>> = {}, typ: string = masterTokenRules.typ) =>
-    new SignJWT({ ...good, ...claims }).setProtectedHeader({ alg: 'EdDSA', typ, kid: 'k1' }).sign(privateKey);
-  return { good, sign, check: async (token: string) => verify(token) };
+    new SignJWT({ ...validClaims, ...claims })
+      .setProtectedHeader({ alg: 'EdDSA', typ, kid: 'k1' })
+      .sign(privateKey);
+  return { good: validClaims, sign, check: async (token: string) => verify(token) };
 }
 
 test('accepts a master token only if it meets the rules that the KMS and the merger apply', async () => {
   const { good, sign, check } = await setUp();
   assert.equal((await check(await sign())).tokenId, 'token-1');
   assert.equal((await check(await sign({ exp: nowS() - 2 }))).tokenId, 'token-1');
-  const bad = [
+  const invalidTokens = [
     await sign({}, 'JWT'),
     await sign({ iss: 'other' }),
     await sign({ aud: 'other' }),
     await sign({ exp: nowS() - 10 }),
     await sign({ nbf: nowS() + 30 }),
   ];
-  for (const claim of Object.keys(good)) bad.push(await sign({ [claim]: undefined }));
-  for (const token of bad) {
-    await assert.rejects(check(token), (e) => e instanceof ColonnadeError && e.code === 'unauthorized');
+  for (const claim of Object.keys(good)) invalidTokens.push(await sign({ [claim]: undefined }));
+  for (const token of invalidTokens) {
+    await assert.rejects(
+      check(token),
+      (error) => error instanceof ColonnadeError && error.code === 'unauthorized',
+    );
   }
 });
 

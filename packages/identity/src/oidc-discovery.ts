@@ -10,9 +10,9 @@ const RETRY_MS = 5000;
  */
 const REFETCH_MS = 10_000;
 /** How long a key can still be accepted after the issuer removes it. */
-const KEYS_KEPT_MS = 10 * 60_000;
+const KEYS_TTL_MS = 10 * 60_000;
 /** How long the discovered JWKS URL is cached. */
-const DISCOVERY_KEPT_MS = 60 * 60_000;
+const DISCOVERY_TTL_MS = 60 * 60_000;
 
 const zDiscovery = z.looseObject({ issuer: z.string(), jwks_uri: z.string() });
 type Discovery = z.infer<typeof zDiscovery>;
@@ -36,53 +36,53 @@ export function createIssuerKeys(
   issuer: string,
   nowMs: () => number = () => performance.now(),
 ): DiscoveredIssuer {
-  let found: { keys: JWTVerifyGetKey; document: Discovery; untilMs: number } | undefined;
-  let asking: Promise<JWTVerifyGetKey> | undefined;
-  let failed: { error: ColonnadeError; untilMs: number } | undefined;
+  let cached: { keys: JWTVerifyGetKey; document: Discovery; untilMs: number } | undefined;
+  let pendingDiscovery: Promise<JWTVerifyGetKey> | undefined;
+  let lastFailure: { error: ColonnadeError; untilMs: number } | undefined;
 
   const discover = async () => {
     try {
       const document = await readDiscovery(issuer);
       // If the URL hasn't changed, keep the cached keys and the cooldown.
       const keys =
-        found?.document.jwks_uri === document.jwks_uri ? found.keys : remoteKeys(document.jwks_uri);
-      found = { keys, document, untilMs: nowMs() + DISCOVERY_KEPT_MS };
+        cached?.document.jwks_uri === document.jwks_uri ? cached.keys : createRemoteKeys(document.jwks_uri);
+      cached = { keys, document, untilMs: nowMs() + DISCOVERY_TTL_MS };
       return keys;
     } catch (cause) {
       const error = unavailable(cause);
-      failed = { error, untilMs: nowMs() + RETRY_MS };
+      lastFailure = { error, untilMs: nowMs() + RETRY_MS };
       // Keep using the previous result, which is old but not wrong.
-      if (found !== undefined) return found.keys;
+      if (cached !== undefined) return cached.keys;
       throw error;
     } finally {
-      asking = undefined;
+      pendingDiscovery = undefined;
     }
   };
   return {
     async get() {
       const now = nowMs();
-      if (found !== undefined && now < found.untilMs) return found.keys;
-      if (failed !== undefined && now < failed.untilMs) {
-        if (found !== undefined) return found.keys;
-        throw failed.error;
+      if (cached !== undefined && now < cached.untilMs) return cached.keys;
+      if (lastFailure !== undefined && now < lastFailure.untilMs) {
+        if (cached !== undefined) return cached.keys;
+        throw lastFailure.error;
       }
-      asking ??= discover();
-      return asking;
+      pendingDiscovery ??= discover();
+      return pendingDiscovery;
     },
     userInfoUrl() {
-      const url = found?.document.userinfo_endpoint;
+      const url = cached?.document.userinfo_endpoint;
       return typeof url === 'string' && isSafeUrl(url) ? url : undefined;
     },
   };
 }
 
-export function reasonOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
+export function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
 export function unavailable(cause: unknown): ColonnadeError {
-  const why = `cannot fetch the signing keys from the token's issuer: ${reasonOf(cause)}`;
-  return new ColonnadeError('unavailable', why, { cause });
+  const message = `cannot fetch the signing keys from the token's issuer: ${reasonOf(cause)}`;
+  return new ColonnadeError('unavailable', message, { cause });
 }
 
 /**
@@ -101,11 +101,11 @@ export async function readDiscovery(issuer: string): Promise<Discovery> {
   return document;
 }
 
-function remoteKeys(uri: string): JWTVerifyGetKey {
+function createRemoteKeys(uri: string): JWTVerifyGetKey {
   return createRemoteJWKSet(new URL(uri), {
     timeoutDuration: ISSUER_TIMEOUT_MS,
     cooldownDuration: REFETCH_MS,
-    cacheMaxAge: KEYS_KEPT_MS,
+    cacheMaxAge: KEYS_TTL_MS,
     [customFetch]: fetchBounded,
   });
 }

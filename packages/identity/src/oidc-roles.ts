@@ -22,8 +22,8 @@ export function readGroupRoles(path: string): readonly GroupRole[] {
   try {
     return decode(zGroupRoles, readFileSync(path));
   } catch (cause) {
-    const why = cause instanceof ColonnadeError ? cause.message : 'it cannot be read';
-    throw new ColonnadeError('misconfigured', `OIDC_ROLES_FILE: ${path}: ${why}`, { cause });
+    const reason = cause instanceof ColonnadeError ? cause.message : 'it cannot be read';
+    throw new ColonnadeError('misconfigured', `OIDC_ROLES_FILE: ${path}: ${reason}`, { cause });
   }
 }
 
@@ -32,18 +32,18 @@ export function readGroupRoles(path: string): readonly GroupRole[] {
  * @throws ColonnadeError `unauthorized` if the issuer omitted the groups
  */
 export function rolesOfClaims(
-  lines: readonly GroupRole[],
+  groupRoles: readonly GroupRole[],
   claims: JWTPayload,
   groupsClaim: string,
-  words: TokenWording,
+  wording: TokenWording,
 ): HeldRoles {
   if (hasTooManyGroups(claims, groupsClaim)) {
-    const why = `the user has too many groups, so the issuer left out "${groupsClaim}"`;
-    throw refuseToken(words, `${why}. ${words.fewerGroups}`);
+    const reason = `the user has too many groups, so the issuer left out "${groupsClaim}"`;
+    throw refuseToken(wording, `${reason}. ${wording.fewerGroups}`);
   }
   const groups = groupsIn(claims, groupsClaim);
   return rolesOfLines(
-    lines.filter(({ group }) => groups.includes(group)).map(({ group: _, ...line }) => line),
+    groupRoles.filter(({ group }) => groups.includes(group)).map(({ group: _, ...assignment }) => assignment),
   );
 }
 
@@ -61,10 +61,10 @@ function hasTooManyGroups(claims: JWTPayload, groupsClaim: string): boolean {
 }
 
 /** Separates estate-wide roles from scoped ones. */
-export function rolesOfLines(lines: readonly RoleLine[]): HeldRoles {
+export function rolesOfLines(assignments: readonly RoleLine[]): HeldRoles {
   return {
-    roles: [...new Set(lines.filter(isForWholeEstate).map(({ role }) => role))],
-    scopedRoles: lines.filter((line) => !isForWholeEstate(line)) as ScopedRole[],
+    roles: [...new Set(assignments.filter(isForWholeEstate).map(({ role }) => role))],
+    scopedRoles: assignments.filter((assignment) => !isForWholeEstate(assignment)) as ScopedRole[],
   };
 }
 
@@ -73,10 +73,10 @@ export function rolesOfLines(lines: readonly RoleLine[]): HeldRoles {
  * (`realm_access.roles`).
  */
 function findClaim(claims: object, path: string): unknown {
-  let at: unknown = claims;
+  let current: unknown = claims;
   for (const step of Object.hasOwn(claims, path) ? [path] : path.split('.')) {
-    if (typeof at !== 'object' || at === null || !Object.hasOwn(at, step)) return undefined;
-    at = (at as Record<string, unknown>)[step];
+    if (typeof current !== 'object' || current === null || !Object.hasOwn(current, step)) return undefined;
+    current = (current as Record<string, unknown>)[step];
   }
-  return at ?? undefined;
+  return current ?? undefined;
 }

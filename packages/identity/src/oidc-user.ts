@@ -3,7 +3,7 @@ import { LIMITS, zUserSub } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
 import { refuseToken, type TokenWording } from './issuer-token.ts';
 
-const ESCAPED_END = /~sub-[0-9a-f]{32}$/u;
+const ESCAPED_SUFFIX = /~sub-[0-9a-f]{32}$/u;
 
 /**
  * Converts an issuer's subject to a user name. A subject that is already a valid name is kept. Any other becomes a
@@ -12,22 +12,22 @@ const ESCAPED_END = /~sub-[0-9a-f]{32}$/u;
  */
 export function userNameOf(subject: string): string {
   if (zUserSub.safeParse(subject).success) return subject;
-  const end = `~sub-${createHash('sha256').update(subject, 'utf16le').digest('hex').slice(0, 32)}`;
-  return subject.replaceAll(/[^\w.@|+-]/gu, '_').slice(0, LIMITS.idBytes - end.length) + end;
+  const suffix = `~sub-${createHash('sha256').update(subject, 'utf16le').digest('hex').slice(0, 32)}`;
+  return subject.replaceAll(/[^\w.@|+-]/gu, '_').slice(0, LIMITS.idBytes - suffix.length) + suffix;
 }
 
 /**
  * Reads the user name from the given claim.
  * @throws ColonnadeError `unauthorized`
  */
-export function userNameIn(claims: JWTPayload, claim: string, words: TokenWording): string {
+export function userNameIn(claims: JWTPayload, claim: string, wording: TokenWording): string {
   const subject = claims[claim];
-  if (typeof subject !== 'string' || subject === '' || imitatesEscaped(subject))
-    throw refuseToken(words, `its claim "${claim}" is missing, or is not a valid user id`);
+  if (typeof subject !== 'string' || subject === '' || looksLikeEscapedName(subject))
+    throw refuseToken(wording, `its claim "${claim}" is missing, or is not a valid user id`);
   return userNameOf(subject);
 }
 
 /** Whether a subject could collide with the escaped name that `userNameOf` generates for a different subject. */
-function imitatesEscaped(subject: string): boolean {
-  return ESCAPED_END.test(subject) && userNameOf(subject) === subject;
+function looksLikeEscapedName(subject: string): boolean {
+  return ESCAPED_SUFFIX.test(subject) && userNameOf(subject) === subject;
 }

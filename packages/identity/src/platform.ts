@@ -2,26 +2,26 @@ import { ColonnadeError, type PlatformTrust, WORKLOAD_SKEW_S } from '@colonnade/
 import { createLocalJWKSet, createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
 
 const ALGORITHMS = ['RS256', 'PS256', 'ES256', 'ES384', 'EdDSA'];
-const ISSUER_LIMIT_MS = 1500;
+const ISSUER_TIMEOUT_MS = 1500;
 const RETRY_MS = 5000;
-const DISCOVERY_KEPT_MS = 3_600_000;
+const DISCOVERY_TTL_MS = 3_600_000;
 
 /**
  * Checks, without any network request, that these settings can be used to verify tokens.
  * @throws ColonnadeError `unprocessable`
  */
 export function checkPlatformTrust({ issuer, jwks }: PlatformTrust): void {
-  const refuse = (field: string, why: string) =>
-    new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+  const invalidFieldError = (field: string, reason: string) =>
+    new ColonnadeError('unprocessable', `${field}: ${reason}`, { field });
   if (jwks === undefined) {
-    if (!isProtected(issuer))
-      throw refuse('issuer', 'must be an https URL, unless you provide its keys in jwks');
+    if (!isSecureUrl(issuer))
+      throw invalidFieldError('issuer', 'must be an https URL, unless you provide its keys in jwks');
     return;
   }
   try {
     createLocalJWKSet(JSON.parse(jwks));
   } catch {
-    throw refuse(
+    throw invalidFieldError(
       'jwks',
       'must be a JSON Web Key Set, such as the output of "kubectl get --raw /openid/v1/jwks"',
     );
@@ -34,18 +34,18 @@ export function checkPlatformTrust({ issuer, jwks }: PlatformTrust): void {
  */
 export function createPlatformVerifier(): (trust: PlatformTrust, token: string) => Promise<void> {
   const discovered = new Map<string, Promise<JWTVerifyGetKey>>();
-  const keysOf = (issuer: string) => {
-    const known = discovered.get(issuer);
-    if (known !== undefined) return known;
+  const getKeys = (issuer: string) => {
+    const cached = discovered.get(issuer);
+    if (cached !== undefined) return cached;
     const keys = discover(issuer);
     const forgetAfter = (ms: number) => () => setTimeout(() => discovered.delete(issuer), ms).unref();
-    keys.then(forgetAfter(DISCOVERY_KEPT_MS), forgetAfter(RETRY_MS));
+    keys.then(forgetAfter(DISCOVERY_TTL_MS), forgetAfter(RETRY_MS));
     discovered.set(issuer, keys);
     return keys;
   };
   return async ({ jwks, ...claims }, token) => {
     try {
-      const keys = jwks === undefined ? await keysOf(claims.issuer) : createLocalJWKSet(JSON.parse(jwks));
+      const keys = jwks === undefined ? await getKeys(claims.issuer) : createLocalJWKSet(JSON.parse(jwks));
       await jwtVerify(token, keys, {
         ...claims,
         algorithms: ALGORITHMS,
@@ -68,16 +68,16 @@ export function createPlatformVerifier(): (trust: PlatformTrust, token: string) 
 }
 
 async function discover(issuer: string): Promise<JWTVerifyGetKey> {
-  if (!isProtected(issuer)) throw new Error('the issuer is not an https URL');
+  if (!isSecureUrl(issuer)) throw new Error('the issuer is not an https URL');
   const url = `${issuer.replace(/\/$/u, '')}/.well-known/openid-configuration`;
-  const answer = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(ISSUER_LIMIT_MS) });
-  const found = (await answer.json()) as { issuer: string; jwks_uri: string };
-  if (found.issuer !== issuer || !isProtected(found.jwks_uri))
+  const response = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(ISSUER_TIMEOUT_MS) });
+  const document = (await response.json()) as { issuer: string; jwks_uri: string };
+  if (document.issuer !== issuer || !isSecureUrl(document.jwks_uri))
     throw new Error(`${url} names a different issuer, or a jwks_uri that is not https`);
-  return createRemoteJWKSet(new URL(found.jwks_uri), { timeoutDuration: ISSUER_LIMIT_MS });
+  return createRemoteJWKSet(new URL(document.jwks_uri), { timeoutDuration: ISSUER_TIMEOUT_MS });
 }
 
-function isProtected(text: string): boolean {
+function isSecureUrl(text: string): boolean {
   const url = URL.parse(text);
   return url?.protocol === 'https:' || (url?.protocol === 'http:' && url.hostname === '127.0.0.1');
 }

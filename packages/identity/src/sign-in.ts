@@ -52,25 +52,29 @@ export type SignInCheck = (
   proof: SignInProof,
   rule: string | null,
   nowMs: number,
-  seen?: SeenClaims,
+  loggedClaims?: SeenClaims,
 ) => Promise<SignedIn>;
 
 /** A CI job's user name is this prefix followed by the name of its rule. */
 export const CI_PREFIX = 'ci/';
 /** The user name given to anyone who signs in with the root key. */
 export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
-const ROOT_KEY_LIFE_S = 3600;
+const ROOT_KEY_LIFETIME_S = 3600;
 const MAX_QUOTED_GROUPS = 20;
 const MAX_QUOTED_CHARS = 200;
 
-const OF_PERSON: TokenWording = {
+const PERSON_WORDING: TokenWording = {
   subject: 'the ID token',
   maxAge: `${LIMITS.idTokenAgeMs / 60_000} minutes`,
   fewerGroups:
     'Use app roles (groups_claim: roles), or let the issuer send only groups assigned to the application',
 };
-const OF_JOB: TokenWording = { ...OF_PERSON, subject: "the platform's token" };
-const OF_ROOT_KEY: TokenWording = { ...OF_PERSON, subject: 'the proof of the root key', maxAge: '2 minutes' };
+const JOB_WORDING: TokenWording = { ...PERSON_WORDING, subject: "the platform's token" };
+const ROOT_KEY_WORDING: TokenWording = {
+  ...PERSON_WORDING,
+  subject: 'the proof of the root key',
+  maxAge: '2 minutes',
+};
 
 /**
  * Reads SIGN_IN_FILE, if it is set.
@@ -80,18 +84,18 @@ export function readSignInSettings(file: string | undefined): SignInSettings | u
   if (file === undefined) return undefined;
   const result = zSignInSettings.safeParse(readJson(file));
   if (result.success) return result.data;
-  const faults = result.error.issues.map(({ path, message }) =>
+  const problems = result.error.issues.map(({ path, message }) =>
     path.length === 0 ? message : `${path.join('.')}: ${message}`,
   );
-  throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file}: ${faults.join('; ')}`);
+  throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file}: ${problems.join('; ')}`);
 }
 
 function readJson(file: string): unknown {
   try {
     return JSON.parse(readFileSync(file, 'utf8'));
   } catch (cause) {
-    const why = cause instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
-    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file} ${why}`, { cause });
+    const reason = cause instanceof SyntaxError ? 'is not JSON' : 'cannot be read';
+    throw new ColonnadeError('misconfigured', `SIGN_IN_FILE: ${file} ${reason}`, { cause });
   }
 }
 
@@ -113,10 +117,10 @@ export function isBootstrapRetired(
 }
 
 /** Builds the error for a sign-in method that isn't configured. */
-export function notSetUp(what: string): ColonnadeError {
+export function notSetUp(method: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
-    `${what} is not set up: add it to sign_in (SIGN_IN_FILE), or use an API token`,
+    `${method} is not set up: add it to sign_in (SIGN_IN_FILE), or use an API token`,
   );
 }
 
@@ -124,36 +128,36 @@ export function notSetUp(what: string): ColonnadeError {
  * Creates a function that verifies issuers' tokens against these settings. Each issuer's keys are fetched on first use.
  */
 export function createSignInCheck(settings: SignInSettings | undefined): SignInCheck {
-  const discovered = new Map<string, DiscoveredIssuer>();
+  const issuers = new Map<string, DiscoveredIssuer>();
   const discover = (issuer: string): DiscoveredIssuer => {
-    const found = discovered.get(issuer) ?? createIssuerKeys(issuer);
-    discovered.set(issuer, found);
-    return found;
+    const discovered = issuers.get(issuer) ?? createIssuerKeys(issuer);
+    issuers.set(issuer, discovered);
+    return discovered;
   };
-  const keysOf = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys =>
+  const getRuleKeys = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys =>
     jwks === undefined ? discover(issuer) : { get: async () => createLocalJWKSet(jwks) };
-  return async (proof, name, nowMs, seen = {}) => {
+  return async (proof, name, nowMs, loggedClaims = {}) => {
     const { token } = proof;
     if (name === null) {
       if (settings?.people === undefined) throw notSetUp('sign-in for people');
-      return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs, seen);
+      return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs, loggedClaims);
     }
     if (name === ROOT_KEY_RULE) {
       if (settings?.root_public_key === undefined) throw notSetUp('root_public_key');
-      const own = ruleOfKey(name, settings.root_public_key, 'admin', ROOT_KEY_LIFE_S);
+      const rootKeyRule = ruleOfKey(name, settings.root_public_key, 'admin', ROOT_KEY_LIFETIME_S);
       const signedIn = await checkJob(
-        { ...own, audience: settings.url },
-        keysOf(own),
+        { ...rootKeyRule, audience: settings.url },
+        getRuleKeys(rootKeyRule),
         token,
         nowMs,
-        seen,
-        OF_ROOT_KEY,
+        loggedClaims,
+        ROOT_KEY_WORDING,
       );
-      return { ...signedIn, tokenId: tokenIdOf(token) };
+      return { ...signedIn, tokenId: deriveTokenId(token) };
     }
-    const rule = settings?.ci.find((one) => one.name === name);
+    const rule = settings?.ci.find((candidate) => candidate.name === name);
     if (settings === undefined || rule === undefined) throw notSetUp('a CI rule with this name');
-    return await checkJob({ ...rule, audience: settings.url }, keysOf(rule), token, nowMs, seen);
+    return await checkJob({ ...rule, audience: settings.url }, getRuleKeys(rule), token, nowMs, loggedClaims);
   };
 }
 
@@ -162,7 +166,7 @@ async function checkPerson(
   discovered: DiscoveredIssuer,
   { token: idToken, accessToken }: SignInProof,
   nowMs: number,
-  seen: SeenClaims,
+  loggedClaims: SeenClaims,
 ): Promise<SignedIn> {
   const { issuer, client_id: audience, name_claim: nameClaim, groups_claim: groupsClaim } = people;
   const options = {
@@ -172,40 +176,45 @@ async function checkPerson(
     maxTokenAge: LIMITS.idTokenAgeMs / 1000,
     currentDate: new Date(nowMs),
   };
-  const claims = await verifyIssuerToken(idToken, discovered, options, OF_PERSON);
-  seen.subject = shorten(String(claims.sub));
+  const claims = await verifyIssuerToken(idToken, discovered, options, PERSON_WORDING);
+  loggedClaims.subject = shorten(String(claims.sub));
   if ([claims.aud].flat().length > 1 && claims.azp !== audience)
-    throw refuseToken(OF_PERSON, 'it was also issued for other audiences, and its "azp" is not this client');
-  const identity = { kind: 'person', issuer, subject: subjectOf(claims, OF_PERSON) } as const;
+    throw refuseToken(
+      PERSON_WORDING,
+      'it was also issued for other audiences, and its "azp" is not this client',
+    );
+  const identity = { kind: 'person', issuer, subject: requireSubject(claims, PERSON_WORDING) } as const;
 
-  const [hasName, hasGroups] = [mentionsName(claims, nameClaim), mentionsGroups(claims, groupsClaim)];
+  const [hasName, hasGroups] = [hasNameClaims(claims, nameClaim), mentionsGroups(claims, groupsClaim)];
   const url = discovered.userInfoUrl();
   const usedUserInfo = !(hasName && hasGroups) && url !== undefined && accessToken !== undefined;
-  const lacking = hasName ? groupsClaim : nameClaim in claims ? 'email_verified' : nameClaim;
-  const fallback = usedUserInfo ? await fetchUserInfo(url, accessToken, identity.subject, lacking) : claims;
+  const missingClaim = hasName ? groupsClaim : nameClaim in claims ? 'email_verified' : nameClaim;
+  const fallback = usedUserInfo
+    ? await fetchUserInfo(url, accessToken, identity.subject, missingClaim)
+    : claims;
   // The claims are never merged, so that `email_verified` cannot vouch for an address from the other source.
-  const sub = nameOf(hasName ? claims : fallback, nameClaim);
-  const held = rolesOf(hasGroups ? claims : fallback, people, seen);
+  const sub = requirePersonName(hasName ? claims : fallback, nameClaim);
+  const heldRoles = requirePersonRoles(hasGroups ? claims : fallback, people, loggedClaims);
   const expiresAtMs = nowMs + people.life_s * 1000;
-  return { ...held, sub, identity, tokenId: tokenIdOf(idToken), expiresAtMs, usedUserInfo };
+  return { ...heldRoles, sub, identity, tokenId: deriveTokenId(idToken), expiresAtMs, usedUserInfo };
 }
 
-function rolesOf(
+function requirePersonRoles(
   claims: JWTPayload,
   { roles, groups_claim: claim }: PeopleSettings,
-  seen: SeenClaims,
+  loggedClaims: SeenClaims,
 ): HeldRoles {
   const groups = groupsIn(claims, claim);
-  seen.groups = groups.slice(0, MAX_QUOTED_GROUPS).map(shorten);
-  seen.groupCount = groups.length;
-  const held = rolesOfClaims(roles, claims, claim, OF_PERSON);
-  if (held.roles.length + held.scopedRoles.length > 0) return held;
-  const more = groups.length - seen.groups.length;
-  const sent = `${JSON.stringify(seen.groups)}${more > 0 ? ` and ${more} more` : ''}`;
+  loggedClaims.groups = groups.slice(0, MAX_QUOTED_GROUPS).map(shorten);
+  loggedClaims.groupCount = groups.length;
+  const heldRoles = rolesOfClaims(roles, claims, claim, PERSON_WORDING);
+  if (heldRoles.roles.length + heldRoles.scopedRoles.length > 0) return heldRoles;
+  const omittedCount = groups.length - loggedClaims.groups.length;
+  const groupList = `${JSON.stringify(loggedClaims.groups)}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
   throw new ColonnadeError(
     'forbidden',
     mentionsGroups(claims, claim)
-      ? `no group in the claim "${claim}" has a role: ask to join a group that is listed in sign_in. The issuer sent ${sent}`
+      ? `no group in the claim "${claim}" has a role: ask to join a group that is listed in sign_in. The issuer sent ${groupList}`
       : `the issuer sent no claim "${claim}": either you are in no group, or "scopes" or "groups_claim" in sign_in is wrong`,
   );
 }
@@ -215,30 +224,30 @@ function shorten(text: string): string {
 }
 
 /** Leaves the signature out of the hash, because anyone can derive a second valid ECDSA signature from the first. */
-function tokenIdOf(proof: string): string {
+function deriveTokenId(proof: string): string {
   return hash('sha256', proof.slice(0, proof.lastIndexOf('.'))).slice(0, 32);
 }
 
-function mentionsName(claims: JWTPayload, nameClaim: string): boolean {
+function hasNameClaims(claims: JWTPayload, nameClaim: string): boolean {
   return claims[nameClaim] !== undefined && (nameClaim !== 'email' || claims.email_verified !== undefined);
 }
 
-function nameOf(claims: JWTPayload, nameClaim: string): string {
+function requirePersonName(claims: JWTPayload, nameClaim: string): string {
   if (claims[nameClaim] === undefined)
     throw new ColonnadeError(
       'unauthorized',
       `the issuer sent no claim "${nameClaim}": check "scopes" and "name_claim" in sign_in`,
     );
-  const name = userNameIn(claims, nameClaim, OF_PERSON);
+  const name = userNameIn(claims, nameClaim, PERSON_WORDING);
   // Some issuers, such as Cognito, send the flag as a string.
   if (nameClaim === 'email' && String(claims.email_verified) !== 'true')
     throw refuseToken(
-      OF_PERSON,
+      PERSON_WORDING,
       'the issuer has not verified the email address. Verify your address with the issuer, or ask an admin to change "name_claim" in sign_in',
     );
   if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
     throw refuseToken(
-      OF_PERSON,
+      PERSON_WORDING,
       `its claim "${nameClaim}" contains a name that is reserved for tokens and jobs`,
     );
   return name;
@@ -249,8 +258,8 @@ async function checkJob(
   keys: IssuerKeys,
   token: string,
   nowMs: number,
-  seen: SeenClaims,
-  words = OF_JOB,
+  loggedClaims: SeenClaims,
+  wording = JOB_WORDING,
 ): Promise<SignedIn> {
   const { issuer, audience } = rule;
   const options = {
@@ -260,24 +269,27 @@ async function checkJob(
     currentDate: new Date(nowMs),
     ...ageLimitOf(issuer),
   };
-  const claims = await verifyIssuerToken(token, keys, options, words);
-  seen.subject = shorten(String(claims.sub));
-  for (const [name, wanted] of Object.entries(rule.claims)) {
+  const claims = await verifyIssuerToken(token, keys, options, wording);
+  loggedClaims.subject = shorten(String(claims.sub));
+  for (const [name, expected] of Object.entries(rule.claims)) {
     const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);
-    if (isScalar && String(claims[name]) === wanted) continue;
-    const sent = shorten(JSON.stringify(claims[name]) ?? 'missing');
-    throw refuseToken(words, `its claim "${name}" is ${sent}, which does not match the rule "${rule.name}"`);
+    if (isScalar && String(claims[name]) === expected) continue;
+    const actual = shorten(JSON.stringify(claims[name]) ?? 'missing');
+    throw refuseToken(
+      wording,
+      `its claim "${name}" is ${actual}, which does not match the rule "${rule.name}"`,
+    );
   }
   return {
     ...rolesOfLines(rule.roles),
     sub: `${CI_PREFIX}${rule.name}`,
-    identity: { kind: 'ci', issuer, subject: subjectOf(claims, words) },
+    identity: { kind: 'ci', issuer, subject: requireSubject(claims, wording) },
     tokenId: undefined,
     expiresAtMs: nowMs + rule.life_s * 1000,
   };
 }
 
-function subjectOf({ sub }: JWTPayload, words: TokenWording): string {
+function requireSubject({ sub }: JWTPayload, wording: TokenWording): string {
   if (typeof sub === 'string' && sub !== '' && sub.isWellFormed()) return sub;
-  throw refuseToken(words, 'wrong or missing "sub"');
+  throw refuseToken(wording, 'wrong or missing "sub"');
 }

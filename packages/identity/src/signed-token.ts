@@ -4,8 +4,8 @@ import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import type { VerifyKey } from './key-set.ts';
 
 /** Canonical base64url for at least one byte: no padding, no whitespace and no stray bits after the last byte. */
-const PART = '(?=[\\w-])(?:[\\w-]{4})*(?:[\\w-][AQgw]|[\\w-]{2}[AEIMQUYcgkosw048])?';
-const COMPACT = new RegExp(`^${PART}\\.${PART}\\.${PART}$`, 'u');
+const SEGMENT_PATTERN = '(?=[\\w-])(?:[\\w-]{4})*(?:[\\w-][AQgw]|[\\w-]{2}[AEIMQUYcgkosw048])?';
+const COMPACT_TOKEN = new RegExp(`^${SEGMENT_PATTERN}\\.${SEGMENT_PATTERN}\\.${SEGMENT_PATTERN}$`, 'u');
 
 /**
  * Whether a string is a signed token in canonical form (RFC 7515, 7.1). The JWT library also accepts signatures with
@@ -13,22 +13,22 @@ const COMPACT = new RegExp(`^${PART}\\.${PART}\\.${PART}$`, 'u');
  * the string would miss some.
  */
 export function isCompactToken(text: string): boolean {
-  return COMPACT.test(text);
+  return COMPACT_TOKEN.test(text);
 }
 
 /**
  * Explains why a JWT was rejected, without quoting any of it.
  * @param subject what to call the token, such as `the grant`
- * @param not the wording for a malformed or badly signed token, such as `is not a grant`
+ * @param invalidReason the wording for a malformed or badly signed token, such as `is not a grant`
  */
-export function explainRefusal(thrown: unknown, subject: string, not: string): ColonnadeError {
-  const refuse = (why: string) => new ColonnadeError('unauthorized', `${subject} ${why}`);
-  if (thrown instanceof ColonnadeError) return thrown;
-  if (thrown instanceof errors.JWTExpired) return refuse('has expired');
-  if (thrown instanceof errors.JWTClaimValidationFailed)
-    return refuse(`has a wrong or missing "${thrown.claim}"`);
-  if (thrown instanceof errors.JOSEError) return refuse(not);
-  return new ColonnadeError('internal', `${subject} could not be checked`, { cause: thrown });
+export function explainRefusal(error: unknown, subject: string, invalidReason: string): ColonnadeError {
+  const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
+  if (error instanceof ColonnadeError) return error;
+  if (error instanceof errors.JWTExpired) return refuse('has expired');
+  if (error instanceof errors.JWTClaimValidationFailed)
+    return refuse(`has a wrong or missing "${error.claim}"`);
+  if (error instanceof errors.JOSEError) return refuse(invalidReason);
+  return new ColonnadeError('internal', `${subject} could not be checked`, { cause: error });
 }
 
 type TokenRules<K extends VerifyKey, T> = {
@@ -49,7 +49,7 @@ type TokenRules<K extends VerifyKey, T> = {
 export type Checked<K extends VerifyKey, T> = { content: T; key: K };
 
 /** The maximum number of tokens whose signature check is cached. */
-const REMEMBERED = 1000;
+const MAX_CACHED_TOKENS = 1000;
 
 /**
  * Creates a verifier for one kind of signed token. Each key works only with its own algorithm, which defeats both
@@ -61,20 +61,20 @@ export function createTokenCheck<K extends VerifyKey, T extends { kid: string; e
   rules: TokenRules<K, T>,
 ): (token: string) => Promise<Checked<K, T>> {
   // Keyed by digest, so that a memory dump doesn't yield a list of tokens.
-  const checked = new Map<string, Checked<K, T>>();
+  const cache = new Map<string, Checked<K, T>>();
   return async (token) => {
     const digest = hash('sha256', token, 'base64');
-    const known = checked.get(digest);
-    if (known !== undefined && rules.nowMs() < known.content.expiresAtMs) {
-      const key = await rules.find(known.content.kid);
+    const cached = cache.get(digest);
+    if (cached !== undefined && rules.nowMs() < cached.content.expiresAtMs) {
+      const key = await rules.find(cached.content.kid);
       // There is no need to check `nbf` again, because time only moves forward.
-      if (key?.publicKey === known.key.publicKey) return { content: known.content, key };
+      if (key?.publicKey === cached.key.publicKey) return { content: cached.content, key };
     }
-    checked.delete(digest);
-    const fresh = await checkSignature(rules, token);
-    if (checked.size >= REMEMBERED) checked.delete(checked.keys().next().value as string);
-    checked.set(digest, fresh);
-    return fresh;
+    cache.delete(digest);
+    const verified = await checkSignature(rules, token);
+    if (cache.size >= MAX_CACHED_TOKENS) cache.delete(cache.keys().next().value as string);
+    cache.set(digest, verified);
+    return verified;
   };
 }
 
@@ -82,25 +82,25 @@ async function checkSignature<K extends VerifyKey, T>(
   { subject, not, find, options, read, nowMs }: TokenRules<K, T>,
   token: string,
 ): Promise<Checked<K, T>> {
-  const refuse = (why: string) => new ColonnadeError('unauthorized', `${subject} ${why}`);
+  const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
   if (!isCompactToken(token)) throw refuse(not);
-  let used: { kid: string; key: K } | undefined;
-  const keyFor = async ({ kid, alg }: { kid?: string; alg?: string }) => {
+  let usedKey: { kid: string; key: K } | undefined;
+  const resolveKey = async ({ kid, alg }: { kid?: string; alg?: string }) => {
     const key = kid === undefined ? undefined : await find(kid);
     if (key === undefined) throw refuse('is signed with an unknown key');
     if (key.alg !== alg) throw refuse('is signed with an algorithm that does not match its key');
-    used = { kid: kid as string, key };
+    usedKey = { kid: kid as string, key };
     return key.publicKey;
   };
   try {
-    const { payload } = await jwtVerify(token, keyFor, {
+    const { payload } = await jwtVerify(token, resolveKey, {
       ...(await options()),
       currentDate: new Date(nowMs()),
     });
-    if (used === undefined) throw new ColonnadeError('internal', 'a token was verified without a key');
-    const { kid, key }: { kid: string; key: K } = used;
+    if (usedKey === undefined) throw new ColonnadeError('internal', 'a token was verified without a key');
+    const { kid, key }: { kid: string; key: K } = usedKey;
     return { content: read(payload, kid), key };
-  } catch (thrown) {
-    throw explainRefusal(thrown, subject, not);
+  } catch (error) {
+    throw explainRefusal(error, subject, not);
   }
 }

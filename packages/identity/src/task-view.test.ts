@@ -8,7 +8,7 @@ import { createTaskView, type TaskView, type TaskViewOptions } from './task-view
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 
 /** A fake bucket that, like NATS, keeps one entry per subject. */
-function newBucket() {
+function createFakeBucket() {
   const entries = new Map<string, Entry>();
   const bucket = { seq: 0, reads: 0, isAway: false };
   const put = (subject: string, payload: Uint8Array) => {
@@ -32,102 +32,108 @@ function newBucket() {
   };
 }
 
-function open(bucket: ReturnType<typeof newBucket>, more: Partial<TaskViewOptions> = {}) {
-  const view = createTaskView({ read: bucket.read, staleMs: 5000, ...more });
+function openView(bucket: ReturnType<typeof createFakeBucket>, overrides: Partial<TaskViewOptions> = {}) {
+  const view = createTaskView({ read: bucket.read, staleMs: 5000, ...overrides });
   return { ...view, ...startJob({ everyMs: 5, run: view.refresh }) };
 }
-const codeOf = (work: Promise<unknown>) =>
+const getResultCode = (work: Promise<unknown>) =>
   work.then(
     () => 'ok',
-    (thrown) => (thrown as { code: string }).code,
+    (error) => (error as { code: string }).code,
   );
-const waitOk = (view: TaskView, task: string) =>
-  waitFor('the view', async () => (await codeOf(view.requireLive(task))) === 'ok');
+const waitUntilLive = (view: TaskView, task: string) =>
+  waitFor('the view', async () => (await getResultCode(view.requireLive(task))) === 'ok');
 
 /** Sends heartbeats the way pillar-api does. */
-function beating(bucket: ReturnType<typeof newBucket>): Disposable {
+function startHeartbeats(bucket: ReturnType<typeof createFakeBucket>): Disposable {
   const timer = setInterval(bucket.beat, 10);
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
 test('accepts a live task and rejects one that is ended, unknown or expired', async () => {
-  const bucket = newBucket();
-  using _beats = beating(bucket);
+  const bucket = createFakeBucket();
+  using _heartbeats = startHeartbeats(bucket);
   bucket.say('a/ü:b', true);
   bucket.say('late', true, Date.now() - 1);
   bucket.say('soon', true, Date.now() + 60_000);
-  await using view = open(bucket);
-  await waitOk(view, 'a/ü:b');
-  assert.equal(await codeOf(view.requireLive('soon')), 'ok');
+  await using view = openView(bucket);
+  await waitUntilLive(view, 'a/ü:b');
+  assert.equal(await getResultCode(view.requireLive('soon')), 'ok');
   for (const task of ['late', 'never', '', 'beat'])
-    assert.equal(await codeOf(view.requireLive(task)), 'unauthorized');
+    assert.equal(await getResultCode(view.requireLive(task)), 'unauthorized');
   bucket.say('a/ü:b', false);
-  await waitFor('its end', async () => (await codeOf(view.requireLive('a/ü:b'))) === 'unauthorized');
+  await waitFor('its end', async () => (await getResultCode(view.requireLive('a/ü:b'))) === 'unauthorized');
 });
 
 test('looks up a newly created task immediately', async () => {
-  const bucket = newBucket();
-  using _beats = beating(bucket);
+  const bucket = createFakeBucket();
+  using _heartbeats = startHeartbeats(bucket);
   bucket.say('old', true);
   const view = createTaskView({ read: bucket.read, staleMs: 5000 });
-  await waitOk(view, 'old');
+  await waitUntilLive(view, 'old');
   bucket.say('new', true);
-  assert.equal(await codeOf(view.requireLive('new')), 'ok');
+  assert.equal(await getResultCode(view.requireLive('new')), 'ok');
 });
 
 test('reads again to find a task that was created during a read', async () => {
-  const bucket = newBucket();
-  using _beats = beating(bucket);
+  const bucket = createFakeBucket();
+  using _heartbeats = startHeartbeats(bucket);
   bucket.say('old', true);
   const view = createTaskView({ read: bucket.read, staleMs: 5000 });
-  await waitOk(view, 'old');
-  const underWay = view.refresh();
+  await waitUntilLive(view, 'old');
+  const pendingRefresh = view.refresh();
   bucket.say('new', true);
-  assert.equal(await codeOf(view.requireLive('new')), 'ok');
-  await underWay;
+  assert.equal(await getResultCode(view.requireLive('new')), 'ok');
+  await pendingRefresh;
 });
 
 test('accepts nothing until a second heartbeat, because the first may be as old as the bucket', async () => {
-  const bucket = newBucket();
+  const bucket = createFakeBucket();
   bucket.say('a', true);
   bucket.beat();
-  await using view = open(bucket);
+  await using view = openView(bucket);
   await waitFor('some reads', () => bucket.bucket.reads > 5);
-  assert.equal(await codeOf(view.requireLive('a')), 'unavailable');
+  assert.equal(await getResultCode(view.requireLive('a')), 'unavailable');
   bucket.beat();
-  await waitOk(view, 'a');
+  await waitUntilLive(view, 'a');
 });
 
 test('accepts nothing when heartbeats or replies stop, and recovers by itself', async () => {
-  const bucket = newBucket();
+  const bucket = createFakeBucket();
   bucket.say('a', true);
-  await using view = open(bucket, { staleMs: 40 });
+  await using view = openView(bucket, { staleMs: 40 });
   {
-    using _beats = beating(bucket);
-    await waitOk(view, 'a');
+    using _heartbeats = startHeartbeats(bucket);
+    await waitUntilLive(view, 'a');
   }
-  await waitFor('silence to count', async () => (await codeOf(view.requireLive('a'))) === 'unavailable');
+  await waitFor(
+    'silence to count',
+    async () => (await getResultCode(view.requireLive('a'))) === 'unavailable',
+  );
   {
-    using _beats = beating(bucket);
-    await waitOk(view, 'a');
+    using _heartbeats = startHeartbeats(bucket);
+    await waitUntilLive(view, 'a');
     bucket.bucket.isAway = true;
-    await waitFor('the outage to count', async () => (await codeOf(view.requireLive('a'))) === 'unavailable');
+    await waitFor(
+      'the outage to count',
+      async () => (await getResultCode(view.requireLive('a'))) === 'unavailable',
+    );
     bucket.bucket.isAway = false;
-    await waitOk(view, 'a');
+    await waitUntilLive(view, 'a');
   }
 });
 
 test('starts over when the bucket is recreated, and forgets the tasks of the old one', async () => {
-  const bucket = newBucket();
-  for (let at = 0; at < 50; at += 1) bucket.say(`t${at}`, true);
-  await using view = open(bucket, { staleMs: 60 });
-  using _beats = beating(bucket);
-  await waitOk(view, 't1');
+  const bucket = createFakeBucket();
+  for (let i = 0; i < 50; i += 1) bucket.say(`t${i}`, true);
+  await using view = openView(bucket, { staleMs: 60 });
+  using _heartbeats = startHeartbeats(bucket);
+  await waitUntilLive(view, 't1');
   bucket.clear();
   bucket.say('t2', true);
   await waitFor(
     'the old one to be forgotten',
-    async () => (await codeOf(view.requireLive('t1'))) === 'unauthorized',
+    async () => (await getResultCode(view.requireLive('t1'))) === 'unauthorized',
   );
-  await waitOk(view, 't2');
+  await waitUntilLive(view, 't2');
 });

@@ -40,32 +40,32 @@ export type TaskViewOptions = {
  */
 export function createTaskView(options: TaskViewOptions): TaskView {
   const { read, nowMs = Date.now, staleMs = TASK_STATES_STALE_MS, onFault = () => {} } = options;
-  let live = new Map<string, number | null>();
+  let liveTasks = new Map<string, number | null>();
   let seq = 0;
-  let beatAtMs = Number.NEGATIVE_INFINITY;
-  let beatSeq: number | undefined;
+  let heartbeatAtMs = Number.NEGATIVE_INFINITY;
+  let heartbeatSeq: number | undefined;
 
-  const isStale = () => performance.now() - beatAtMs > staleMs;
-  const readNews = async (): Promise<void> => {
+  const isStale = () => performance.now() - heartbeatAtMs > staleMs;
+  const readNewEntries = async (): Promise<void> => {
     // A recreated bucket restarts its sequence at 1, so it would appear to have no new entries. Read from the
     // beginning.
-    if (isStale()) [seq, live] = [0, new Map()];
-    const askedAtMs = performance.now();
+    if (isStale()) [seq, liveTasks] = [0, new Map()];
+    const requestedAtMs = performance.now();
     for (const entry of await read(seq)) {
       seq = entry.seq;
-      if (entry.subject === TASK_BEAT_SUBJECT) noteBeat(entry.seq, askedAtMs);
-      else apply(live, entry);
+      if (entry.subject === TASK_BEAT_SUBJECT) recordHeartbeat(entry.seq, requestedAtMs);
+      else applyEntry(liveTasks, entry);
     }
   };
   // The first heartbeat may be as old as the bucket. Only a second one proves that a writer is alive.
-  const noteBeat = (beat: number, atMs: number): void => {
-    if (beatSeq !== undefined && beat !== beatSeq) beatAtMs = atMs;
-    beatSeq = beat;
+  const recordHeartbeat = (entrySeq: number, atMs: number): void => {
+    if (heartbeatSeq !== undefined && entrySeq !== heartbeatSeq) heartbeatAtMs = atMs;
+    heartbeatSeq = entrySeq;
   };
   let isReading = false;
   const refresh = shareRun(async () => {
     isReading = true;
-    await readNews().finally(() => {
+    await readNewEntries().finally(() => {
       isReading = false;
     });
   });
@@ -75,25 +75,25 @@ export function createTaskView(options: TaskViewOptions): TaskView {
     async requireLive(task) {
       // The bucket may hold a new task that this view hasn't read yet.
       const wasReading = isReading;
-      if (isStale() || !live.has(task)) await refresh().catch(onFault);
+      if (isStale() || !liveTasks.has(task)) await refresh().catch(onFault);
       // The read that was under way may have begun before the task was written.
-      if (wasReading && !isStale() && !live.has(task)) await refresh().catch(onFault);
+      if (wasReading && !isStale() && !liveTasks.has(task)) await refresh().catch(onFault);
       if (isStale())
         throw new ColonnadeError(
           'unavailable',
           'the identity cannot be checked, because the list of active tasks is out of date: try again later',
         );
-      const expiresAtMs = live.get(task);
+      const expiresAtMs = liveTasks.get(task);
       if (expiresAtMs === undefined || (expiresAtMs !== null && expiresAtMs <= nowMs()))
         throw new ColonnadeError('unauthorized', 'the identity is refused: its task is unknown or has ended');
     },
   };
 }
 
-function apply(live: Map<string, number | null>, { subject, payload }: Entry): void {
+function applyEntry(liveTasks: Map<string, number | null>, { subject, payload }: Entry): void {
   const task = taskOfSubject(subject);
   if (task === undefined) return;
   const entry = decode(zTaskEntry, payload);
-  if (entry.live) live.set(task, entry.expires_at_ms);
-  else live.delete(task);
+  if (entry.live) liveTasks.set(task, entry.expires_at_ms);
+  else liveTasks.delete(task);
 }

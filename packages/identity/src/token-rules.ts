@@ -26,9 +26,9 @@ export function readerRights({ roles, scopedRoles }: HeldRoles): (typeof READER_
  * estate.
  */
 export function revealScopes({ roles, scopedRoles }: HeldRoles): { reveal_scopes?: Scope[] } {
-  const reveals = (role: Role) => permissionsOf([role]).has('secret:reveal');
-  if (roles.some(reveals)) return {};
-  const scopes = scopedRoles.filter(({ role }) => reveals(role)).map(({ role: _, ...scope }) => scope);
+  const canReveal = (role: Role) => permissionsOf([role]).has('secret:reveal');
+  if (roles.some(canReveal)) return {};
+  const scopes = scopedRoles.filter(({ role }) => canReveal(role)).map(({ role: _, ...scope }) => scope);
   return scopes.length === 0 ? {} : { reveal_scopes: scopes };
 }
 
@@ -39,20 +39,20 @@ export function longestTokenLifeS(settings: SignInSettings | undefined): number 
 
 /**
  * Validates the name and lifetime of a new API token.
- * @param lifeS undefined if the token never expires
+ * @param lifetimeS undefined if the token never expires
  * @throws ColonnadeError `unprocessable`
  */
 export function checkNewToken(
   settings: SignInSettings | undefined,
   sub: string,
-  lifeS: number | undefined,
+  lifetimeS: number | undefined,
 ): void {
   if (settings?.people !== undefined && !(sub.startsWith(API_TOKEN_PREFIX) && sub !== API_TOKEN_PREFIX)) {
-    const why = `sign-in for people is enabled, so name an API token ${API_TOKEN_PREFIX}NAME`;
-    throw new ColonnadeError('unprocessable', `sub: ${why}`, { field: 'sub' });
+    const reason = `sign-in for people is enabled, so name an API token ${API_TOKEN_PREFIX}NAME`;
+    throw new ColonnadeError('unprocessable', `sub: ${reason}`, { field: 'sub' });
   }
-  const longestS = longestTokenLifeS(settings);
-  if (longestS === undefined || (lifeS !== undefined && lifeS <= longestS)) return;
-  const why = `max_token_days is ${settings?.max_token_days}, so choose a shorter lifetime or omit it`;
-  throw new ColonnadeError('unprocessable', `expires_in_s: ${why}`, { field: 'expires_in_s' });
+  const maxLifetimeS = longestTokenLifeS(settings);
+  if (maxLifetimeS === undefined || (lifetimeS !== undefined && lifetimeS <= maxLifetimeS)) return;
+  const reason = `max_token_days is ${settings?.max_token_days}, so choose a shorter lifetime or omit it`;
+  throw new ColonnadeError('unprocessable', `expires_in_s: ${reason}`, { field: 'expires_in_s' });
 }

@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import { fetchUserInfo } from './user-info.ts';
 
 test('sends the access token only to the endpoint, and never quotes it in an error', async () => {
-  const asked: string[] = [];
+  const requests: string[] = [];
   await using server = createServer(({ url, headers }, response) => {
-    asked.push(`${url} ${headers.authorization}`);
+    requests.push(`${url} ${headers.authorization}`);
     response.writeHead(302, { location: '/elsewhere' }).end();
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -18,7 +18,7 @@ test('sends the access token only to the endpoint, and never quotes it in an err
       fetchUserInfo(url, token, 'ann', 'groups'),
       ({ message }: Error) => !/s3cret/u.test(message),
     );
-  assert.deepEqual(asked, ['/userinfo Bearer s3cret']);
+  assert.deepEqual(requests, ['/userinfo Bearer s3cret']);
 });
 
 test("a refusal names the missing claim and quotes the issuer's explanation, without the token", async () => {

@@ -41,17 +41,17 @@ const CLAIMS = {
 const HEADER = { alg: 'EdDSA', kid: 'e1', typ: WORKLOAD_TOKEN_TYP };
 
 const sign = (claims: object = {}, header: object = {}, key?: KeyObject): Promise<string> => {
-  const head = { ...HEADER, ...header };
-  const own = KEYS[head.kid as keyof typeof KEYS]?.privateKey ?? ed25519.privateKey;
-  return new SignJWT({ ...CLAIMS, ...claims }).setProtectedHeader(head).sign(key ?? own);
+  const fullHeader = { ...HEADER, ...header };
+  const defaultKey = KEYS[fullHeader.kid as keyof typeof KEYS]?.privateKey ?? ed25519.privateKey;
+  return new SignJWT({ ...CLAIMS, ...claims }).setProtectedHeader(fullHeader).sign(key ?? defaultKey);
 };
 const text = (value: unknown) => Buffer.from(JSON.stringify(value)).toString('base64url');
-const refuses = (token: string, why: string) =>
-  assert.rejects(verify(token), (thrown: unknown) => {
-    assert.ok(thrown instanceof ColonnadeError, `${why}: ${thrown}`);
-    assert.equal(thrown.code, 'unauthorized', `${why}: ${thrown.message}`);
+const assertRefused = (token: string, label: string) =>
+  assert.rejects(verify(token), (error: unknown) => {
+    assert.ok(error instanceof ColonnadeError, `${label}: ${error}`);
+    assert.equal(error.code, 'unauthorized', `${label}: ${error.message}`);
     // The error must not echo any part of the token.
-    for (const part of token.split('.')) assert.ok(part.length < 8 || !thrown.message.includes(part), why);
+    for (const part of token.split('.')) assert.ok(part.length < 8 || !error.message.includes(part), label);
     return true;
   });
 
@@ -66,38 +66,39 @@ test('identifies the workload from a token signed with either algorithm', async 
 
 test('accepts only the algorithm of the key, and never a shared secret', async () => {
   const payload = text(CLAIMS);
-  await refuses(`${text({ ...HEADER, alg: 'none' })}.${payload}.`, 'none');
+  await assertRefused(`${text({ ...HEADER, alg: 'none' })}.${payload}.`, 'none');
   for (const alg of ['HS256', 'HS512']) {
-    const head = text({ ...HEADER, alg });
+    const header = text({ ...HEADER, alg });
     const spki = ed25519.publicKey.export({ format: 'pem', type: 'spki' });
     for (const secret of [spki, JSON.stringify(ed25519.publicKey.export({ format: 'jwk' })), '']) {
-      const mac = createHmac(alg === 'HS256' ? 'sha256' : 'sha512', secret).update(`${head}.${payload}`);
-      await refuses(`${head}.${payload}.${mac.digest('base64url')}`, alg);
+      const mac = createHmac(alg === 'HS256' ? 'sha256' : 'sha512', secret).update(`${header}.${payload}`);
+      await assertRefused(`${header}.${payload}.${mac.digest('base64url')}`, alg);
     }
   }
-  await refuses(await sign({}, { alg: 'ES256' }, p256.privateKey), 'the key is for EdDSA');
-  await refuses(await sign({}, { kid: 'p1' }, ed25519.privateKey), 'the key is for ES256');
-  await refuses(await sign({}, { kid: 'e2' }), 'unknown key');
-  await refuses(await sign({}, { kid: undefined }), 'no kid');
-  await refuses(
+  await assertRefused(await sign({}, { alg: 'ES256' }, p256.privateKey), 'the key is for EdDSA');
+  await assertRefused(await sign({}, { kid: 'p1' }, ed25519.privateKey), 'the key is for ES256');
+  await assertRefused(await sign({}, { kid: 'e2' }), 'unknown key');
+  await assertRefused(await sign({}, { kid: undefined }), 'no kid');
+  await assertRefused(
     await sign({}, { jwk: ed25519.publicKey.export({ format: 'jwk' }), kid: undefined }),
     'own key',
   );
-  await refuses(await sign({}, {}, generateKeyPairSync('ed25519').privateKey), 'another key');
+  await assertRefused(await sign({}, {}, generateKeyPairSync('ed25519').privateKey), 'another key');
 });
 
 test('requires every claim to be present, correct and current', async () => {
-  for (const claim of Object.keys(CLAIMS)) await refuses(await sign({ [claim]: undefined }), `no ${claim}`);
+  for (const claim of Object.keys(CLAIMS))
+    await assertRefused(await sign({ [claim]: undefined }), `no ${claim}`);
   for (const aud of ['kubernetes', '', ['kubernetes'], [], 7])
-    await refuses(await sign({ aud }), `aud ${aud}`);
-  await refuses(await sign({ iss: `${ISSUER}/` }), 'iss');
-  await refuses(await sign({}, { typ: 'colonnade-master+jwt' }), 'typ');
-  await refuses(await sign({}, { typ: undefined }), 'no typ');
-  await refuses(await sign({ sub: 'task:t2' }), 'the subject of another');
-  await refuses(await sign({ colonnade: { ...WORKLOAD, task: 't2' } }), 'the workload of another');
-  await refuses(await sign({ exp: NOW_S - WORKLOAD_SKEW_S - 1 }), 'expired');
-  await refuses(await sign({ nbf: NOW_S + WORKLOAD_SKEW_S + 1 }), 'not yet');
-  await refuses(await sign({ iat: NOW_S, exp: NOW_S + WORKLOAD_LIFETIME_S + 1 }), 'too long');
+    await assertRefused(await sign({ aud }), `aud ${aud}`);
+  await assertRefused(await sign({ iss: `${ISSUER}/` }), 'iss');
+  await assertRefused(await sign({}, { typ: 'colonnade-master+jwt' }), 'typ');
+  await assertRefused(await sign({}, { typ: undefined }), 'no typ');
+  await assertRefused(await sign({ sub: 'task:t2' }), 'the subject of another');
+  await assertRefused(await sign({ colonnade: { ...WORKLOAD, task: 't2' } }), 'the workload of another');
+  await assertRefused(await sign({ exp: NOW_S - WORKLOAD_SKEW_S - 1 }), 'expired');
+  await assertRefused(await sign({ nbf: NOW_S + WORKLOAD_SKEW_S + 1 }), 'not yet');
+  await assertRefused(await sign({ iat: NOW_S, exp: NOW_S + WORKLOAD_LIFETIME_S + 1 }), 'too long');
   await verify(await sign({ exp: NOW_S - WORKLOAD_SKEW_S + 1 }));
   await verify(await sign({ nbf: NOW_S + WORKLOAD_SKEW_S }));
   await verify(await sign({ aud: ['kubernetes', WORKLOAD_AUDIENCE] }));
@@ -105,16 +106,23 @@ test('requires every claim to be present, correct and current', async () => {
 
 test('rejects a token that is truncated, duplicated or padded anywhere', async () => {
   const token = await sign();
-  for (let at = 0; at < token.length; at += 1) await refuses(token.slice(0, at), `cut at ${at}`);
-  const parts = token.split('.');
-  const doubled = [token + token, `${token}.${token}`, `${token}.`, `.${token}`, `${token}.${parts[2]}`];
-  for (const one of [...doubled, parts.toReversed().join('.'), `${token} `, `${token}\n`, `${token}=`])
-    await refuses(one, 'doubled');
-  await refuses('x'.repeat(100_000), 'long');
+  for (let length = 0; length < token.length; length += 1)
+    await assertRefused(token.slice(0, length), `cut at ${length}`);
+  const segments = token.split('.');
+  const doubled = [token + token, `${token}.${token}`, `${token}.`, `.${token}`, `${token}.${segments[2]}`];
+  for (const malformedToken of [
+    ...doubled,
+    segments.toReversed().join('.'),
+    `${token} `,
+    `${token}\n`,
+    `${token}=`,
+  ])
+    await assertRefused(malformedToken, 'doubled');
+  await assertRefused('x'.repeat(100_000), 'long');
 });
 
 /** Arbitrary JSON, plus values that tend to break parsers. */
-const anything = fc.oneof(
+const arbitraryValue = fc.oneof(
   fc.jsonValue(),
   fc.constantFrom('', '0', -1, 1e308, '\u0000', '__proto__', 'task:t1', 'colonnade', null, [], {}, NOW_S),
 );
@@ -122,15 +130,15 @@ const anything = fc.oneof(
 test('rejects arbitrary claim values unless the token is still valid', async () => {
   const field = fc.constantFrom(...Object.keys(CLAIMS), 'sid');
   await fc.assert(
-    fc.asyncProperty(field, anything, async (name, value) => {
-      const same = JSON.stringify((CLAIMS as Record<string, unknown>)[name]) === JSON.stringify(value);
+    fc.asyncProperty(field, arbitraryValue, async (name, value) => {
+      const isUnchanged = JSON.stringify((CLAIMS as Record<string, unknown>)[name]) === JSON.stringify(value);
       const token = await sign({ [name]: value });
-      const identity = await verify(token).catch((thrown: unknown) => thrown as ColonnadeError);
+      const identity = await verify(token).catch((error: unknown) => error as ColonnadeError);
       if (identity instanceof Error)
         return assert.equal(identity.code, 'unauthorized', String(identity.cause));
       // These claims can vary without changing the identity: times within their bounds, IDs and extra audiences.
       assert.ok(
-        same || ['iat', 'nbf', 'exp', 'jti', 'sid', 'aud'].includes(name),
+        isUnchanged || ['iat', 'nbf', 'exp', 'jti', 'sid', 'aud'].includes(name),
         `${name}: ${JSON.stringify(value)}`,
       );
       assert.deepEqual(identity.workload, WORKLOAD);
@@ -142,10 +150,10 @@ test('rejects arbitrary claim values unless the token is still valid', async () 
 test('never resolves to another workload, whatever its fields contain', async () => {
   const field = fc.constantFrom('kind', 'task', 'template', 'owner', 'master', 'extra');
   await fc.assert(
-    fc.asyncProperty(field, anything, async (name, value) => {
+    fc.asyncProperty(field, arbitraryValue, async (name, value) => {
       const colonnade = { ...WORKLOAD, [name]: value };
       const identity = await verify(await sign({ colonnade })).catch(
-        (thrown: unknown) => thrown as ColonnadeError,
+        (error: unknown) => error as ColonnadeError,
       );
       if (identity instanceof Error)
         return assert.equal(identity.code, 'unauthorized', String(identity.cause));
@@ -158,13 +166,13 @@ test('never resolves to another workload, whatever its fields contain', async ()
 
 test('rejects any change to the header', async () => {
   const field = fc.constantFrom('alg', 'kid', 'typ', 'crit', 'b64', 'jwk', 'jku', 'x5c', 'zip');
-  const real = await sign();
-  const [, payload, signature] = real.split('.');
+  const validToken = await sign();
+  const [, payload, signature] = validToken.split('.');
   await fc.assert(
-    fc.asyncProperty(field, anything, async (name, value) => {
-      const head = { ...HEADER, [name]: value };
-      if (JSON.stringify(head) === JSON.stringify(HEADER)) return;
-      await refuses(`${text(head)}.${payload}.${signature}`, name);
+    fc.asyncProperty(field, arbitraryValue, async (name, value) => {
+      const header = { ...HEADER, [name]: value };
+      if (JSON.stringify(header) === JSON.stringify(HEADER)) return;
+      await assertRefused(`${text(header)}.${payload}.${signature}`, name);
     }),
     { numRuns: 300 },
   );
@@ -177,14 +185,16 @@ test('rejects arbitrary strings without any other kind of error', async () => {
     fc.constantFrom('e30', '', text(HEADER)),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(part, { maxLength: 5 }), async (parts) => refuses(parts.join('.'), 'text')),
+    fc.asyncProperty(fc.array(part, { maxLength: 5 }), async (segments) =>
+      assertRefused(segments.join('.'), 'text'),
+    ),
     { numRuns: 300 },
   );
 });
 
 test('stops accepting a cached token once it expires or its key is removed', async () => {
   const state = { nowMs: NOW_S * 1000, kids: ['e1'] as string[] };
-  const own = createWorkloadVerifier({
+  const cachingVerify = createWorkloadVerifier({
     keys: {
       issuer: async () => ISSUER,
       find: async (kid) => (state.kids.includes(kid ?? '') ? KEYS[kid as keyof typeof KEYS] : undefined),
@@ -193,11 +203,11 @@ test('stops accepting a cached token once it expires or its key is removed', asy
     nowMs: () => state.nowMs,
   });
   const token = await sign();
-  for (let at = 0; at < 3; at += 1) assert.equal((await own(token)).sub, 'task:t1');
+  for (let i = 0; i < 3; i += 1) assert.equal((await cachingVerify(token)).sub, 'task:t1');
   state.kids = [];
-  await assert.rejects(own(token), { code: 'unauthorized' });
+  await assert.rejects(cachingVerify(token), { code: 'unauthorized' });
   state.kids = ['e1'];
-  assert.equal((await own(token)).sub, 'task:t1');
+  assert.equal((await cachingVerify(token)).sub, 'task:t1');
   state.nowMs = (CLAIMS.exp + WORKLOAD_SKEW_S + 1) * 1000;
-  await assert.rejects(own(token), { code: 'unauthorized' });
+  await assert.rejects(cachingVerify(token), { code: 'unauthorized' });
 });

@@ -58,7 +58,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
     subject: 'the identity',
     not: 'is not a token of a workload',
     nowMs,
-    read: identityOf,
+    read: parseIdentity,
     find: (kid) => keys.find(kid),
     options: async () => ({
       algorithms: ['EdDSA', 'ES256'],
@@ -70,7 +70,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
     }),
   });
   return async (token) => {
-    if (token.length > LIMITS.workloadTokenChars) throw refuse('is too long');
+    if (token.length > LIMITS.workloadTokenChars) throw createIdentityError('is too long');
     return check(token);
   };
 }
@@ -92,13 +92,13 @@ export type MasterCredential = {
  * @param parts.findKey looks up the public keys for admin-created tokens
  * @returns a function that throws ColonnadeError `unauthorized`, or whatever `findKey` and `verifyWorkload` throw
  */
-export function createMasterVerifier(parts: {
+export function createMasterVerifier(deps: {
   findKey: (kid: string | undefined) => Promise<VerifyKey | undefined>;
   verifyWorkload: (token: string) => Promise<Pick<WorkloadIdentity, 'workload' | 'sid'>>;
   nowMs?: () => number;
 }): (token: string) => Promise<MasterCredential> {
-  const { findKey, verifyWorkload, nowMs = Date.now } = parts;
-  const checkMade = createTokenCheck({
+  const { findKey, verifyWorkload, nowMs = Date.now } = deps;
+  const checkAdminCreatedToken = createTokenCheck({
     subject: "the master's token",
     not: 'is not a token of the KMS',
     nowMs,
@@ -112,7 +112,7 @@ export function createMasterVerifier(parts: {
     },
   });
   return async (token) => {
-    if (!looksLikeWorkloadToken(token)) return (await checkMade(token)).content;
+    if (!looksLikeWorkloadToken(token)) return (await checkAdminCreatedToken(token)).content;
     const { workload, sid } = await verifyWorkload(token);
     if (workload.kind === 'master' && sid !== undefined)
       return { sub: masterSubject(workload.master), tokenId: sid };
@@ -121,17 +121,18 @@ export function createMasterVerifier(parts: {
 }
 
 /** Caches the last header, because every merge request carries a token and all tokens from one key share a header. */
-let last: { header: string; typ: unknown } | undefined;
+let lastHeader: { header: string; typ: unknown } | undefined;
 
 /** Checks only the token's shape, and doesn't verify it. An API token has no dots. */
 export function looksLikeWorkloadToken(token: string): boolean {
   const header = token.slice(0, Math.max(0, token.indexOf('.')));
   // Copy the header, because a slice would keep the whole token in memory.
-  if (last?.header !== header) last = { header: structuredClone(header), typ: headerTyp(header) };
-  return last.typ === WORKLOAD_TOKEN_TYP && /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
+  if (lastHeader?.header !== header)
+    lastHeader = { header: structuredClone(header), typ: parseHeaderTyp(header) };
+  return lastHeader.typ === WORKLOAD_TOKEN_TYP && /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
 }
 
-function headerTyp(header: string): unknown {
+function parseHeaderTyp(header: string): unknown {
   try {
     return (JSON.parse(Buffer.from(header, 'base64url').toString('utf8')) as { typ?: unknown } | null)?.typ;
   } catch {
@@ -139,15 +140,16 @@ function headerTyp(header: string): unknown {
   }
 }
 
-function identityOf(payload: JWTPayload, kid: string): WorkloadIdentity {
+function parseIdentity(payload: JWTPayload, kid: string): WorkloadIdentity {
   const claims = zWorkloadClaims.safeParse(payload);
-  if (!claims.success) throw refuse('has a wrong or missing claim');
+  if (!claims.success) throw createIdentityError('has a wrong or missing claim');
   const { sub, jti, sid, gen, iat, exp, colonnade: workload } = claims.data;
-  if (sub !== workloadSubject(workload)) throw refuse('has a subject that does not match its workload');
-  if (exp - iat > WORKLOAD_LIFETIME_S) throw refuse('has a longer lifetime than is allowed');
+  if (sub !== workloadSubject(workload))
+    throw createIdentityError('has a subject that does not match its workload');
+  if (exp - iat > WORKLOAD_LIFETIME_S) throw createIdentityError('has a longer lifetime than is allowed');
   return { workload, sub, jti, sid, kid, gen, expiresAtMs: exp * 1000 };
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unauthorized', `the identity ${why}`);
+function createIdentityError(reason: string): ColonnadeError {
+  return new ColonnadeError('unauthorized', `the identity ${reason}`);
 }

@@ -29,18 +29,22 @@ type KeyDestruction = { destroyedAtMs: number; eraseAfterMs: number; isErased: b
 export type KeyRules = { minVersion: number; ends: ReadonlyMap<number, KeyDestruction> };
 
 /** Replays the decisions in order to get the current rules. */
-function rulesOf(changes: readonly KeyChange[]): KeyRules {
+function replayChanges(changes: readonly KeyChange[]): KeyRules {
   let minVersion = 1;
-  const ends = new Map<number, KeyDestruction>();
+  const destructions = new Map<number, KeyDestruction>();
   for (const { op, version, at_ms, erase_after_ms } of changes) {
-    const end = ends.get(version);
+    const destruction = destructions.get(version);
     if (op === 'min-version') minVersion = version;
     else if (op === 'destroy')
-      ends.set(version, { destroyedAtMs: at_ms, eraseAfterMs: erase_after_ms ?? at_ms, isErased: false });
-    else if (op === 'undestroy') ends.delete(version);
-    else if (end !== undefined) ends.set(version, { ...end, isErased: true });
+      destructions.set(version, {
+        destroyedAtMs: at_ms,
+        eraseAfterMs: erase_after_ms ?? at_ms,
+        isErased: false,
+      });
+    else if (op === 'undestroy') destructions.delete(version);
+    else if (destruction !== undefined) destructions.set(version, { ...destruction, isErased: true });
   }
-  return { minVersion, ends };
+  return { minVersion, ends: destructions };
 }
 
 /** The state of a version at the time of a decision about it. */
@@ -51,35 +55,38 @@ type VersionStatus = { state: KeyState | undefined; activeVersion: number; nowMs
  * can never be destroyed.
  * @throws ColonnadeError `not_found`, `conflict`, `bad_request`
  */
-export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, known: VersionStatus): void {
-  if (known.state === undefined) throw new ColonnadeError('not_found', 'there is no such version of the key');
-  const end = rules.ends.get(version);
+export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, status: VersionStatus): void {
+  if (status.state === undefined)
+    throw new ColonnadeError('not_found', 'there is no such version of the key');
+  const destruction = rules.ends.get(version);
   switch (op) {
     case 'min-version':
-      if (version <= known.activeVersion) return;
+      if (version <= status.activeVersion) return;
       throw new ColonnadeError(
         'bad_request',
-        `version ${known.activeVersion} still encrypts new values and cannot be barred: rotate the key first`,
+        `version ${status.activeVersion} still encrypts new values and cannot be barred: rotate the key first`,
         {
           field: 'version',
         },
       );
     case 'destroy':
-      if (known.state === 'retired' && version < rules.minVersion) return;
+      if (status.state === 'retired' && version < rules.minVersion) return;
       throw new ColonnadeError(
         'conflict',
-        known.state === 'retired'
+        status.state === 'retired'
           ? `version ${version} can still decrypt: raise the minimum version above it first`
-          : `version ${version} is ${known.state}`,
+          : `version ${version} is ${status.state}`,
       );
     case 'undestroy':
-      if (end !== undefined && !end.isErased && known.nowMs < end.eraseAfterMs) return;
+      if (destruction !== undefined && !destruction.isErased && status.nowMs < destruction.eraseAfterMs)
+        return;
       throw new ColonnadeError(
         'conflict',
-        `version ${version} ${end === undefined ? 'is not destroyed' : 'is gone'}`,
+        `version ${version} ${destruction === undefined ? 'is not destroyed' : 'is gone'}`,
       );
     case 'erase':
-      if (end !== undefined && !end.isErased && known.nowMs >= end.eraseAfterMs) return;
+      if (destruction !== undefined && !destruction.isErased && status.nowMs >= destruction.eraseAfterMs)
+        return;
       throw new ColonnadeError('conflict', `version ${version} is not due to be erased`);
   }
 }
@@ -100,9 +107,9 @@ type ChangeLog = {
 export async function openChangeLog(state: State, dir: string, name: string): Promise<ChangeLog> {
   state.open(dir);
   let changes: readonly KeyChange[] = [];
-  let rules = rulesOf(changes);
+  let rules = replayChanges(changes);
   const read = async (number: number): Promise<KeyChange> => {
-    const file = path.join(dir, fileName(number));
+    const file = path.join(dir, getChangeFileName(number));
     const change = await state.read(file, zKeyChange);
     if (change?.number === number && change.name === name) return change;
     throw new ColonnadeError(
@@ -119,13 +126,13 @@ export async function openChangeLog(state: State, dir: string, name: string): Pr
       // A concurrent refresh may have read them already.
       if (added[0]?.number !== changes.length + 1) return false;
       changes = [...changes, ...added];
-      rules = rulesOf(changes);
+      rules = replayChanges(changes);
       return true;
     },
     async append(decision, atMs) {
       const number = changes.length + 1;
       const change = { format: 'colonnade-key-change/1', name, number, at_ms: atMs, ...decision } as const;
-      const isFirst = await state.create(path.join(dir, fileName(number)), zKeyChange, change);
+      const isFirst = await state.create(path.join(dir, getChangeFileName(number)), zKeyChange, change);
       await log.refresh();
       return isFirst;
     },
@@ -134,6 +141,6 @@ export async function openChangeLog(state: State, dir: string, name: string): Pr
   return log;
 }
 
-function fileName(number: number): string {
+function getChangeFileName(number: number): string {
   return `c${String(number).padStart(6, '0')}.json`;
 }

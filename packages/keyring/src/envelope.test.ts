@@ -15,30 +15,30 @@ const PLAIN: Value = fromPlain({ user: 'app', password: 's3cret', ports: [1, 2],
 type Fields = { [key: string]: Value };
 
 /** Builds an encrypted value in its stored form, optionally with modified fields. */
-function sealed(change: (enc: Fields) => void = () => {}, aad = AAD): Value {
+function buildSealed(change: (enc: Fields) => void = () => {}, aad = AAD): Value {
   const stored = encodeTree(zEnc, sealValue(keys, aad, PLAIN)) as { $enc: Fields };
   change(stored.$enc);
   return stored;
 }
 
-function codeOf(act: () => unknown): string {
+function getErrorCode(action: () => unknown): string {
   try {
-    act();
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return thrown.code;
-    throw thrown;
+    action();
+  } catch (error) {
+    if (error instanceof ColonnadeError) return error.code;
+    throw error;
   }
   return 'ok';
 }
 
-const bytesOf = (value: Value | undefined) => Buffer.from(value as string, 'base64');
+const toBytes = (value: Value | undefined) => Buffer.from(value as string, 'base64');
 
 /** Adds stray bits after the last byte, giving a different base64 string that decodes to the same bytes. */
 function withStrayBits(text: string): string {
   const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
-  const at = text.indexOf('=') - 1;
-  assert.ok(at > 0, 'needs padding');
-  return text.slice(0, at) + alphabet[alphabet.indexOf(text[at] as string) + 1] + text.slice(at + 1);
+  const index = text.indexOf('=') - 1;
+  assert.ok(index > 0, 'needs padding');
+  return text.slice(0, index) + alphabet[alphabet.indexOf(text[index] as string) + 1] + text.slice(index + 1);
 }
 
 /** Encrypts arbitrary bytes with the right keys and AAD, as another program might. */
@@ -64,9 +64,9 @@ function sealRaw(plaintext: Buffer): Value {
 }
 
 test('round-trips a value and never produces the same ciphertext twice', () => {
-  const one = sealed();
-  assert.ok(valuesEqual(openValue(keys, AAD, one), PLAIN));
-  const [a, b] = [one, sealed()].map((value) => (value as { $enc: Fields }).$enc);
+  const encrypted = buildSealed();
+  assert.ok(valuesEqual(openValue(keys, AAD, encrypted), PLAIN));
+  const [a, b] = [encrypted, buildSealed()].map((value) => (value as { $enc: Fields }).$enc);
   for (const field of ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'])
     assert.notEqual(a?.[field], b?.[field]);
 });
@@ -77,7 +77,7 @@ test('decrypts any value with its own context and with no other', () => {
     fc.boolean(),
     fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
     fc.double({ noNaN: true, noDefaultInfinity: true }),
-    fc.string({ unit: 'grapheme' }).filter((s) => s.isWellFormed()),
+    fc.string({ unit: 'grapheme' }).filter((text) => text.isWellFormed()),
   );
   const value = fc.letrec<{ value: Value }>((tie) => ({
     value: fc.oneof(
@@ -85,7 +85,7 @@ test('decrypts any value with its own context and with no other', () => {
       scalar,
       fc.array(tie('value'), { maxLength: 4 }),
       fc.dictionary(
-        fc.string({ unit: 'binary' }).filter((s) => s.isWellFormed()),
+        fc.string({ unit: 'binary' }).filter((text) => text.isWellFormed()),
         tie('value'),
         { maxKeys: 4, noNullPrototype: false },
       ),
@@ -96,12 +96,12 @@ test('decrypts any value with its own context and with no other', () => {
       value,
       fc.string({ unit: 'binary', minLength: 1 }),
       fc.string({ unit: 'binary', minLength: 1 }),
-      (plain, aad, other) => {
+      (plain, aad, otherAad) => {
         const stored = encodeTree(zEnc, sealValue(keys, aad, plain));
         assert.ok(valuesEqual(openValue(keys, aad, stored), plain));
-        if (!Buffer.from(aad).equals(Buffer.from(other)))
+        if (!Buffer.from(aad).equals(Buffer.from(otherAad)))
           assert.equal(
-            codeOf(() => openValue(keys, other, stored)),
+            getErrorCode(() => openValue(keys, otherAad, stored)),
             'decrypt_failed',
           );
       },
@@ -123,7 +123,7 @@ describe('fails to decrypt if any part of the context differs', () => {
   for (const [part, aad] of table) {
     test(part, () =>
       assert.equal(
-        codeOf(() => openValue(keys, aad, sealed())),
+        getErrorCode(() => openValue(keys, aad, buildSealed())),
         'decrypt_failed',
       ),
     );
@@ -131,19 +131,19 @@ describe('fails to decrypt if any part of the context differs', () => {
 });
 
 describe('rejects a corrupt field', () => {
-  const edit = (field: string, how: (text: string) => string) => (enc: Fields) => {
-    enc[field] = how(enc[field] as string);
+  const edit = (field: string, transform: (text: string) => string) => (enc: Fields) => {
+    enc[field] = transform(enc[field] as string);
   };
-  const editBytes = (field: string, how: (bytes: Buffer) => Buffer) =>
-    edit(field, (text) => how(bytesOf(text)).toString('base64'));
-  const cut = (field: string) => editBytes(field, (bytes) => bytes.subarray(0, -1));
+  const editBytes = (field: string, transform: (bytes: Buffer) => Buffer) =>
+    edit(field, (text) => transform(toBytes(text)).toString('base64'));
+  const truncate = (field: string) => editBytes(field, (bytes) => bytes.subarray(0, -1));
   const grow = (field: string) => editBytes(field, (bytes) => Buffer.concat([bytes, Buffer.of(0)]));
-  const flip = (field: string, at: number) =>
+  const flip = (field: string, position: number) =>
     editBytes(
       field,
       (bytes) =>
         bytes.map((byte, index) =>
-          index === (at + bytes.length) % bytes.length ? byte ^ 1 : byte,
+          index === (position + bytes.length) % bytes.length ? byte ^ 1 : byte,
         ) as Buffer,
     );
   const set = (field: string, value: Value) => (enc: Fields) => {
@@ -176,23 +176,23 @@ describe('rejects a corrupt field', () => {
     ['tag flipped', flip('ct_b64', -1), 'decrypt_failed'],
     ['wrapped DEK flipped', flip('dek_wrapped_b64', 0), 'decrypt_failed'],
     ['tag of the wrap flipped', flip('dek_wrapped_b64', -1), 'decrypt_failed'],
-    ['ciphertext truncated', cut('ct_b64'), 'decrypt_failed'],
+    ['ciphertext truncated', truncate('ct_b64'), 'decrypt_failed'],
     ['ciphertext extended', grow('ct_b64'), 'decrypt_failed'],
     [
       'ciphertext: the tag alone',
-      edit('ct_b64', (text) => bytesOf(text).subarray(-16).toString('base64')),
+      edit('ct_b64', (text) => toBytes(text).subarray(-16).toString('base64')),
       'value_invalid',
     ],
     ['nonces swapped', swap('nonce_b64', 'dek_wrap_nonce_b64'), 'decrypt_failed'],
     ['ciphertext and wrapped DEK swapped', swap('ct_b64', 'dek_wrapped_b64'), 'value_invalid'],
     [
       'the wrap of another record',
-      (enc) => void Object.assign(enc, pick(sealed(), 'dek_wrapped_b64', 'dek_wrap_nonce_b64')),
+      (enc) => void Object.assign(enc, pick(buildSealed(), 'dek_wrapped_b64', 'dek_wrap_nonce_b64')),
       'decrypt_failed',
     ],
     [
       'the data of another record',
-      (enc) => void Object.assign(enc, pick(sealed(), 'ct_b64', 'nonce_b64')),
+      (enc) => void Object.assign(enc, pick(buildSealed(), 'ct_b64', 'nonce_b64')),
       'decrypt_failed',
     ],
   ];
@@ -209,7 +209,7 @@ describe('rejects a corrupt field', () => {
     table.push([`${field}: missing`, (enc) => void delete enc[field], 'value_invalid']);
   }
   for (const field of ['nonce_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64']) {
-    table.push([`${field}: truncated`, cut(field), 'value_invalid']);
+    table.push([`${field}: truncated`, truncate(field), 'value_invalid']);
     table.push([`${field}: extended`, grow(field), 'value_invalid']);
   }
   for (const field of ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64']) {
@@ -233,7 +233,7 @@ describe('rejects a corrupt field', () => {
   for (const [name, change, code] of table) {
     test(name, () =>
       assert.equal(
-        codeOf(() => openValue(keys, AAD, sealed(change))),
+        getErrorCode(() => openValue(keys, AAD, buildSealed(change))),
         code,
       ),
     );
@@ -245,7 +245,7 @@ describe('rejects a corrupt field', () => {
     assert.ok(text.endsWith('=='), 'three characters of JSON and the tag: 19 bytes');
     for (const broken of [text.replaceAll('=', ''), text.slice(0, -1), withStrayBits(text)]) {
       assert.equal(
-        codeOf(() => openValue(keys, AAD, { $enc: { ...value.$enc, ct_b64: broken } })),
+        getErrorCode(() => openValue(keys, AAD, { $enc: { ...value.$enc, ct_b64: broken } })),
         'value_invalid',
       );
     }
@@ -256,16 +256,16 @@ describe('rejects input that is not an encrypted value', () => {
   const table: [string, Value][] = [
     ['null', null],
     ['a string', 'x'],
-    ['a list', [sealed()]],
+    ['a list', [buildSealed()]],
     ['no marker', {}],
-    ['a key next to the marker', { ...(sealed() as Fields), other: 1n }],
+    ['a key next to the marker', { ...(buildSealed() as Fields), other: 1n }],
     ['$enc: null', { $enc: null }],
     ['$enc: a list', { $enc: [] }],
   ];
   for (const [name, value] of table)
     test(name, () =>
       assert.equal(
-        codeOf(() => openValue(keys, AAD, value)),
+        getErrorCode(() => openValue(keys, AAD, value)),
         'value_invalid',
       ),
     );
@@ -284,7 +284,7 @@ describe('rejects plaintext that is not a valid value', () => {
   for (const [name, bytes] of table)
     test(name, () =>
       assert.equal(
-        codeOf(() => openValue(keys, AAD, sealRaw(bytes))),
+        getErrorCode(() => openValue(keys, AAD, sealRaw(bytes))),
         'decrypt_failed',
       ),
     );
@@ -296,10 +296,10 @@ describe('rejects plaintext that is not a valid value', () => {
 });
 
 test('fails with a different KEK of the same name, without revealing why', () => {
-  const other: Kek = { kid: kek.kid, key: createSecretKey(randomBytes(32)) };
+  const otherKek: Kek = { kid: kek.kid, key: createSecretKey(randomBytes(32)) };
   for (const open of [
-    () => openValue(fixedKeys(other), AAD, sealed()),
-    () => openValue(keys, 'x', sealed()),
+    () => openValue(fixedKeys(otherKek), AAD, buildSealed()),
+    () => openValue(keys, 'x', buildSealed()),
   ]) {
     assert.throws(
       open,

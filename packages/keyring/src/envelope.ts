@@ -26,7 +26,7 @@ export type Keys = {
 const ALGORITHM = 'aes-256-gcm';
 const OPTIONS = { authTagLength: TAG_BYTES };
 /** Leaves room for the few levels of nesting in the message that carries the value. */
-const OPENED_LIMITS = { maxDepth: LIMITS.messageDepth - 8 };
+const PLAINTEXT_LIMITS = { maxDepth: LIMITS.messageDepth - 8 };
 
 /**
  * Encrypts a value's canonical bytes with Salt.Box's envelope encryption. Each call uses a fresh DEK and fresh nonces,
@@ -95,7 +95,7 @@ export type Wrapping = Pick<Enc['$enc'], 'kid' | 'dek_wrap_nonce_b64' | 'dek_wra
  */
 export function rewrapDek(keys: Keys, aad: string, wrapping: Wrapping): Wrapping {
   const active = keys.active();
-  const { kek, wrapNonce, wrappedDek } = readWrapping(wrapping, keys.find);
+  const { kek, wrapNonce, wrappedDek } = parseWrapping(wrapping, keys.find);
   const dek = decrypt(kek.key, wrapNonce, dekWrapAad(kek.kid, aad), wrappedDek);
   try {
     if (kek.kid === active.kid) return wrapping;
@@ -110,21 +110,21 @@ export function rewrapDek(keys: Keys, aad: string, wrapping: Wrapping): Wrapping
   }
 }
 
-function readWith(keys: Keys, sealed: Value): SealedParts {
+function parseEnvelopeWithKeys(keys: Keys, sealed: Value): Envelope {
   try {
-    return readSealed(sealed, keys.find);
-  } catch (thrown) {
+    return parseEnvelope(sealed, keys.find);
+  } catch (error) {
     // Without a key, the error is `key_not_configured`, whatever the value looks like.
     keys.active();
-    throw thrown;
+    throw error;
   }
 }
 
 function withPlaintext<T>(keys: Keys, aad: string, sealed: Value, use: (plaintext: Buffer) => T): T {
-  const { kek, ...parts } = readWith(keys, sealed);
-  const dek = decrypt(kek.key, parts.wrapNonce, dekWrapAad(kek.kid, aad), parts.wrappedDek);
+  const { kek, ...envelope } = parseEnvelopeWithKeys(keys, sealed);
+  const dek = decrypt(kek.key, envelope.wrapNonce, dekWrapAad(kek.kid, aad), envelope.wrappedDek);
   try {
-    const plaintext = decrypt(dek, parts.nonce, aad, parts.ciphertext);
+    const plaintext = decrypt(dek, envelope.nonce, aad, envelope.ciphertext);
     try {
       return use(plaintext);
     } finally {
@@ -171,15 +171,15 @@ export class UnstorableValue extends ColonnadeError {}
 
 function parsePlaintext(plaintext: Buffer): Value {
   try {
-    return parseValue(plaintext, OPENED_LIMITS);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
+    return parseValue(plaintext, PLAINTEXT_LIMITS);
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
     throw new UnstorableValue('decrypt_failed', 'the decrypted value is not JSON that can be stored exactly');
   }
 }
 
 /** A decoded encrypted value. Its lengths have been checked, but nothing has been authenticated yet. */
-type SealedParts = {
+type Envelope = {
   kek: Kek;
   nonce: Buffer;
   /** Ciphertext followed by the tag. */
@@ -205,48 +205,49 @@ const FIELDS = [
  * lengths. `v`, `alg` and `kid` are checked first, so that a record with another key or version is reported as such.
  * @throws ColonnadeError `value_invalid` or `kid_unknown`, naming the field but never its content
  */
-function readSealed(value: Value, find: (kid: string) => Kek | undefined): SealedParts {
+function parseEnvelope(value: Value, findKek: (kid: string) => Kek | undefined): Envelope {
   const outer = asObject(value);
   if (outer === undefined || !Object.hasOwn(outer, ENC_MARKER))
-    throw malformed(undefined, 'an encrypted value must be an object with the key "$enc"');
+    throw createMalformedError(undefined, 'an encrypted value must be an object with the key "$enc"');
   if (Object.keys(outer).length !== 1)
-    throw malformed(undefined, 'an encrypted value must have no keys other than "$enc"');
+    throw createMalformedError(undefined, 'an encrypted value must have no keys other than "$enc"');
   const enc = asObject(outer[ENC_MARKER] as Value);
-  if (enc === undefined) throw malformed(ENC_MARKER, '"$enc" is not an object');
-  for (const field of FIELDS) if (!Object.hasOwn(enc, field)) throw malformed(field, 'is missing');
-  if (Object.keys(enc).length !== FIELDS.length) throw malformed(ENC_MARKER, '"$enc" has an unknown field');
+  if (enc === undefined) throw createMalformedError(ENC_MARKER, '"$enc" is not an object');
+  for (const field of FIELDS) if (!Object.hasOwn(enc, field)) throw createMalformedError(field, 'is missing');
+  if (Object.keys(enc).length !== FIELDS.length)
+    throw createMalformedError(ENC_MARKER, '"$enc" has an unknown field');
 
-  if (enc.v !== 1n) throw malformed('v', 'must be the integer 1');
-  if (enc.alg !== 'A256GCM') throw malformed('alg', 'must be "A256GCM"');
-  if (enc.dek_wrap_alg !== 'A256GCM') throw malformed('dek_wrap_alg', 'must be "A256GCM"');
-  const { kek, wrapNonce, wrappedDek } = readWrapping(enc, find);
+  if (enc.v !== 1n) throw createMalformedError('v', 'must be the integer 1');
+  if (enc.alg !== 'A256GCM') throw createMalformedError('alg', 'must be "A256GCM"');
+  if (enc.dek_wrap_alg !== 'A256GCM') throw createMalformedError('dek_wrap_alg', 'must be "A256GCM"');
+  const { kek, wrapNonce, wrappedDek } = parseWrapping(enc, findKek);
   return {
     kek,
     wrapNonce,
     wrappedDek,
-    nonce: readBytes('nonce_b64', enc.nonce_b64 as Value, NONCE_BYTES),
-    ciphertext: readBytes('ct_b64', enc.ct_b64 as Value),
+    nonce: parseBytes('nonce_b64', enc.nonce_b64 as Value, NONCE_BYTES),
+    ciphertext: parseBytes('ct_b64', enc.ct_b64 as Value),
   };
 }
 
 /**
  * Parses the fields of `$enc` that hold the DEK.
- * @throws ColonnadeError like `readSealed`
+ * @throws ColonnadeError like `parseEnvelope`
  */
-function readWrapping(
+function parseWrapping(
   enc: { readonly [field: string]: Value },
-  find: (kid: string) => Kek | undefined,
-): Pick<SealedParts, 'kek' | 'wrapNonce' | 'wrappedDek'> {
-  if (typeof enc.kid !== 'string') throw malformed('kid', 'must be a string');
-  const kek = find(enc.kid);
+  findKek: (kid: string) => Kek | undefined,
+): Pick<Envelope, 'kek' | 'wrapNonce' | 'wrappedDek'> {
+  if (typeof enc.kid !== 'string') throw createMalformedError('kid', 'must be a string');
+  const kek = findKek(enc.kid);
   if (kek === undefined)
     throw new ColonnadeError('kid_unknown', 'encrypted with a key that crypto-kms does not have', {
       field: 'kid',
     });
   return {
     kek,
-    wrapNonce: readBytes('dek_wrap_nonce_b64', enc.dek_wrap_nonce_b64 as Value, NONCE_BYTES),
-    wrappedDek: readBytes('dek_wrapped_b64', enc.dek_wrapped_b64 as Value, KEY_BYTES + TAG_BYTES),
+    wrapNonce: parseBytes('dek_wrap_nonce_b64', enc.dek_wrap_nonce_b64 as Value, NONCE_BYTES),
+    wrappedDek: parseBytes('dek_wrapped_b64', enc.dek_wrapped_b64 as Value, KEY_BYTES + TAG_BYTES),
   };
 }
 
@@ -259,14 +260,15 @@ export function decodeBase64(text: string): Buffer | undefined {
   return bytes.toString('base64') === text ? bytes : undefined;
 }
 
-function readBytes(field: string, value: Value, exactly?: number): Buffer {
-  if (typeof value !== 'string') throw malformed(field, 'must be a string');
+function parseBytes(field: string, value: Value, exactLength?: number): Buffer {
+  if (typeof value !== 'string') throw createMalformedError(field, 'must be a string');
   const bytes = decodeBase64(value);
-  if (bytes === undefined) throw malformed(field, 'is not standard base64');
-  if (exactly !== undefined && bytes.length !== exactly) throw malformed(field, `must be ${exactly} bytes`);
+  if (bytes === undefined) throw createMalformedError(field, 'is not standard base64');
+  if (exactLength !== undefined && bytes.length !== exactLength)
+    throw createMalformedError(field, `must be ${exactLength} bytes`);
   // JSON is never empty, so there must be at least one byte of plaintext.
-  if (exactly === undefined && bytes.length <= TAG_BYTES)
-    throw malformed(field, `must be longer than ${TAG_BYTES} bytes`);
+  if (exactLength === undefined && bytes.length <= TAG_BYTES)
+    throw createMalformedError(field, `must be longer than ${TAG_BYTES} bytes`);
   return bytes;
 }
 
@@ -274,7 +276,7 @@ function asObject(value: Value): { [key: string]: Value } | undefined {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : undefined;
 }
 
-function malformed(field: string | undefined, why: string): ColonnadeError {
-  const where = field === undefined || field === ENC_MARKER ? '' : `$enc.${field} `;
-  return new ColonnadeError('value_invalid', `${where}${why}`, field === undefined ? {} : { field });
+function createMalformedError(field: string | undefined, reason: string): ColonnadeError {
+  const prefix = field === undefined || field === ENC_MARKER ? '' : `$enc.${field} `;
+  return new ColonnadeError('value_invalid', `${prefix}${reason}`, field === undefined ? {} : { field });
 }

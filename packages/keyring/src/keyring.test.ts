@@ -8,62 +8,62 @@ import { type KeyringOptions, openKeyring } from './keyring.ts';
 import { folderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';
 
-const newRoot = () => toRootKey(createSecretKey(randomBytes(32)));
-const root = newRoot();
+const createRootKey = () => toRootKey(createSecretKey(randomBytes(32)));
+const root = createRootKey();
 const YEAR_MS = 365 * 86_400_000;
 
-async function prepare() {
+async function createFixture() {
   const dir = await tempDir('keyring');
   const clock = { ms: 1_700_000_000_000 };
-  const options = (more: Partial<KeyringOptions> = {}): KeyringOptions => ({
+  const buildOptions = (overrides: Partial<KeyringOptions> = {}): KeyringOptions => ({
     state: folderState(dir.path),
     name: 'pillars',
     root,
     prepublishMs: 1000,
     nowMs: () => clock.ms,
-    ...more,
+    ...overrides,
   });
   return {
     clock,
     folder: path.join(dir.path, 'keyring', 'pillars'),
-    open: (more?: Partial<KeyringOptions>) => openKeyring(options(more)),
+    open: (overrides?: Partial<KeyringOptions>) => openKeyring(buildOptions(overrides)),
     [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose](),
   };
 }
 
-const states = (ring: Awaited<ReturnType<typeof openKeyring>>) =>
+const listStates = (ring: Awaited<ReturnType<typeof openKeyring>>) =>
   ring.versions().map(({ kid, state }) => `${kid} ${state}`);
 
 test('creates version 1 on the first start and finds it on later ones', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
-  assert.deepEqual(states(ring), ['pillars-v1 active']);
-  const again = await world.open();
-  assert.ok(again.active().key.equals(ring.active().key));
+  assert.deepEqual(listStates(ring), ['pillars-v1 active']);
+  const reopened = await world.open();
+  assert.ok(reopened.active().key.equals(ring.active().key));
   const [file = ''] = await readdir(world.folder);
   const text = await readFile(path.join(world.folder, file), 'utf8');
   assert.ok(!text.includes(ring.active().key.export().toString('base64')));
 });
 
 test('replicas that start together agree on one key', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const rings = await Promise.all(Array.from({ length: 8 }, () => world.open()));
   const [first] = rings;
   for (const ring of rings) assert.ok(ring.active().key.equals(first?.active().key ?? assert.fail()));
 });
 
 test('adopts a configured KEK as version 1 and keeps its kid', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const first = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
   const ring = await world.open({ first });
-  assert.deepEqual(states(ring), ['core-kek-v1 active']);
+  assert.deepEqual(listStates(ring), ['core-kek-v1 active']);
   await ring.rotate();
   world.clock.ms += 1000;
-  assert.deepEqual(states(ring), ['core-kek-v1 retired', 'pillars-v2 active']);
+  assert.deepEqual(listStates(ring), ['core-kek-v1 retired', 'pillars-v2 active']);
   assert.ok((await world.open()).find('core-kek-v1')?.key.equals(first.key));
   await world.open({ first });
-  const another = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-  await assert.rejects(world.open({ first: another }), {
+  const otherKek = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
+  await assert.rejects(world.open({ first: otherKek }), {
     code: 'misconfigured',
     message: /differs from the one in the keyring/u,
   });
@@ -74,11 +74,11 @@ test('adopts a configured KEK as version 1 and keeps its kid', async () => {
 });
 
 test('distributes a new version before it encrypts, and still decrypts with the old one', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
   const replica = await world.open();
-  const made = await ring.rotate();
-  assert.equal(made.state, 'prepublished');
+  const newVersion = await ring.rotate();
+  assert.equal(newVersion.state, 'prepublished');
   assert.equal(ring.active().kid, 'pillars-v1');
   assert.equal(replica.find('pillars-v2'), undefined);
   assert.equal(await replica.refresh(), true);
@@ -86,13 +86,13 @@ test('distributes a new version before it encrypts, and still decrypts with the 
   world.clock.ms += 999;
   assert.equal(replica.active().kid, 'pillars-v1');
   world.clock.ms += 1;
-  assert.deepEqual(states(replica), ['pillars-v1 retired', 'pillars-v2 active']);
+  assert.deepEqual(listStates(replica), ['pillars-v1 retired', 'pillars-v2 active']);
   assert.ok(replica.active().key.equals(ring.active().key));
   assert.ok(replica.find('pillars-v1'));
 });
 
 test('only one of several concurrent rotations succeeds', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const rings = await Promise.all([world.open(), world.open(), world.open()]);
   const results = await Promise.allSettled(rings.map((ring) => ring.rotate()));
   assert.equal(results.filter(({ status }) => status === 'fulfilled').length, 1);
@@ -101,22 +101,25 @@ test('only one of several concurrent rotations succeeds', async () => {
 });
 
 test('the wrong root key decrypts nothing and changes nothing', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
-  await assert.rejects(world.open({ root: newRoot() }), { code: 'misconfigured', message: /root key/u });
+  await assert.rejects(world.open({ root: createRootKey() }), {
+    code: 'misconfigured',
+    message: /root key/u,
+  });
   assert.ok((await world.open()).active().key.equals(ring.active().key));
 });
 
 test('changing the root key re-encrypts the keys without changing them', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
   await ring.rotate();
-  const next = newRoot();
-  const moved = await world.open({ root: next, oldRoot: root });
+  const nextRoot = createRootKey();
+  const moved = await world.open({ root: nextRoot, oldRoot: root });
   assert.ok(moved.find('pillars-v1')?.key.equals(ring.find('pillars-v1')?.key ?? assert.fail()));
   await assert.rejects(world.open(), { code: 'misconfigured' });
-  const later = await world.open({ root: next });
-  assert.deepEqual(states(later), states(ring));
+  const later = await world.open({ root: nextRoot });
+  assert.deepEqual(listStates(later), listStates(ring));
   // A replica with the old root key keeps using the keys it has, even after it rereads the folder.
   assert.equal(ring.active().kid, 'pillars-v1');
   const key = ring.active().key;
@@ -126,42 +129,45 @@ test('changing the root key re-encrypts the keys without changing them', async (
   assert.equal(ring.active().key, key);
   world.clock.ms += 1000;
   await ring.prepare(1);
-  assert.deepEqual([ring.active().kid, states(ring)], ['pillars-v2', states(later)]);
+  assert.deepEqual([ring.active().kid, listStates(ring)], ['pillars-v2', listStates(later)]);
 });
 
 test('a replica still sees new versions after its clock goes back', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
-  const another = await world.open();
+  const otherRing = await world.open();
   world.clock.ms += YEAR_MS;
   await ring.prepare(1);
   world.clock.ms -= YEAR_MS;
-  await another.rotate();
+  await otherRing.rotate();
   world.clock.ms += 1000;
   await ring.prepare(1);
   assert.equal(ring.active().kid, 'pillars-v2');
 });
 
 test('a replica with a replaced root key neither creates a version nor uses one that it cannot decrypt', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
-  const next = newRoot();
-  const moved = await world.open({ root: next, oldRoot: root });
+  const nextRoot = createRootKey();
+  const moved = await world.open({ root: nextRoot, oldRoot: root });
   await assert.rejects(ring.rotate(), { code: 'conflict', message: /another root key/u });
   assert.deepEqual([ring.ageMs(), moved.ageMs()], [undefined, 0]);
   await moved.rotate();
   world.clock.ms += 1000;
   await assert.rejects(ring.prepare(1), { code: 'misconfigured', message: /root key/u });
-  assert.deepEqual(states(await world.open({ root: next })), ['pillars-v1 retired', 'pillars-v2 active']);
+  assert.deepEqual(listStates(await world.open({ root: nextRoot })), [
+    'pillars-v1 retired',
+    'pillars-v2 active',
+  ]);
 });
 
 test('does not wait for a version created by a clock that is a year fast', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const ring = await world.open();
   const ahead = await world.open({ nowMs: () => world.clock.ms + YEAR_MS });
   await ahead.rotate();
   await ring.refresh();
-  assert.deepEqual([states(ring), ring.ageMs()], [['pillars-v1 active', 'pillars-v2 prepublished'], 0]);
+  assert.deepEqual([listStates(ring), ring.ageMs()], [['pillars-v1 active', 'pillars-v2 prepublished'], 0]);
   await ring.rotate();
   // The new version blocks both manual and age-based rotation. The replica with the fast clock also switches to it.
   await assert.rejects(ring.rotate(), { code: 'conflict' });
@@ -173,7 +179,7 @@ test('does not wait for a version created by a clock that is a year fast', async
 });
 
 test('a replica with a slow clock waits for the pending version, and never creates one that is active immediately', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const late = await world.open({ nowMs: () => world.clock.ms - 10 * 60_000 });
   world.clock.ms += 20 * 60_000;
   await (await world.open()).rotate();
@@ -181,20 +187,20 @@ test('a replica with a slow clock waits for the pending version, and never creat
   assert.equal(late.ageMs(), undefined);
 });
 
-for (const [what, spoil] of [
+for (const [label, corrupt] of [
   ['a file of another version', (text: string) => text.replace('"version":1', '"version":2')],
   ['a key under another kid', (text: string) => text.replace('"kid":"pillars-v1"', '"kid":"pillars-v9"')],
   ['half a file', (text: string) => text.slice(0, 60)],
 ] as const) {
-  test(`rejects ${what}, naming the file`, async () => {
-    await using world = await prepare();
+  test(`rejects ${label}, naming the file`, async () => {
+    await using world = await createFixture();
     await world.open();
     const file = path.join(world.folder, 'v000001.json');
     const text = await readFile(file, 'utf8');
-    const spoilt = spoil(text);
-    assert.notEqual(spoilt, text);
-    await writeFile(file, spoilt);
+    const corrupted = corrupt(text);
+    assert.notEqual(corrupted, text);
+    await writeFile(file, corrupted);
     await assert.rejects(world.open(), { code: 'misconfigured', message: /pillars/u });
-    assert.equal(await readFile(file, 'utf8'), spoilt);
+    assert.equal(await readFile(file, 'utf8'), corrupted);
   });
 }

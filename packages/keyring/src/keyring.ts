@@ -103,113 +103,115 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const dir = path.join('keyring', name);
   state.open(path.dirname(dir));
   const log = await openChangeLog(state, `${dir}.changes`, name);
-  const uses = openUses(state, `${dir}.uses`);
+  const useCounter = openUseCounter(state, `${dir}.uses`);
   let readAtMs = 0;
-  const stored = openVersionFiles({ ...options, dir });
-  const { files } = stored;
-  const farMs = Math.max(2 * prepublishMs, MAX_PENDING_MS);
+  const versionFiles = openVersionFiles({ ...options, dir });
+  const { files } = versionFiles;
+  const maxPendingMs = Math.max(2 * prepublishMs, MAX_PENDING_MS);
 
   const refresh = async (): Promise<boolean> => {
     const startedMs = nowMs();
     await state.refresh();
     const isChanged = await log.refresh();
-    const isNew = await stored.refresh();
+    const isNew = await versionFiles.refresh();
     readAtMs = startedMs;
     return isChanged || isNew;
   };
   // A date that is set back must neither leave the key without an active version nor bring back a barred one.
-  const usableNowMs = (): number => {
+  const getEffectiveNowMs = (): number => {
     const { minVersion } = log.rules();
-    const usable = files().filter((one) => one.version >= minVersion && one.destroyed_at_ms === null);
-    return Math.max(nowMs(), Math.min(...usable.map((one) => one.active_from_ms)));
+    const usable = files().filter((file) => file.version >= minVersion && file.destroyed_at_ms === null);
+    return Math.max(nowMs(), Math.min(...usable.map((file) => file.active_from_ms)));
   };
-  const view = (): KeyVersion[] => viewOf(files(), log.rules(), uses, usableNowMs());
-  const viewVersion = (version: number) => view().find((one) => one.version === version);
-  const decide = async (decision: KeyDecision): Promise<KeyVersion> => {
+  const listVersions = (): KeyVersion[] =>
+    toKeyVersions(files(), log.rules(), useCounter, getEffectiveNowMs());
+  const findVersion = (version: number) => listVersions().find((candidate) => candidate.version === version);
+  const applyDecision = async (decision: KeyDecision): Promise<KeyVersion> => {
     await refresh();
-    const activeVersion = activeOf(files(), usableNowMs())?.version ?? 0;
-    const known = { state: viewVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
-    checkDecision(decision, log.rules(), known);
+    const activeVersion = activeOf(files(), getEffectiveNowMs())?.version ?? 0;
+    const status = { state: findVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
+    checkDecision(decision, log.rules(), status);
     if (!(await log.append(decision, nowMs())))
       throw new ColonnadeError(
         'conflict',
         `another request changed the key ${name} at the same time: check its versions and try again`,
       );
-    return viewVersion(decision.version) as KeyVersion;
+    return findVersion(decision.version) as KeyVersion;
   };
   const isRotating = (noticeMs: number): boolean => {
-    if (noticeMs > 0) return isNextWaiting(files(), nowMs(), farMs + MAX_NOTICE_MS);
-    const mayOvertake = (one: VersionFile) =>
-      one.active_from_ms > nowMs() && one.active_from_ms - one.created_at_ms > prepublishMs;
-    const others = files().filter((one) => !mayOvertake(one));
-    return isNextWaiting(others, nowMs(), farMs);
+    if (noticeMs > 0) return isNextWaiting(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS);
+    const canOvertake = (file: VersionFile) =>
+      file.active_from_ms > nowMs() && file.active_from_ms - file.created_at_ms > prepublishMs;
+    const blockingFiles = files().filter((file) => !canOvertake(file));
+    return isNextWaiting(blockingFiles, nowMs(), maxPendingMs);
   };
-  const make = (version: number, activeFromMs: number, given?: Kek) =>
-    stored.make(version, { nowMs: nowMs(), activeFromMs }, given);
+  const createVersion = (version: number, activeFromMs: number, importedKek?: Kek) =>
+    versionFiles.make(version, { nowMs: nowMs(), activeFromMs }, importedKek);
 
   await refresh();
   if (files().length === 0) {
-    await make(1, nowMs(), options.first);
+    await createVersion(1, nowMs(), options.first);
     await refresh();
   }
-  checkFirst(options, stored);
+  assertKekInKeyring(options, versionFiles);
 
   return {
     name,
     active() {
-      const version = activeOf(files(), usableNowMs());
-      const key = version && stored.find(version.kid)?.key;
+      const version = activeOf(files(), getEffectiveNowMs());
+      const key = version && versionFiles.find(version.kid)?.key;
       if (version === undefined || key === undefined)
         throw new ColonnadeError('key_not_configured', `no version of the key ${name} is active`);
       return { kid: version.kid, key };
     },
     find(kid) {
       const { minVersion, ends } = log.rules();
-      const { file, key } = stored.find(kid) ?? {};
+      const { file, key } = versionFiles.find(kid) ?? {};
       if (file === undefined || file.version < minVersion || ends.has(file.version)) return undefined;
       return key && { kid, key };
     },
     async prepare(encryptions) {
       // A new version becomes active only after a delay, so a replica that has read the folder within that delay
       // already has it. If the clock went back, we can't tell how long ago that read was.
-      const sinceMs = nowMs() - readAtMs;
-      if (sinceMs < 0 || sinceMs >= prepublishMs / 2) await refresh();
-      const active = activeOf(files(), usableNowMs());
-      if (active !== undefined) await uses.claim(active.version, encryptions);
+      const elapsedMs = nowMs() - readAtMs;
+      if (elapsedMs < 0 || elapsedMs >= prepublishMs / 2) await refresh();
+      const active = activeOf(files(), getEffectiveNowMs());
+      if (active !== undefined) await useCounter.claim(active.version, encryptions);
     },
-    versions: view,
+    versions: listVersions,
     minVersion: () => log.rules().minVersion,
-    ageMs: () => (stored.isMoved() ? undefined : ageOfActiveMs(files(), nowMs(), farMs + MAX_NOTICE_MS)),
-    isMoved: stored.isMoved,
+    ageMs: () =>
+      versionFiles.isMoved() ? undefined : ageOfActiveMs(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS),
+    isMoved: versionFiles.isMoved,
     async rotate(noticeMs = 0) {
       await refresh();
       const next = Math.max(...files().map(({ version }) => version)) + 1;
-      if (stored.isMoved())
+      if (versionFiles.isMoved())
         throw new ColonnadeError(
           'conflict',
           `the key ${name} is now encrypted with another root key: rotate on a replica that has the new root key, and restart this replica with it`,
         );
-      if (isRotating(noticeMs) || !(await make(next, nowMs() + prepublishMs + noticeMs)))
+      if (isRotating(noticeMs) || !(await createVersion(next, nowMs() + prepublishMs + noticeMs)))
         throw new ColonnadeError(
           'conflict',
           `the key ${name} is being rotated: wait until its next version is active`,
         );
       await refresh();
-      return viewVersion(next) as KeyVersion;
+      return findVersion(next) as KeyVersion;
     },
     setMinVersion: async (version) =>
-      void (await decide({ op: 'min-version', version, erase_after_ms: null })),
-    destroy: (version, undoMs) => decide({ op: 'destroy', version, erase_after_ms: nowMs() + undoMs }),
-    undestroy: (version) => decide({ op: 'undestroy', version, erase_after_ms: null }),
+      void (await applyDecision({ op: 'min-version', version, erase_after_ms: null })),
+    destroy: (version, undoMs) => applyDecision({ op: 'destroy', version, erase_after_ms: nowMs() + undoMs }),
+    undestroy: (version) => applyDecision({ op: 'undestroy', version, erase_after_ms: null }),
     async eraseDue(record = (_, erase) => erase()) {
       const erased: KeyVersion[] = [];
       for (const { version, sealed } of files()) {
-        const end = log.rules().ends.get(version);
-        if (end === undefined || sealed === null || nowMs() < end.eraseAfterMs) continue;
+        const destruction = log.rules().ends.get(version);
+        if (destruction === undefined || sealed === null || nowMs() < destruction.eraseAfterMs) continue;
         const erase = async () => {
-          if (!end.isErased) await decide({ op: 'erase', version, erase_after_ms: null });
-          await stored.erase(version, end.destroyedAtMs);
-          return viewVersion(version) as KeyVersion;
+          if (!destruction.isErased) await applyDecision({ op: 'erase', version, erase_after_ms: null });
+          await versionFiles.erase(version, destruction.destroyedAtMs);
+          return findVersion(version) as KeyVersion;
         };
         erased.push(await record(version, erase));
       }
@@ -223,18 +225,23 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
  * A KEK that is configured alongside a keyring must be part of it. Encrypting with one key and decrypting with another
  * would lose data.
  */
-function checkFirst({ first, name }: KeyringOptions, stored: Pick<VersionFiles, 'find'>): void {
+function assertKekInKeyring({ first, name }: KeyringOptions, versionFiles: Pick<VersionFiles, 'find'>): void {
   if (first === undefined) return;
-  const known = stored.find(first.kid);
-  if (known?.key?.equals(first.key) === true || known?.file.destroyed_at_ms != null) return;
-  const what = known === undefined ? 'is not in the keyring' : 'differs from the one in the keyring';
+  const existing = versionFiles.find(first.kid);
+  if (existing?.key?.equals(first.key) === true || existing?.file.destroyed_at_ms != null) return;
+  const problem = existing === undefined ? 'is not in the keyring' : 'differs from the one in the keyring';
   throw new ColonnadeError(
     'misconfigured',
-    `the KEK ${first.kid} ${what} (key ${name}). A KEK can only be imported into an empty keyring; remove PILLARS_KEK_FILE and PILLARS_KEK_B64, or provide the KEK that the keyring has`,
+    `the KEK ${first.kid} ${problem} (key ${name}). A KEK can only be imported into an empty keyring; remove PILLARS_KEK_FILE and PILLARS_KEK_B64, or provide the KEK that the keyring has`,
   );
 }
 
-function viewOf(files: readonly VersionFile[], { ends }: KeyRules, uses: Uses, nowMs: number): KeyVersion[] {
+function toKeyVersions(
+  files: readonly VersionFile[],
+  { ends }: KeyRules,
+  useCounter: Uses,
+  nowMs: number,
+): KeyVersion[] {
   const states = statesOf(files, nowMs, ends);
   return files
     .toSorted((a, b) => a.version - b.version)
@@ -246,7 +253,7 @@ function viewOf(files: readonly VersionFile[], { ends }: KeyRules, uses: Uses, n
       state: states.get(version) as KeyState,
       destroyed_at_ms: ends.get(version)?.destroyedAtMs ?? null,
       erase_after_ms: ends.get(version)?.eraseAfterMs ?? null,
-      encryptions: uses.count(version),
+      encryptions: useCounter.count(version),
     }));
 }
 
@@ -270,25 +277,25 @@ export type Uses = {
   count(version: number): number;
 };
 
-function openUses(state: State, dir: string): Uses {
+function openUseCounter(state: State, dir: string): Uses {
   state.open(dir);
-  const left = new Map<number, number>();
-  const fileOf = (version: number) => path.join(dir, `v${String(version).padStart(6, '0')}`);
+  const allowances = new Map<number, number>();
+  const getCounterFile = (version: number) => path.join(dir, `v${String(version).padStart(6, '0')}`);
   return {
     async claim(version, count) {
       // Deduct before awaiting, so that concurrent batches never spend the same allowance.
-      const after = (left.get(version) ?? 0) - count;
-      left.set(version, after);
-      if (after >= 0) return;
-      const bytes = Math.ceil(-after / USES_PER_BYTE);
-      left.set(version, after + bytes * USES_PER_BYTE);
+      const remaining = (allowances.get(version) ?? 0) - count;
+      allowances.set(version, remaining);
+      if (remaining >= 0) return;
+      const bytes = Math.ceil(-remaining / USES_PER_BYTE);
+      allowances.set(version, remaining + bytes * USES_PER_BYTE);
       try {
-        await state.add(fileOf(version), bytes);
-      } catch (thrown) {
-        left.set(version, (left.get(version) ?? 0) - bytes * USES_PER_BYTE);
-        throw thrown;
+        await state.add(getCounterFile(version), bytes);
+      } catch (error) {
+        allowances.set(version, (allowances.get(version) ?? 0) - bytes * USES_PER_BYTE);
+        throw error;
       }
     },
-    count: (version) => state.total(fileOf(version)) * USES_PER_BYTE,
+    count: (version) => state.total(getCounterFile(version)) * USES_PER_BYTE,
   };
 }

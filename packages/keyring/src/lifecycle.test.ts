@@ -12,7 +12,7 @@ const root = toRootKey(createSecretKey(randomBytes(32)));
 const UNDO_MS = 60_000;
 
 /** A keyring with a retired version 1 and an active version 2. */
-async function prepare() {
+async function createFixture() {
   const dir = await tempDir('lifecycle');
   const clock = { ms: 1_700_000_000_000 };
   const open = () =>
@@ -36,39 +36,40 @@ async function prepare() {
 }
 
 type Ring = Awaited<ReturnType<typeof openKeyring>>;
-const statesOf = (ring: Ring) => ring.versions().map(({ version, state }) => `${version} ${state}`);
-const opens = (ring: Ring) => [1, 2].filter((version) => ring.find(`pillars-v${version}`) !== undefined);
-const refused = (work: Promise<unknown>, code: string, message: RegExp) =>
+const listStates = (ring: Ring) => ring.versions().map(({ version, state }) => `${version} ${state}`);
+const listUsableVersions = (ring: Ring) =>
+  [1, 2].filter((version) => ring.find(`pillars-v${version}`) !== undefined);
+const assertRefused = (work: Promise<unknown>, code: string, message: RegExp) =>
   assert.rejects(work, { code, message });
 
 test('versions below the minimum cannot decrypt until it is lowered', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const replica = await world.open();
   await world.ring.setMinVersion(2);
-  assert.deepEqual(opens(world.ring), [2]);
+  assert.deepEqual(listUsableVersions(world.ring), [2]);
   await replica.refresh();
-  assert.deepEqual([opens(replica), replica.minVersion()], [[2], 2]);
-  assert.deepEqual(opens(await world.open()), [2]);
+  assert.deepEqual([listUsableVersions(replica), replica.minVersion()], [[2], 2]);
+  assert.deepEqual(listUsableVersions(await world.open()), [2]);
   await replica.setMinVersion(1);
   await world.ring.refresh();
-  assert.deepEqual(opens(world.ring), [1, 2]);
+  assert.deepEqual(listUsableVersions(world.ring), [1, 2]);
 });
 
 test('refuses to bar or destroy an active, pending or unknown version', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   await world.ring.rotate();
-  await refused(world.ring.setMinVersion(3), 'bad_request', /version 2 still encrypts/u);
-  await refused(world.ring.setMinVersion(9), 'not_found', /no such version/u);
-  for (const [version, why] of [
+  await assertRefused(world.ring.setMinVersion(3), 'bad_request', /version 2 still encrypts/u);
+  await assertRefused(world.ring.setMinVersion(9), 'not_found', /no such version/u);
+  for (const [version, reason] of [
     [1, /can still decrypt/u],
     [2, /is active/u],
     [3, /is prepublished/u],
   ] as const)
-    await refused(world.ring.destroy(version, UNDO_MS), 'conflict', why);
-  await refused(world.ring.destroy(4, UNDO_MS), 'not_found', /no such version/u);
-  await refused(world.ring.undestroy(1), 'conflict', /not destroyed/u);
+    await assertRefused(world.ring.destroy(version, UNDO_MS), 'conflict', reason);
+  await assertRefused(world.ring.destroy(4, UNDO_MS), 'not_found', /no such version/u);
+  await assertRefused(world.ring.undestroy(1), 'conflict', /not destroyed/u);
   assert.deepEqual(
-    [statesOf(world.ring), opens(world.ring)],
+    [listStates(world.ring), listUsableVersions(world.ring)],
     [
       ['1 retired', '2 active', '3 prepublished'],
       [1, 2],
@@ -77,21 +78,24 @@ test('refuses to bar or destroy an active, pending or unknown version', async ()
 });
 
 test('a destroyed version can be restored until it is erased', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const { ring, clock } = world;
   const file = path.join(world.folder, 'pillars', 'v000001.json');
   await ring.setMinVersion(2);
-  const ended = await ring.destroy(1, UNDO_MS);
-  assert.deepEqual([ended.state, ended.erase_after_ms], ['destroyed', clock.ms + UNDO_MS]);
-  await refused(ring.destroy(1, UNDO_MS), 'conflict', /is destroyed/u);
+  const destroyedVersion = await ring.destroy(1, UNDO_MS);
+  assert.deepEqual(
+    [destroyedVersion.state, destroyedVersion.erase_after_ms],
+    ['destroyed', clock.ms + UNDO_MS],
+  );
+  await assertRefused(ring.destroy(1, UNDO_MS), 'conflict', /is destroyed/u);
   // Lowering the minimum version doesn't bring it back.
   await ring.setMinVersion(1);
-  assert.deepEqual(opens(ring), [2]);
+  assert.deepEqual(listUsableVersions(ring), [2]);
   clock.ms += UNDO_MS - 1;
   assert.deepEqual(await ring.eraseDue(), []);
   await ring.undestroy(1);
   assert.deepEqual(
-    [statesOf(await world.open()), opens(ring)],
+    [listStates(await world.open()), listUsableVersions(ring)],
     [
       ['1 retired', '2 active'],
       [1, 2],
@@ -101,7 +105,7 @@ test('a destroyed version can be restored until it is erased', async () => {
   await ring.setMinVersion(2);
   await ring.destroy(1, UNDO_MS);
   clock.ms += UNDO_MS;
-  await refused(ring.undestroy(1), 'conflict', /is gone/u);
+  await assertRefused(ring.undestroy(1), 'conflict', /is gone/u);
   const replica = await world.open();
   assert.deepEqual(
     (await ring.eraseDue()).map(({ kid }) => kid),
@@ -110,12 +114,12 @@ test('a destroyed version can be restored until it is erased', async () => {
   assert.match(await readFile(file, 'utf8'), /"sealed":null/u);
   await replica.refresh();
   assert.deepEqual(await replica.eraseDue(), []);
-  await refused(replica.undestroy(1), 'conflict', /is gone/u);
-  assert.deepEqual(statesOf(await world.open()), ['1 destroyed', '2 active']);
+  await assertRefused(replica.undestroy(1), 'conflict', /is gone/u);
+  assert.deepEqual(listStates(await world.open()), ['1 destroyed', '2 active']);
 });
 
 test('finishes an erasure that a killed process left incomplete', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const { ring, clock } = world;
   const file = path.join(world.folder, 'pillars', 'v000001.json');
   await ring.setMinVersion(2);
@@ -126,13 +130,13 @@ test('finishes an erasure that a killed process left incomplete', async () => {
   await writeFile(file, before);
   clock.ms += 1;
   const next = await world.open();
-  assert.deepEqual(opens(next), [2]);
+  assert.deepEqual(listUsableVersions(next), [2]);
   assert.equal((await next.eraseDue()).length, 1);
   assert.match(await readFile(file, 'utf8'), /"sealed":null/u);
 });
 
 test('only one of several concurrent decisions takes effect', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const rings = [world.ring, await world.open(), await world.open()];
   const results = await Promise.allSettled(rings.map((ring) => ring.setMinVersion(2)));
   assert.ok(results.some(({ status }) => status === 'fulfilled'));
@@ -145,12 +149,12 @@ test('only one of several concurrent decisions takes effect', async () => {
   );
   await rings[0]?.destroy(1, UNDO_MS);
   world.clock.ms += UNDO_MS - 1;
-  const [back, again] = await Promise.allSettled([rings[0]?.undestroy(1), rings[1]?.undestroy(1)]);
-  assert.equal([back, again].filter((one) => one?.status === 'fulfilled').length, 1);
+  const [firstUndo, secondUndo] = await Promise.allSettled([rings[0]?.undestroy(1), rings[1]?.undestroy(1)]);
+  assert.equal([firstUndo, secondUndo].filter((result) => result?.status === 'fulfilled').length, 1);
 });
 
 test('refuses to start if a decision file is missing or modified, and names it', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   await world.ring.setMinVersion(2);
   const file = path.join(world.folder, 'pillars.changes', 'c000001.json');
   const text = await readFile(file, 'utf8');
@@ -159,7 +163,7 @@ test('refuses to start if a decision file is missing or modified, and names it',
 });
 
 test('refreshes a stale keyring before encrypting', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const stopped = await world.open();
   await world.ring.rotate();
   world.clock.ms += 1000;
@@ -169,16 +173,16 @@ test('refreshes a stale keyring before encrypting', async () => {
 });
 
 test('counts encryptions across replicas and never undercounts', async () => {
-  await using world = await prepare();
+  await using world = await createFixture();
   const replica = await world.open();
-  const counted = () => world.ring.versions().map(({ encryptions }) => encryptions / USES_PER_BYTE);
-  assert.deepEqual(counted(), [0, 0]);
+  const getUseCounts = () => world.ring.versions().map(({ encryptions }) => encryptions / USES_PER_BYTE);
+  assert.deepEqual(getUseCounts(), [0, 0]);
   await world.ring.prepare(10);
   await world.ring.prepare(USES_PER_BYTE - 10);
-  assert.deepEqual(counted(), [0, 1]);
+  assert.deepEqual(getUseCounts(), [0, 1]);
   await world.ring.prepare(1);
   await Promise.all(Array.from({ length: 4 }, () => replica.prepare(USES_PER_BYTE / 2)));
-  assert.deepEqual(counted(), [0, 4]);
+  assert.deepEqual(getUseCounts(), [0, 4]);
   await (await world.open()).prepare(1);
-  assert.deepEqual(counted(), [0, 5]);
+  assert.deepEqual(getUseCounts(), [0, 5]);
 });

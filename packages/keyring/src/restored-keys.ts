@@ -21,8 +21,11 @@ export async function openRestoredKeys(
   rootKey: string,
   oldRootKey?: string,
 ): Promise<(aad: string, sealed: Value) => void> {
-  const read = (text: string) => toRootKey(createSecretKey(text, 'base64'));
-  const roots = { root: read(rootKey), oldRoot: oldRootKey === undefined ? undefined : read(oldRootKey) };
+  const parseRootKey = (text: string) => toRootKey(createSecretKey(text, 'base64'));
+  const roots = {
+    root: parseRootKey(rootKey),
+    oldRoot: oldRootKey === undefined ? undefined : parseRootKey(oldRootKey),
+  };
   const state = await openStreamState({ bus, dir, ...roots });
   const open = (name: string) => openKeyring({ state, name, ...roots, prepublishMs: 0 });
   await open(IDENTITY_KEY);

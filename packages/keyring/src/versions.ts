@@ -52,20 +52,21 @@ export type KeyState = (typeof KEY_STATES)[number];
 /**
  * Derives each version's state from the timestamps: the newest usable version is active, and older ones only decrypt.
  * The state is never stored, so replicas can't disagree for longer than their clocks differ.
- * @param ended the destroyed versions
+ * @param destroyedVersions the destroyed versions
  */
 export function statesOf(
   versions: readonly VersionFile[],
   nowMs: number,
-  ended: { has(version: number): boolean },
+  destroyedVersions: { has(version: number): boolean },
 ): Map<number, KeyState> {
   const active = activeOf(versions, nowMs)?.version ?? 0;
   return new Map(
-    versions.map((one) => {
-      if (one.destroyed_at_ms !== null || ended.has(one.version)) return [one.version, 'destroyed'];
-      if (one.version === active) return [one.version, 'active'];
+    versions.map((file) => {
+      if (file.destroyed_at_ms !== null || destroyedVersions.has(file.version))
+        return [file.version, 'destroyed'];
+      if (file.version === active) return [file.version, 'active'];
       // A version that a later one has overtaken never becomes active.
-      return [one.version, one.version > active ? 'prepublished' : 'retired'];
+      return [file.version, file.version > active ? 'prepublished' : 'retired'];
     }),
   );
 }
@@ -73,32 +74,36 @@ export function statesOf(
 /** Returns the version that currently encrypts. */
 export function activeOf(versions: readonly VersionFile[], nowMs: number): VersionFile | undefined {
   return versions
-    .filter((one) => one.destroyed_at_ms === null && one.active_from_ms <= nowMs)
+    .filter((file) => file.destroyed_at_ms === null && file.active_from_ms <= nowMs)
     .sort((a, b) => b.version - a.version)[0];
 }
 
 /**
  * Returns the age of the active version, which determines when to rotate, or undefined if a new version is already
  * pending.
- * @param farMs see `isNextWaiting`
+ * @param maxPendingMs see `isNextWaiting`
  */
 export function ageOfActiveMs(
   versions: readonly VersionFile[],
   nowMs: number,
-  farMs: number,
+  maxPendingMs: number,
 ): number | undefined {
   const active = activeOf(versions, nowMs);
-  if (active === undefined || isNextWaiting(versions, nowMs, farMs)) return undefined;
+  if (active === undefined || isNextWaiting(versions, nowMs, maxPendingMs)) return undefined;
   return nowMs - active.active_from_ms;
 }
 
 /**
  * Whether a new version is pending.
- * @param farMs ignore versions that activate further ahead than this, because a wrong clock created them
+ * @param maxPendingMs ignore versions that activate further ahead than this, because a wrong clock created them
  */
-export function isNextWaiting(versions: readonly VersionFile[], nowMs: number, farMs: number): boolean {
+export function isNextWaiting(
+  versions: readonly VersionFile[],
+  nowMs: number,
+  maxPendingMs: number,
+): boolean {
   const active = activeOf(versions, nowMs)?.version ?? 0;
-  return versions.some((one) => one.version > active && one.active_from_ms <= nowMs + farMs);
+  return versions.some((file) => file.version > active && file.active_from_ms <= nowMs + maxPendingMs);
 }
 
 /** The version files of one key, and the keys in them. Decisions about the versions are kept in the change log. */
@@ -117,7 +122,7 @@ export type VersionFiles = {
    */
   refresh(): Promise<boolean>;
   /** Returns false if a version with this number already exists. */
-  make(version: number, times: { nowMs: number; activeFromMs: number }, given?: Kek): Promise<boolean>;
+  make(version: number, times: { nowMs: number; activeFromMs: number }, importedKek?: Kek): Promise<boolean>;
   /** Removes the key but keeps the file, as a record that the version existed. */
   erase(version: number, destroyedAtMs: number): Promise<void>;
 };
@@ -143,15 +148,15 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
     let isNew = false;
     for (const entry of state.list(dir)) {
       const file = await readVersion(state, dir, entry, name);
-      const known = loaded.get(file.version);
+      const cached = loaded.get(file.version);
       if (
-        known?.file.destroyed_at_ms === file.destroyed_at_ms &&
-        known.file.sealed?.root === file.sealed?.root
+        cached?.file.destroyed_at_ms === file.destroyed_at_ms &&
+        cached.file.sealed?.root === file.sealed?.root
       )
         continue;
       // Re-encrypting a version with another root key doesn't change the key, so keep the one already loaded.
-      const kept = isForeign(file, options) ? known?.key : undefined;
-      loaded.set(file.version, { file, key: kept ?? (await openVersion(file, options)) });
+      const cachedKey = hasUnknownRootKey(file, options) ? cached?.key : undefined;
+      loaded.set(file.version, { file, key: cachedKey ?? (await openVersion(file, options)) });
       isNew = true;
     }
     return isNew;
@@ -159,23 +164,23 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
   return {
     files: () => [...loaded.values()].map(({ file }) => file),
     find(kid) {
-      for (const one of loaded.values()) if (one.file.kid === kid) return one;
+      for (const entry of loaded.values()) if (entry.file.kid === kid) return entry;
       return undefined;
     },
-    isMoved: () => [...loaded.values()].some(({ file }) => isForeign(file, options)),
+    isMoved: () => [...loaded.values()].some(({ file }) => hasUnknownRootKey(file, options)),
     refresh,
-    async make(version, { nowMs, activeFromMs }, given) {
-      const bytes = given?.key.export() ?? randomFillSync(Buffer.allocUnsafeSlow(KEY_BYTES));
-      const kid = given?.kid ?? `${name}-v${version}`;
+    async make(version, { nowMs, activeFromMs }, importedKek) {
+      const bytes = importedKek?.key.export() ?? randomFillSync(Buffer.allocUnsafeSlow(KEY_BYTES));
+      const kid = importedKek?.kid ?? `${name}-v${version}`;
       try {
-        return await state.create(path.join(dir, fileName(version)), zVersionFile, {
+        return await state.create(path.join(dir, getVersionFileName(version)), zVersionFile, {
           format: 'colonnade-key-version/1',
           name,
           version,
           kid,
           created_at_ms: nowMs,
           active_from_ms: activeFromMs,
-          sealed: sealKey(root, contextOf(name, version, kid), bytes),
+          sealed: sealKey(root, buildKeyContext(name, version, kid), bytes),
           destroyed_at_ms: null,
         });
       } finally {
@@ -185,17 +190,17 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
     async erase(version, destroyedAtMs) {
       const file = loaded.get(version)?.file;
       if (file === undefined) return;
-      const gone = { ...file, sealed: null, destroyed_at_ms: destroyedAtMs };
-      await state.replace(path.join(dir, fileName(version)), zVersionFile, gone);
-      loaded.set(version, { file: gone, key: undefined });
+      const erasedFile = { ...file, sealed: null, destroyed_at_ms: destroyedAtMs };
+      await state.replace(path.join(dir, getVersionFileName(version)), zVersionFile, erasedFile);
+      loaded.set(version, { file: erasedFile, key: undefined });
     },
   };
 }
 
 async function readVersion(state: State, dir: string, entry: string, name: string): Promise<VersionFile> {
   const file = await state.read(path.join(dir, entry), zVersionFile);
-  const fits = file !== undefined && file.name === name && fileName(file.version) === entry;
-  if (fits) return file;
+  const matchesName = file !== undefined && file.name === name && getVersionFileName(file.version) === entry;
+  if (matchesName) return file;
   throw new ColonnadeError(
     'misconfigured',
     `${state.place(path.join(dir, entry))} contains a version that does not match its file name`,
@@ -208,12 +213,12 @@ async function readVersion(state: State, dir: string, entry: string, name: strin
  */
 export function isSameVersion(content: Uint8Array, earlier: Uint8Array, root: RootKey | undefined): boolean {
   const { name, version, kid, sealed, created_at_ms } = decode(zVersionFile, content);
-  if (root && sealed?.root === root.id) openKey(root, contextOf(name, version, kid), sealed).fill(0);
+  if (root && sealed?.root === root.id) openKey(root, buildKeyContext(name, version, kid), sealed).fill(0);
   return created_at_ms === decode(zVersionFile, earlier).created_at_ms;
 }
 
 /** Whether the version is encrypted with neither the current nor the old root key. */
-function isForeign({ sealed }: VersionFile, { root, oldRoot }: VersionFilesOptions): boolean {
+function hasUnknownRootKey({ sealed }: VersionFile, { root, oldRoot }: VersionFilesOptions): boolean {
   return sealed !== null && sealed.root !== root.id && sealed.root !== oldRoot?.id;
 }
 
@@ -223,13 +228,13 @@ async function openVersion(
   { state, dir, root, oldRoot }: VersionFilesOptions,
 ): Promise<KeyObject | undefined> {
   if (file.sealed === null) return undefined;
-  const context = contextOf(file.name, file.version, file.kid);
+  const context = buildKeyContext(file.name, file.version, file.kid);
   const isOld = oldRoot !== undefined && file.sealed.root === oldRoot.id && oldRoot.id !== root.id;
   const bytes = openKey(isOld ? oldRoot : root, context, file.sealed);
   try {
     if (isOld) {
-      const renewed = { ...file, sealed: sealKey(root, context, bytes) };
-      await state.replace(path.join(dir, fileName(file.version)), zVersionFile, renewed);
+      const resealedFile = { ...file, sealed: sealKey(root, context, bytes) };
+      await state.replace(path.join(dir, getVersionFileName(file.version)), zVersionFile, resealedFile);
     }
     return createSecretKey(bytes);
   } finally {
@@ -237,11 +242,11 @@ async function openVersion(
   }
 }
 
-function fileName(version: number): string {
+function getVersionFileName(version: number): string {
   return `v${String(version).padStart(6, '0')}.json`;
 }
 
-function contextOf(name: string, version: number, kid: string): string {
+function buildKeyContext(name: string, version: number, kid: string): string {
   return `${name}:${version}:${kid}`;
 }
 
@@ -257,7 +262,7 @@ export function toRootKey(key: KeyObject): RootKey {
  */
 export function sealKey(root: RootKey, context: string, bytes: Uint8Array): SealedKey {
   const nonce = randomBytes(NONCE_BYTES);
-  const ct_b64 = encrypt(root.key, nonce, aadOf(root, context), bytes);
+  const ct_b64 = encrypt(root.key, nonce, buildAad(root, context), bytes);
   return { v: 1, root: root.id, nonce_b64: nonce.toString('base64'), ct_b64 };
 }
 
@@ -267,20 +272,23 @@ export function sealKey(root: RootKey, context: string, bytes: Uint8Array): Seal
  * @throws ColonnadeError `misconfigured` if the root key is wrong or the file was modified
  */
 export function openKey(root: RootKey, context: string, sealed: SealedKey): Buffer {
-  const fault = (why: string) => new ColonnadeError('misconfigured', `the key ${context} ${why}`);
+  const createKeyError = (reason: string) =>
+    new ColonnadeError('misconfigured', `the key ${context} ${reason}`);
   if (sealed.root !== root.id)
-    throw fault(`is encrypted with the root key ${sealed.root}, but the configured root key is ${root.id}`);
+    throw createKeyError(
+      `is encrypted with the root key ${sealed.root}, but the configured root key is ${root.id}`,
+    );
   const nonce = decodeBase64(sealed.nonce_b64);
   const bytes = decodeBase64(sealed.ct_b64);
   if (nonce?.length !== NONCE_BYTES || bytes?.length !== KEY_BYTES + TAG_BYTES)
-    throw fault('is not a valid encrypted key');
+    throw createKeyError('is not a valid encrypted key');
   try {
-    return decrypt(root.key, nonce, aadOf(root, context), bytes);
+    return decrypt(root.key, nonce, buildAad(root, context), bytes);
   } catch {
-    throw fault('cannot be decrypted: it was changed, or belongs to another keyring');
+    throw createKeyError('cannot be decrypted: it was changed, or belongs to another keyring');
   }
 }
 
-function aadOf(root: RootKey, context: string): string {
+function buildAad(root: RootKey, context: string): string {
   return `colonnade-keyring:${root.id}:${context}`;
 }

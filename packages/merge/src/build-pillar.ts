@@ -15,22 +15,22 @@ import { createResolver, type Facts, faultError, type Resolver } from './outline
 export function buildPillar(
   keys: readonly LayeredKey[],
   facts: Facts,
-  opened: ReadonlyMap<PillarRecord, Value>,
+  plaintexts: ReadonlyMap<PillarRecord, Value>,
   grains?: ValueObject,
 ): { pillar: ValueObject; marked: string[] } {
   const pillar: ValueObject = Object.create(null);
   const marked: string[] = [];
-  const plainOf = (record: PillarRecord) => {
-    const value = record.isSecret ? opened.get(record) : record.value;
+  const getPlainValue = (record: PillarRecord) => {
+    const value = record.isSecret ? plaintexts.get(record) : record.value;
     // This cannot happen, because every secret was decrypted, but a partial pillar must never be sent.
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return value;
   };
   let resolver: Resolver | undefined;
   for (const key of keys) {
-    if (!isOutlined(key)) pillar[key.name] = mergeValues(key.layers.map(plainOf), key.strategy);
+    if (!isOutlined(key)) pillar[key.name] = mergeValues(key.layers.map(getPlainValue), key.strategy);
     else if (!isHidden(key)) {
-      resolver ??= createResolver(finderOf(keys), { facts, grains, opened });
+      resolver ??= createResolver(createKeyFinder(keys), { facts, grains, opened: plaintexts });
       const json = resolver.resolveJson(key.name);
       if (json !== undefined) {
         if (!isStopName(key.name)) pillar[key.name] = keepJson({}, json);
@@ -45,7 +45,7 @@ export function buildPillar(
   return { pillar, marked };
 }
 
-function finderOf(keys: readonly LayeredKey[]): (name: string) => LayeredKey | undefined {
+function createKeyFinder(keys: readonly LayeredKey[]): (name: string) => LayeredKey | undefined {
   const byName = new Map(keys.map((key) => [key.name, key]));
   return (name) => byName.get(name);
 }

@@ -18,7 +18,7 @@ const NO_LEAF: IsLeaf = () => false;
  */
 export function mergeValues(values: readonly Value[], strategy: MergeStrategy, isLeaf = NO_LEAF): Value {
   return values.reduce((below, above) => {
-    if (!combines(below, above, strategy, isLeaf)) return above;
+    if (!canCombine(below, above, strategy, isLeaf)) return above;
     if (Array.isArray(below)) return joinLists(below, above as Value[], strategy);
     const merged = new Map(entriesOf(below as ValueObject));
     for (const [key, value] of entriesOf(above as ValueObject))
@@ -38,38 +38,38 @@ export function traceMerge<T>(
   layers: readonly Layer<T>[],
   strategy: MergeStrategy,
   isLeaf = NO_LEAF,
-): Traced<T>[] {
-  const known = layers.findLastIndex(({ value }) => value === undefined) + 1;
-  const hidden = layers.slice(0, known).map(({ origin }) => origin);
+): TracedPath<T>[] {
+  const firstKnownIndex = layers.findLastIndex(({ value }) => value === undefined) + 1;
+  const hiddenOrigins = layers.slice(0, firstKnownIndex).map(({ origin }) => origin);
   return [
-    ...(known === 0 ? [] : [{ path: [], from: hidden }]),
-    ...(known === layers.length ? [] : trace(layers.slice(known), strategy, isLeaf, [])),
+    ...(firstKnownIndex === 0 ? [] : [{ path: [], from: hiddenOrigins }]),
+    ...(firstKnownIndex === layers.length ? [] : trace(layers.slice(firstKnownIndex), strategy, isLeaf, [])),
   ];
 }
 
-type Traced<T> = { path: string[]; from: T[] };
+type TracedPath<T> = { path: string[]; from: T[] };
 
 function trace<T>(
   layers: readonly Layer<T>[],
   strategy: MergeStrategy,
   isLeaf: IsLeaf,
   path: string[],
-): Traced<T>[] {
-  const first = layers.findLastIndex(
-    ({ value }, i) => !combines(layers[i - 1]?.value, value, strategy, isLeaf),
+): TracedPath<T>[] {
+  const firstIndex = layers.findLastIndex(
+    ({ value }, i) => !canCombine(layers[i - 1]?.value, value, strategy, isLeaf),
   );
-  const left = layers.slice(first);
-  const members = left.flatMap(({ origin, value: mapping }) =>
+  const effectiveLayers = layers.slice(firstIndex);
+  const members = effectiveLayers.flatMap(({ origin, value: mapping }) =>
     isMapping(mapping) && !isLeaf(mapping)
       ? entriesOf(mapping).map(([key, value]) => ({ key, origin, value }))
       : [],
   );
-  if (members.length === 0) return [{ path, from: left.map(({ origin }) => origin) }];
+  if (members.length === 0) return [{ path, from: effectiveLayers.map(({ origin }) => origin) }];
   const byKey = Map.groupBy(members, ({ key }) => key);
   return [...byKey].flatMap(([key, inner]) => trace(inner, strategy, isLeaf, [...path, key]));
 }
 
-function combines(
+function canCombine(
   below: Value | undefined,
   above: Value | undefined,
   strategy: MergeStrategy,
@@ -81,7 +81,7 @@ function combines(
 }
 
 function joinLists(below: Value[], above: Value[], strategy: MergeStrategy): Value[] {
-  const all = [...below, ...above];
-  if (strategy === 'deep_append') return all;
-  return [...Map.groupBy(all, canonicalText).values()].map(([first]) => first as Value);
+  const items = [...below, ...above];
+  if (strategy === 'deep_append') return items;
+  return [...Map.groupBy(items, canonicalText).values()].map(([first]) => first as Value);
 }

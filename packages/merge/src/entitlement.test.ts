@@ -6,19 +6,19 @@ import { findForbiddenEnv } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';
 import { createCollectionTree } from './tree.ts';
 
-const ME = { master: 'm1', id: 'web-1' };
+const MINION = { master: 'm1', id: 'web-1' };
 const OWN_SCOPE = 'minion_id:web-1;master:m1';
 const IDS = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
 const OWNERS = ['ann', 'bob'] as const;
-const LISTED = ['prod', 'dev'] as const;
+const LISTED_ENVS = ['prod', 'dev'] as const;
 
 type Forest = { collections: CollectionRecord[]; member: string[]; envs: string[] };
 
-const someForest: fc.Arbitrary<Forest> = fc
+const arbitraryForest: fc.Arbitrary<Forest> = fc
   .record({
     picks: fc.array(fc.tuple(fc.nat(), fc.constantFrom(...OWNERS)), { minLength: 1, maxLength: IDS.length }),
     member: fc.uniqueArray(fc.nat(), { maxLength: 3 }),
-    envs: fc.subarray([...LISTED]),
+    envs: fc.subarray([...LISTED_ENVS]),
   })
   .map(({ picks, member, envs }) => {
     const collections: CollectionRecord[] = [];
@@ -27,7 +27,7 @@ const someForest: fc.Arbitrary<Forest> = fc
       const id = IDS[i] as string;
       collections.push({ id, name: id, parentId: parent?.id, owner: parent?.owner ?? owner, tick: 1 });
     }
-    const ids = [...new Set(member.map((n) => IDS[n % collections.length] as string))];
+    const ids = [...new Set(member.map((pick) => IDS[pick % collections.length] as string))];
     return { collections, member: ids, envs };
   });
 
@@ -53,48 +53,54 @@ const hostileEnv = fc.oneof(
     .map(([id, user]) => `collection:${id}${user}`),
   fc.string({ unit: 'grapheme', maxLength: 8 }),
 );
-const someRequest = fc.array(hostileEnv, { minLength: 1, maxLength: 5 }).map((envs) => envs.join(','));
+const arbitraryRequest = fc.array(hostileEnv, { minLength: 1, maxLength: 5 }).map((envs) => envs.join(','));
 
 /** Restates the entitlement rule as the set of scopes that the minion may read. */
-function meantFor({ collections, member, envs }: Forest): Set<string> {
-  const meant = new Set<string>(['base', ...envs]);
+function listEntitledScopes({ collections, member, envs }: Forest): Set<string> {
+  const entitledScopes = new Set<string>(['base', ...envs]);
   const add = (id: string | undefined): void => {
-    const collection = collections.find((c) => c.id === id);
+    const collection = collections.find((candidate) => candidate.id === id);
     if (collection === undefined) return;
-    meant.add(`collection:${collection.id}`);
-    meant.add(`collection:${collection.id};user:${collection.owner}`);
+    entitledScopes.add(`collection:${collection.id}`);
+    entitledScopes.add(`collection:${collection.id};user:${collection.owner}`);
     add(collection.parentId);
   };
   member.forEach(add);
-  return meant;
+  return entitledScopes;
 }
 
-function ask(forest: Forest, pillarenv: string, tasks: Readonly<Record<string, TaskRecord>> = {}) {
+function checkRequest(forest: Forest, pillarenv: string, tasks: Readonly<Record<string, TaskRecord>> = {}) {
   const tree = createCollectionTree(forest.collections);
-  const minion = { ...ME, collections: forest.member, registeredBy: 't', tick: 1 };
+  const minion = { ...MINION, collections: forest.member, registeredBy: 't', tick: 1 };
   const { envs, scopes } = resolveScopes(pillarenv, minion, tree, forest.envs);
-  const asker = { master: { envs: forest.envs }, minion, tree, task: (id: string) => tasks[id], nowMs: 1000 };
-  const forbidden = findForbiddenEnv(envs, asker, 'entitled');
+  const requester = {
+    master: { envs: forest.envs },
+    minion,
+    tree,
+    task: (id: string) => tasks[id],
+    nowMs: 1000,
+  };
+  const forbidden = findForbiddenEnv(envs, requester, 'entitled');
   return {
     envs,
     forbidden,
     scopes,
-    trusted: findForbiddenEnv(envs, asker, 'trust'),
+    trusted: findForbiddenEnv(envs, requester, 'trust'),
   };
 }
 
 test('never reads a scope that the minion is not entitled to', () => {
   fc.assert(
-    fc.property(someForest, someRequest, (forest, pillarenv) => {
-      const { envs, forbidden, scopes } = ask(forest, pillarenv);
-      const meant = meantFor(forest);
+    fc.property(arbitraryForest, arbitraryRequest, (forest, pillarenv) => {
+      const { envs, forbidden, scopes } = checkRequest(forest, pillarenv);
+      const entitledScopes = listEntitledScopes(forest);
       assert.equal(
         forbidden === undefined,
-        envs.every((env) => meant.has(env)),
+        envs.every((env) => entitledScopes.has(env)),
         `forbidden: ${forbidden}`,
       );
       if (forbidden !== undefined) return;
-      for (const scope of scopes) assert.ok(meant.has(scope) || scope === OWN_SCOPE, scope);
+      for (const scope of scopes) assert.ok(entitledScopes.has(scope) || scope === OWN_SCOPE, scope);
       assert.equal(scopes.includes(OWN_SCOPE), envs.includes('base'));
     }),
     { numRuns: 5000 },
@@ -103,18 +109,27 @@ test('never reads a scope that the minion is not entitled to', () => {
 
 test("auto expands to base and the minion's collections, and is always allowed", () => {
   fc.assert(
-    fc.property(someForest, (forest) => {
-      const { envs, forbidden } = ask(forest, 'auto');
+    fc.property(arbitraryForest, (forest) => {
+      const { envs, forbidden } = checkRequest(forest, 'auto');
       assert.equal(forbidden, undefined);
-      const own = forest.member.map((id) => forest.collections.find((c) => c.id === id));
-      assert.deepEqual(envs, ['base', ...own.map((c) => `collection:${c?.id};user:${c?.owner}`)]);
+      const ownCollections = forest.member.map((id) =>
+        forest.collections.find((collection) => collection.id === id),
+      );
+      assert.deepEqual(envs, [
+        'base',
+        ...ownCollections.map((collection) => `collection:${collection?.id};user:${collection?.owner}`),
+      ]);
     }),
   );
 });
 
 test('the trust policy allows any request', () => {
   fc.assert(
-    fc.property(someForest, someRequest, (forest, pillarenv) => ask(forest, pillarenv).trusted === undefined),
+    fc.property(
+      arbitraryForest,
+      arbitraryRequest,
+      (forest, pillarenv) => checkRequest(forest, pillarenv).trusted === undefined,
+    ),
   );
 });
 
@@ -135,12 +150,12 @@ test('forbids the scopes of other minions, tasks and other trees', () => {
     'collection:eu;user:ann',
     'base,collection:web;user:ann',
   ];
-  for (const env of allowed) assert.equal(ask(forest, env).forbidden, undefined, env);
+  for (const env of allowed) assert.equal(checkRequest(forest, env).forbidden, undefined, env);
   const refused = [
     ...['minion_id:db-1;master:m1', OWN_SCOPE, 'task:t1', 'task_tpl:t1;user:ann', 'staging'],
     ...['collection:db;user:ann', 'collection:web;user:bob', 'collection:zz', 'base,', 'base, prod'],
   ];
-  for (const env of refused) assert.notEqual(ask(forest, env).forbidden, undefined, env);
+  for (const env of refused) assert.notEqual(checkRequest(forest, env).forbidden, undefined, env);
 });
 
 test('a minion can read a task only while the task is active and targets it', () => {
@@ -152,7 +167,7 @@ test('a minion can read a task only while the task is active and targets it', ()
     collection('db', 'eu'),
   ];
   const forest: Forest = { collections, member: ['web'], envs: [] };
-  const task = (more: Partial<TaskRecord>): TaskRecord => ({
+  const task = (overrides: Partial<TaskRecord>): TaskRecord => ({
     id: 't',
     templateId: 'p',
     state: 'created',
@@ -165,28 +180,28 @@ test('a minion can read a task only while the task is active and targets it', ()
     expiresAtMs: undefined,
     endedAtMs: undefined,
     tick: 1,
-    ...more,
+    ...overrides,
   });
-  const allowed = (more: Partial<TaskRecord>) =>
-    ask(forest, 'base,task:t', { t: task(more) }).forbidden === undefined;
-  const mine = { minions: [{ master: 'm1', id: 'web-1' }] };
+  const isAllowed = (overrides: Partial<TaskRecord>) =>
+    checkRequest(forest, 'base,task:t', { t: task(overrides) }).forbidden === undefined;
+  const targetingMinion = { minions: [{ master: 'm1', id: 'web-1' }] };
   for (const state of TASK_STATES)
-    assert.equal(allowed({ ...mine, state }), ['created', 'running'].includes(state), state);
+    assert.equal(isAllowed({ ...targetingMinion, state }), ['created', 'running'].includes(state), state);
   assert.deepEqual(
-    [1001, 1000, 999].map((expiresAtMs) => allowed({ ...mine, expiresAtMs })),
+    [1001, 1000, 999].map((expiresAtMs) => isAllowed({ ...targetingMinion, expiresAtMs })),
     [true, false, false],
   );
   for (const minion of [
     { master: 'm2', id: 'web-1' },
     { master: 'm1', id: 'web-2' },
   ]) {
-    assert.equal(allowed({ minions: [minion] }), false);
+    assert.equal(isAllowed({ minions: [minion] }), false);
   }
-  const inCollections = ['eu', 'web', 'low', 'db', 'gone'].map((id) => allowed({ collections: [id] }));
+  const inCollections = ['eu', 'web', 'low', 'db', 'gone'].map((id) => isAllowed({ collections: [id] }));
   assert.deepEqual(inCollections, [true, true, false, false, false]);
-  assert.notEqual(ask(forest, 'task:t').forbidden, undefined, 'one that does not exist');
-  const all = { t: task(mine) };
+  assert.notEqual(checkRequest(forest, 'task:t').forbidden, undefined, 'one that does not exist');
+  const tasks = { t: task(targetingMinion) };
   for (const env of ['task:t;user:ann', 'task:', 'task_tpl:t;user:ann', 'task_tpl:t']) {
-    assert.notEqual(ask(forest, env, all).forbidden, undefined, env);
+    assert.notEqual(checkRequest(forest, env, tasks).forbidden, undefined, env);
   }
 });

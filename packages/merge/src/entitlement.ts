@@ -24,16 +24,16 @@ export type Requester = {
  */
 export function findForbiddenEnv(
   envs: readonly string[],
-  asker: Requester,
+  requester: Requester,
   policy: PillarenvPolicy,
 ): string | undefined {
   if (policy === 'trust') return undefined;
-  const branches = new Set(asker.minion.collections.flatMap((id) => asker.tree.branch(id)));
-  return envs.find((env) => !isEntitled(env, asker, branches));
+  const branches = new Set(requester.minion.collections.flatMap((id) => requester.tree.branch(id)));
+  return envs.find((env) => !isEntitled(env, requester, branches));
 }
 
-function isEntitled(env: string, asker: Requester, branches: ReadonlySet<string>): boolean {
-  const { master, tree } = asker;
+function isEntitled(env: string, requester: Requester, branches: ReadonlySet<string>): boolean {
+  const { master, tree } = requester;
   const parsed = parseEnv(env);
   switch (parsed.kind) {
     case 'plain':
@@ -43,7 +43,7 @@ function isEntitled(env: string, asker: Requester, branches: ReadonlySet<string>
         branches.has(parsed.collectionId) && isOwner(parsed.userSub, tree.get(parsed.collectionId)?.owner)
       );
     case 'task':
-      return isForMinion(asker.task(parsed.taskId), asker, branches);
+      return isForMinion(requester.task(parsed.taskId), requester, branches);
     case 'minion':
     case 'task_tpl':
     case 'other':

@@ -9,12 +9,12 @@ export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readon
 /** Applies the minion's merge options. @throws ColonnadeError `value_invalid` if they are malformed */
 export function layeredKeys(merged: Merged): LayeredKey[] {
   const options = merged.get(MERGE_OPTIONS);
-  const strategies = options && readMergeOptions(allOf(options).map(({ value }) => value));
+  const strategies = options && readMergeOptions(listLayers(options).map(({ value }) => value));
   const keys: LayeredKey[] = [];
   for (const [name, key] of merged) {
     if (name === MERGE_OPTIONS) continue;
     const strategy = strategyOf(name, strategies?.(name));
-    keys.push({ name, strategy, layers: strategy === 'whole' ? [key.winner] : allOf(key) });
+    keys.push({ name, strategy, layers: strategy === 'whole' ? [key.winner] : listLayers(key) });
   }
   return keys;
 }
@@ -23,10 +23,10 @@ export function layeredKeys(merged: Merged): LayeredKey[] {
  * Returns the strategy for a name, given the one in the merge options. Policy definitions are validated as a whole, so
  * they are never deep-merged.
  */
-export function strategyOf(name: string, chosen: MergeStrategy | undefined): MergeStrategy {
-  return chosen === undefined || kindOf(name) !== undefined ? 'whole' : chosen;
+export function strategyOf(name: string, configured: MergeStrategy | undefined): MergeStrategy {
+  return configured === undefined || kindOf(name) !== undefined ? 'whole' : configured;
 }
 
-function allOf({ winner, overrode }: MergedKey): PillarRecord[] {
+function listLayers({ winner, overrode }: MergedKey): PillarRecord[] {
   return [...overrode.toReversed(), winner];
 }

@@ -14,7 +14,7 @@ const NAMES = ['role', 'x', '', '__proto__', 'toString', '0', '💥', '{"$enc":1
 const MASTER = 'm1';
 const MINION = 'web-1';
 
-const someEnv = fc.oneof(
+const arbitraryEnv = fc.oneof(
   fc.constantFrom(
     'base',
     'prod',
@@ -38,7 +38,7 @@ const someEnv = fc.oneof(
 
 type Estate = { rows: PillarRecord[]; collections: CollectionRecord[] };
 
-const someEstate: fc.Arbitrary<Estate> = fc.record({
+const arbitraryEstate: fc.Arbitrary<Estate> = fc.record({
   // Each parent is an earlier collection or none, which yields any forest but never a cycle.
   collections: fc.array(fc.nat(), { maxLength: IDS.length }).map((picks) =>
     picks.map((pick, i) => ({
@@ -50,7 +50,7 @@ const someEstate: fc.Arbitrary<Estate> = fc.record({
     })),
   ),
   rows: fc
-    .uniqueArray(fc.tuple(someEnv, fc.constantFrom(...NAMES)), {
+    .uniqueArray(fc.tuple(arbitraryEnv, fc.constantFrom(...NAMES)), {
       maxLength: 60,
       selector: (pair) => pair.join('\n'),
     })
@@ -58,8 +58,8 @@ const someEstate: fc.Arbitrary<Estate> = fc.record({
 });
 
 function pillar(pid: string, pillarenv: string, name: string): PillarRecord {
-  const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
-  return { pid, tgtType: 'root', tgtId: 'root', pillarenv, name, value: pid, isSecret: false, ...by };
+  const metadata = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
+  return { pid, tgtType: 'root', tgtId: 'root', pillarenv, name, value: pid, isSecret: false, ...metadata };
 }
 
 /** The merge as Salt.Box documents it (get_merged), written without any of our own code. */
@@ -89,12 +89,12 @@ function getMerged(estate: Estate, pillarenv: string): Map<string, string> {
 
 /** Returns the ancestors root first, as with include_self=True. */
 function getAncestorsIds(estate: Estate, target: string): string[] {
-  const self = estate.collections.find((c) => c.id === target);
+  const self = estate.collections.find((collection) => collection.id === target);
   if (self === undefined) return [];
   return [...(self.parentId === undefined ? [] : getAncestorsIds(estate, self.parentId)), target];
 }
 
-function viewOf(estate: Estate): EstateView {
+function createView(estate: Estate): EstateView {
   return {
     task: () => undefined,
     master: () => ({ id: MASTER, envs: [], tokenIds: [], onUnknownMinion: 'refuse', tick: 1 }),
@@ -106,20 +106,20 @@ function viewOf(estate: Estate): EstateView {
 }
 
 function merge(estate: Estate, pillarenv: string): Merged {
-  const view = viewOf(estate);
+  const view = createView(estate);
   const plan = planMerge(view, { master: MASTER, minionId: MINION, pillarenv, tokenId: undefined }, 'trust');
   assert.equal(plan.kind, 'merged');
   return (plan as Extract<typeof plan, { kind: 'merged' }>).merged;
 }
 
-const someRequest = fc
-  .array(someEnv, { minLength: 1, maxLength: 8 })
+const arbitraryRequest = fc
+  .array(arbitraryEnv, { minLength: 1, maxLength: 8 })
   .map((envs) => envs.join(','))
   .filter((text) => text !== 'auto');
 
 test('merges like Salt.Box for any estate and request', () => {
   fc.assert(
-    fc.property(someEstate, someRequest, (estate, pillarenv) => {
+    fc.property(arbitraryEstate, arbitraryRequest, (estate, pillarenv) => {
       const winners = [...merge(estate, pillarenv)].map(([name, { winner }]) => [name, winner.pid]);
       assert.deepEqual(new Map(winners as [string, string][]), getMerged(estate, pillarenv));
     }),
@@ -129,7 +129,7 @@ test('merges like Salt.Box for any estate and request', () => {
 
 test('lists overridden values in the order in which they would win', () => {
   fc.assert(
-    fc.property(someEstate, someRequest, (estate, pillarenv) => {
+    fc.property(arbitraryEstate, arbitraryRequest, (estate, pillarenv) => {
       for (const [name, { winner, overrode }] of merge(estate, pillarenv)) {
         let rows = estate.rows;
         for (const record of [winner, ...overrode]) {
@@ -152,7 +152,7 @@ test('a scope applied twice does not override itself', () => {
 
 test('a refusal names the forbidden environment if the request has several', () => {
   const request = { master: MASTER, minionId: MINION, pillarenv: 'base,prod', tokenId: undefined };
-  assert.throws(() => planMerge(viewOf({ collections: [], rows: [] }), request, 'entitled'), {
+  assert.throws(() => planMerge(createView({ collections: [], rows: [] }), request, 'entitled'), {
     message: '"prod": the pillarenv is not meant for this minion',
   });
 });

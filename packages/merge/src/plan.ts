@@ -58,13 +58,13 @@ export function planMerge(
   const tree = view.tree();
   requireMaster(master, request.tokenId);
   if (minion === undefined) return { kind: 'unknown_minion', onUnknownMinion: master.onUnknownMinion };
-  const listed = policy === 'trust' ? undefined : master.envs;
-  const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, listed);
+  const allowedEnvs = policy === 'trust' ? undefined : master.envs;
+  const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, allowedEnvs);
   const forbidden = findForbiddenEnv(envs, { master, minion, tree, task: view.task, nowMs }, policy);
   if (forbidden !== undefined) {
     // The environment comes first, because released clients match the end of this message.
-    const which = envs.length > 1 ? `${JSON.stringify(clipText(forbidden, MAX_QUOTED_CHARS))}: ` : '';
-    throw new ColonnadeError('forbidden', `${which}the pillarenv is not meant for this minion`, {
+    const prefix = envs.length > 1 ? `${JSON.stringify(clipText(forbidden, MAX_QUOTED_CHARS))}: ` : '';
+    throw new ColonnadeError('forbidden', `${prefix}the pillarenv is not meant for this minion`, {
       reason: 'foreign_pillarenv',
     });
   }

@@ -17,10 +17,10 @@ test('splits a request only at commas', () => {
 });
 
 test('rejects too many environments', () => {
-  const many = new Array(LIMITS.envsPerRequest + 1).fill('base').join(',');
+  const tooManyEnvs = new Array(LIMITS.envsPerRequest + 1).fill('base').join(',');
   assert.throws(
-    () => resolveScopes(many, minion, tree),
-    (thrown) => thrown instanceof ColonnadeError && thrown.code === 'bad_request',
+    () => resolveScopes(tooManyEnvs, minion, tree),
+    (error) => error instanceof ColonnadeError && error.code === 'bad_request',
   );
 });
 
@@ -35,10 +35,11 @@ test('reads a branch from the root down, and the minion last if base is requeste
 });
 
 test('with auto, a parent never overrides a child in any branch', () => {
-  const own = ['base', 'collection:eu;user:ann', 'collection:web;user:ann', 'collection:db;user:ann'];
-  const ofBoth = (collections: string[]) => resolveScopes('auto', { ...minion, collections }, tree).scopes;
-  assert.deepEqual(ofBoth(['web', 'db']), [...own, OWN_SCOPE]);
-  assert.deepEqual(ofBoth(['web', 'db', 'eu']), [...own, OWN_SCOPE]);
+  const autoScopes = ['base', 'collection:eu;user:ann', 'collection:web;user:ann', 'collection:db;user:ann'];
+  const resolveAutoScopes = (collections: string[]) =>
+    resolveScopes('auto', { ...minion, collections }, tree).scopes;
+  assert.deepEqual(resolveAutoScopes(['web', 'db']), [...autoScopes, OWN_SCOPE]);
+  assert.deepEqual(resolveAutoScopes(['web', 'db', 'eu']), [...autoScopes, OWN_SCOPE]);
   // Environments that are listed explicitly keep their order.
   assert.deepEqual(resolveScopes('collection:web;user:ann,collection:db;user:ann', minion, tree).scopes, [
     'collection:web;user:ann',
@@ -50,8 +51,8 @@ test('with auto, a parent never overrides a child in any branch', () => {
 test('an environment listed with auto is added only if the master has it', () => {
   const auto = resolveScopes('auto', minion, tree).scopes;
   const withDev = [...auto.slice(0, -1), 'dev', OWN_SCOPE];
-  for (const asked of ['auto,dev', 'dev,auto', 'auto,base,dev', 'auto,staging,dev'])
-    assert.deepEqual(resolveScopes(asked, minion, tree, ['dev']).scopes, withDev, asked);
+  for (const pillarenv of ['auto,dev', 'dev,auto', 'auto,base,dev', 'auto,staging,dev'])
+    assert.deepEqual(resolveScopes(pillarenv, minion, tree, ['dev']).scopes, withDev, pillarenv);
   assert.deepEqual(resolveScopes('auto,staging', minion, tree, ['dev']).scopes, auto);
   assert.deepEqual(resolveScopes('auto,staging', minion, tree).envs.at(-1), 'staging');
 });
@@ -65,7 +66,7 @@ test('a broken tree causes an error rather than a shortened branch', () => {
   for (const broken of [cyclic, orphan]) {
     assert.throws(
       () => broken.branch('a'),
-      (thrown) => thrown instanceof ColonnadeError && thrown.code === 'internal',
+      (error) => error instanceof ColonnadeError && error.code === 'internal',
     );
   }
 });

@@ -18,7 +18,7 @@ type RequestedScopes = { envs: readonly string[]; scopes: readonly string[] };
  *
  * `auto` expands to `base` and the minion's collections, in order. Within `auto`, a scope's first position counts, so
  * that a parent never overrides a child in another branch. Any other names come after these.
- * @param listed the master's plain environments. With `auto`, other plain names are ignored. If undefined, all names
+ * @param masterEnvs the master's plain environments. With `auto`, other plain names are ignored. If undefined, all names
  * count.
  * @throws ColonnadeError `bad_request` for more names than LIMITS.envsPerRequest
  */
@@ -26,32 +26,34 @@ export function resolveScopes(
   pillarenv: string,
   minion: Pick<MinionRecord, 'master' | 'id' | 'collections'>,
   tree: CollectionTree,
-  listed?: readonly string[],
+  masterEnvs?: readonly string[],
 ): RequestedScopes {
-  const asked = pillarenv.split(',');
-  if (asked.length > LIMITS.envsPerRequest) {
+  const requestedEnvs = pillarenv.split(',');
+  if (requestedEnvs.length > LIMITS.envsPerRequest) {
     throw new ColonnadeError(
       'bad_request',
       `pillarenv names more than ${LIMITS.envsPerRequest} environments`,
     );
   }
-  const isAuto = asked.includes(AUTO_ENV);
-  const own = isAuto ? [BASE_ENV, ...minion.collections.map((id) => ownEnv(id, tree))] : [];
-  const others = isAuto ? asked.filter((env) => env !== AUTO_ENV && addsToAuto(env, listed)) : asked;
-  const envs = [...own, ...others];
-  const scopesOf = (env: string) => [...branchScopes(env, tree), env];
-  const scopes = [...new Set(own.flatMap(scopesOf)), ...others.flatMap(scopesOf)];
+  const isAuto = requestedEnvs.includes(AUTO_ENV);
+  const autoEnvs = isAuto ? [BASE_ENV, ...minion.collections.map((id) => toCollectionEnv(id, tree))] : [];
+  const extraEnvs = isAuto
+    ? requestedEnvs.filter((env) => env !== AUTO_ENV && addsToAuto(env, masterEnvs))
+    : requestedEnvs;
+  const envs = [...autoEnvs, ...extraEnvs];
+  const expandEnv = (env: string) => [...listBranchScopes(env, tree), env];
+  const scopes = [...new Set(autoEnvs.flatMap(expandEnv)), ...extraEnvs.flatMap(expandEnv)];
   if (envs.includes(BASE_ENV)) scopes.push(minionEnv(minion.id, minion.master));
-  return { envs, scopes: keepLast(scopes) };
+  return { envs, scopes: dedupeKeepingLast(scopes) };
 }
 
 /** Salt also sends a minion's state environment as its pillarenv, whether or not that environment has any pillars. */
-function addsToAuto(env: string, listed: readonly string[] | undefined): boolean {
+function addsToAuto(env: string, masterEnvs: readonly string[] | undefined): boolean {
   if (env === BASE_ENV) return false;
-  return listed === undefined || parseEnv(env).kind !== 'plain' || listed.includes(env);
+  return masterEnvs === undefined || parseEnv(env).kind !== 'plain' || masterEnvs.includes(env);
 }
 
-function ownEnv(id: string, tree: CollectionTree): string {
+function toCollectionEnv(id: string, tree: CollectionTree): string {
   const collection = tree.get(id);
   if (collection === undefined) {
     throw new ColonnadeError('internal', 'a minion is a member of a collection that does not exist');
@@ -59,12 +61,12 @@ function ownEnv(id: string, tree: CollectionTree): string {
   return collectionEnv(id, collection.owner);
 }
 
-function branchScopes(env: string, tree: Pick<CollectionTree, 'branch'>): readonly string[] {
+function listBranchScopes(env: string, tree: Pick<CollectionTree, 'branch'>): readonly string[] {
   const parsed = parseEnv(env);
   if (parsed.kind !== 'collection') return [];
   return tree.branch(parsed.collectionId).map((id) => collectionEnv(id, parsed.userSub));
 }
 
-function keepLast(scopes: readonly string[]): readonly string[] {
+function dedupeKeepingLast(scopes: readonly string[]): readonly string[] {
   return [...new Set(scopes.toReversed())].reverse();
 }

@@ -17,11 +17,11 @@ export function createCollectionTree(records: readonly CollectionRecord[]): Coll
   return {
     get: (id) => byId.get(id),
     branch(id) {
-      const known = branches.get(id);
-      if (known !== undefined) return known;
+      const cached = branches.get(id);
+      if (cached !== undefined) return cached;
       const branch: string[] = [];
-      for (let at = byId.get(id); at !== undefined; at = parentOf(at, byId)) {
-        if (branch.push(at.id) > LIMITS.collectionDepth) {
+      for (let current = byId.get(id); current !== undefined; current = getParent(current, byId)) {
+        if (branch.push(current.id) > LIMITS.collectionDepth) {
           throw new ColonnadeError('internal', 'the collection tree is deeper than its limit');
         }
       }
@@ -38,7 +38,7 @@ export function withAncestors(collections: readonly string[], tree: CollectionTr
 }
 
 /** A missing parent is an error, because the merge would silently lack the pillars of a whole branch. */
-function parentOf(
+function getParent(
   record: CollectionRecord,
   byId: ReadonlyMap<string, CollectionRecord>,
 ): CollectionRecord | undefined {

@@ -10,17 +10,18 @@ export type Merged = ReadonlyMap<string, MergedKey>;
  */
 export function mergeScopes(
   scopes: readonly string[],
-  pillarsOf: (scope: string) => readonly PillarRecord[],
+  listPillars: (scope: string) => readonly PillarRecord[],
 ): Merged {
   const merged = new Map<string, MergedKey>();
   for (const scope of scopes) {
-    for (const record of pillarsOf(scope)) merged.set(record.name, put(merged.get(record.name), record));
+    for (const record of listPillars(scope))
+      merged.set(record.name, applyRecord(merged.get(record.name), record));
   }
   return merged;
 }
 
-function put(known: MergedKey | undefined, record: PillarRecord): MergedKey {
-  if (known === undefined) return { winner: record, overrode: [] };
-  const below = [known.winner, ...known.overrode];
+function applyRecord(existing: MergedKey | undefined, record: PillarRecord): MergedKey {
+  if (existing === undefined) return { winner: record, overrode: [] };
+  const below = [existing.winner, ...existing.overrode];
   return { winner: record, overrode: below.filter((other) => other.pid !== record.pid) };
 }

@@ -16,7 +16,7 @@ export const FIELD_IDS = ['00000000000a', '00000000000b'];
  */
 export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Record<string, Value> {
   const plaintexts = new Map<PillarRecord, Value>();
-  const recordOf = (layer: Layer): PillarRecord => {
+  const toRecord = (layer: Layer): PillarRecord => {
     if ('plain' in layer) return { isSecret: false, value: layer.plain } as PillarRecord;
     const enc = { $enc: { ct_b64: String(plaintexts.size) } };
     const value =
@@ -28,10 +28,10 @@ export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Reco
     );
     return record;
   };
-  const all = Object.entries(names).map(([name, { strategy = 'whole', layers }]): LayeredKey => {
-    return { name, strategy, layers: (strategy === 'whole' ? layers.slice(-1) : layers).map(recordOf) };
+  const allKeys = Object.entries(names).map(([name, { strategy = 'whole', layers }]): LayeredKey => {
+    return { name, strategy, layers: (strategy === 'whole' ? layers.slice(-1) : layers).map(toRecord) };
   });
-  const keys = new Map(neededKeys(all).map((key) => [key.name, key]));
+  const keys = new Map(neededKeys(allKeys).map((key) => [key.name, key]));
   const facts = factsOf('m1', 'web-1.example');
   const opened = mode === 'blind' ? undefined : plaintexts;
   const { resolve, faults } = createResolver((name) => keys.get(name), {
@@ -42,8 +42,8 @@ export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Reco
     .filter((key) => !isHidden(key))
     .map(({ name }) => [name, resolve(name).value] as const);
   // The merger's fast path must give the same result.
-  const quick = createResolver((name) => keys.get(name), { facts, opened: plaintexts });
-  const jsons = mode === 'blind' ? [] : pillar.map(([name]) => quick.resolveJson(name));
+  const fastResolver = createResolver((name) => keys.get(name), { facts, opened: plaintexts });
+  const jsons = mode === 'blind' ? [] : pillar.map(([name]) => fastResolver.resolveJson(name));
   if (faults[0] !== undefined) {
     assert.ok(mode === 'blind' || jsons.includes(undefined));
     throw faultError(faults[0]);

@@ -34,8 +34,8 @@ const CASES: [what: string, StateReturn[], string][] = [
   ['the run had other parameters', [{ ...marker, name: 'r/a@1 r/ab@0' }], 'applied missing'],
 ];
 
-for (const [what, states, statuses] of CASES) {
-  test(what, () => {
+for (const [label, states, statuses] of CASES) {
+  test(label, () => {
     assert.equal(
       checkCompliance(expected, states)
         .map(({ status }) => status)

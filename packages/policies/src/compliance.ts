@@ -22,33 +22,40 @@ export function listExpected(pillar: ValueObject): Expected[] {
 
 /** One state of a run. `result` is null for a change that `test=True` did not make. */
 export type StateReturn = { id: string; name: string; sls: string; result: boolean | null; comment: string };
-type Report = { id: string; status: 'applied' | 'failed' | 'missing' | 'discarded'; detail: string };
+type ComplianceReport = {
+  id: string;
+  status: 'applied' | 'failed' | 'missing' | 'discarded';
+  detail: string;
+};
 
 const SLS = 'colonnade.policies';
 const MARKER = 'policy ';
 
 /** Compares the states of a run, given in execution order, with what was expected. */
-export function checkCompliance(expected: readonly Expected[], states: readonly StateReturn[]): Report[] {
+export function checkCompliance(
+  expected: readonly Expected[],
+  states: readonly StateReturn[],
+): ComplianceReport[] {
   const byOwner = groupByOwner(expected, states);
-  return expected.map(({ id, policy, digest = '', discarded }): Report => {
+  return expected.map(({ id, policy, digest = '', discarded }): ComplianceReport => {
     if (discarded !== undefined) return { id, status: 'discarded', detail: discarded };
-    const own = [...new Set([policy, id])].flatMap((owner) => byOwner.get(owner) ?? []);
-    const ran = own.find((state) => state.id === MARKER + policy)?.name.split(' ') ?? [];
-    if (!ran.includes(`${id}@${digest}`)) {
-      const isOther = ran.some((one) => one.startsWith(`${id}@`));
+    const directiveStates = [...new Set([policy, id])].flatMap((owner) => byOwner.get(owner) ?? []);
+    const executedRefs = directiveStates.find((state) => state.id === MARKER + policy)?.name.split(' ') ?? [];
+    if (!executedRefs.includes(`${id}@${digest}`)) {
+      const hasOtherDigest = executedRefs.some((ref) => ref.startsWith(`${id}@`));
       return {
         id,
         status: 'missing',
-        detail: isOther ? 'it ran with other parameters or files' : 'it did not run',
+        detail: hasOtherDigest ? 'it ran with other parameters or files' : 'it did not run',
       };
     }
-    const failed = own.find(({ result }) => result === false);
+    const failed = directiveStates.find(({ result }) => result === false);
     if (failed !== undefined) return { id, status: 'failed', detail: `${failed.id}: ${failed.comment}` };
-    const pending = own.find(({ result }) => result === null);
+    const pending = directiveStates.find(({ result }) => result === null);
     if (pending !== undefined)
       return { id, status: 'missing', detail: `${pending.id}: would change (test=True)` };
     // With failhard, Salt can stop in the middle of a merged policy.
-    if (own.length === 1 && states.at(-1)?.result === false)
+    if (directiveStates.length === 1 && states.at(-1)?.result === false)
       return { id, status: 'missing', detail: 'none of its states ran' };
     return { id, status: 'applied', detail: '' };
   });

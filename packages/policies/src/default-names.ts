@@ -16,7 +16,7 @@ export function readDefaultNames(content: Uint8Array): ReadonlyMap<string, strin
       continue;
     }
     const [, key, name] = /^((?:\\.|[^\\=:\s])*)\s*[=:]?\s*(.*)$/su.exec(entry) ?? [];
-    if (key && name) names.set(readEscapes(key), readEscapes(name).trimEnd());
+    if (key && name) names.set(decodeEscapes(key), decodeEscapes(name).trimEnd());
     entry = '';
   }
   return names;
@@ -30,7 +30,7 @@ function decodeText(content: Uint8Array): string {
   }
 }
 
-function readEscapes(text: string): string {
+function decodeEscapes(text: string): string {
   return text.replaceAll(/\\(?:u([0-9a-fA-F]{4})|(.))/gu, (_, hex: string | undefined, char: string) =>
     hex === undefined ? (ESCAPES[char] ?? char) : String.fromCharCode(Number.parseInt(hex, 16)),
   );

@@ -19,7 +19,7 @@ const zMapping = zValue.refine(isMapping, 'must be a mapping');
 const isFileName = (file: string) =>
   !/[\p{Cc}\\?#%|]/u.test(file) && file.split('/').every((part) => !['', '.', '..'].includes(part));
 
-const common = {
+const commonFields = {
   name: zName.optional(),
   description: z.string().optional(),
   enabled: z.boolean().optional(),
@@ -27,7 +27,7 @@ const common = {
 
 /** The fields of a handwritten technique.yaml. */
 export const zTechniqueFile = z.strictObject({
-  ...common,
+  ...commonFields,
   instances: zInstances,
   /** A JSON Schema for the parameters of the technique's directives. */
   parameters: zMapping.optional(),
@@ -50,16 +50,16 @@ const SCHEMAS = {
     default_name: zName.optional(),
   }),
   directive: z.strictObject({
-    ...common,
+    ...commonFields,
     technique: zTechniqueId,
     /** 0 is the highest priority. */
     priority: int({ min: 0, max: 10 }).default(DEFAULT_PRIORITY),
     parameters: zMapping.optional(),
   }),
-  rule: z.strictObject({ ...common, directives: z.array(zId) }),
+  rule: z.strictObject({ ...commonFields, directives: z.array(zId) }),
 };
 
-type Of<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
+type TypedDefinition<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
   kind: K;
   /** The pillar's name without its kind prefix. */
   id: string;
@@ -67,9 +67,9 @@ type Of<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
   /** A hash of what the minion runs: a technique's files or a directive's parameters. */
   digest: string;
 };
-export type Technique = Of<'technique'>;
-export type Directive = Of<'directive'>;
-export type Rule = Of<'rule'>;
+export type Technique = TypedDefinition<'technique'>;
+export type Directive = TypedDefinition<'directive'>;
+export type Rule = TypedDefinition<'rule'>;
 export type Definition = Technique | Directive | Rule;
 
 /**
@@ -82,7 +82,7 @@ export function claimsToDefine(name: string, value: Value): boolean {
 }
 
 /** Stored values are immutable, so a merger validates each only once. */
-const known = new WeakMap<object, { name: string; found: Definition | string }>();
+const cache = new WeakMap<object, { name: string; found: Definition | string }>();
 
 /**
  * Parses the technique, directive or rule in a pillar. Returns an error message if it is malformed, or undefined for an
@@ -92,23 +92,23 @@ export function readDefinition(name: string, value: Value): Definition | string 
   const kind = kindOf(name);
   if (kind === undefined) return undefined;
   if (!isMapping(value)) return `a ${kind} must be a mapping with the field "${MAIN_FIELD[kind]}"`;
-  const before = known.get(value);
-  if (before?.name === name) return before.found;
-  const found = decodeDefinition(kind, name.slice(kind.length + 1), value);
-  known.set(value, { name, found });
-  return found;
+  const cached = cache.get(value);
+  if (cached?.name === name) return cached.found;
+  const result = decodeDefinition(kind, name.slice(kind.length + 1), value);
+  cache.set(value, { name, found: result });
+  return result;
 }
 
 function decodeDefinition(kind: Kind, id: string, value: ValueObject): Definition | string {
-  const wrongId = (kind === 'technique' ? zTechniqueId : zId).safeParse(id).error?.issues[0];
-  if (wrongId !== undefined) return `the name after "${kind}/" ${wrongId.message}`;
+  const idIssue = (kind === 'technique' ? zTechniqueId : zId).safeParse(id).error?.issues[0];
+  if (idIssue !== undefined) return `the name after "${kind}/" ${idIssue.message}`;
   try {
     const fields = decodeTree(SCHEMAS[kind], value);
     const digest = hash('sha256', orderedText(value.files ?? value.parameters ?? {})).slice(0, 8);
     return { ...fields, kind, id, name: fields.name ?? withoutVersion(id), digest } as Definition;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return thrown.message;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return error.message;
+    throw error;
   }
 }
 

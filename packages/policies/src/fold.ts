@@ -13,19 +13,19 @@ export function foldPolicies(
   options: { isSecret: (name: string) => boolean; hasBase: boolean },
 ): ValueObject {
   const definitions: Definition[] = [];
-  const kept: [string, Value][] = [];
+  const entries: [string, Value][] = [];
   for (const [name, value] of entriesOf(pillar)) {
-    const found = options.isSecret(name) ? undefined : readDefinition(name, value);
-    if (typeof found === 'object') definitions.push(found);
-    else kept.push([name, value]);
+    const definition = options.isSecret(name) ? undefined : readDefinition(name, value);
+    if (typeof definition === 'object') definitions.push(definition);
+    else entries.push([name, value]);
   }
   const policies = options.hasBase ? orderPolicies(definitions) : [];
-  if (policies.length > 0) kept.push([POLICIES_KEY, policies.map(forSalt)]);
-  return objectOf(kept);
+  if (policies.length > 0) entries.push([POLICIES_KEY, policies.map(toSaltPolicy)]);
+  return objectOf(entries);
 }
 
 /** Don't name a field `values`, `items` or `keys`, because Jinja would find the dict method instead. */
-function forSalt(policy: Policy): Value {
+function toSaltPolicy(policy: Policy): Value {
   const { id, uses } = policy;
   const discarded = policy.discarded.map((use) => ({ id: use.id, reason: use.reason }));
   if ('error' in policy) {

@@ -3,9 +3,10 @@ import { test } from 'node:test';
 import { readDefaultNames } from './default-names.ts';
 import { readLibrary } from './library.ts';
 
-const folder = (path: string, more: Record<string, string | undefined> = {}) =>
-  Object.entries({ 'technique.yaml': 'instances: one', 'init.sls': '', ...more }).flatMap(([file, text]) =>
-    text === undefined ? [] : [[`techniques/${path}/${file}`, Buffer.from(text)] as const],
+const folder = (path: string, overrides: Record<string, string | undefined> = {}) =>
+  Object.entries({ 'technique.yaml': 'instances: one', 'init.sls': '', ...overrides }).flatMap(
+    ([file, text]) =>
+      text === undefined ? [] : [[`techniques/${path}/${file}`, Buffer.from(text)] as const],
   );
 
 test('parses default names with any separator, comments, escapes and either encoding', () => {
@@ -30,7 +31,7 @@ test("a version's default name takes precedence over its technique's", () => {
 });
 
 test('an error names its file', () => {
-  for (const [files, fault] of [
+  for (const [files, problem] of [
     [
       folder('c/a/1', { 'technique.yaml': 'name: A\ninstances: few' }),
       /technique.yaml:2: instances: must be "one"/,
@@ -49,6 +50,6 @@ test('an error names its file', () => {
     [folder('a/1'), /CATEGORY/],
     [[...folder('c/a/1'), ...folder('d/a/1')], /techniques\/d\/a\/1 has the same id/],
   ] as const) {
-    assert.match(readLibrary(new Map(files))[0]?.faults.join() ?? '', fault);
+    assert.match(readLibrary(new Map(files))[0]?.faults.join() ?? '', problem);
   }
 });

@@ -6,11 +6,11 @@ import { foldPolicies } from './fold.ts';
 import { explainPolicies } from './view.ts';
 
 type Pillars = Record<string, unknown>;
-const technique = (instances: string, more = {}) => ({
+const technique = (instances: string, overrides = {}) => ({
   instances,
   path: 'techniques/t',
   files: { 'init.sls': '0'.repeat(64) },
-  ...more,
+  ...overrides,
 });
 const explain = (pillars: Pillars) =>
   explainPolicies(
@@ -18,8 +18,8 @@ const explain = (pillars: Pillars) =>
   )?.order ?? [];
 const order = (pillars: Pillars) =>
   explain(pillars).map(({ directives }) => directives.map(({ directive }) => directive).join('+'));
-const fold = (pillars: Pillars, more = {}) =>
-  foldPolicies(fromPlain(pillars) as ValueObject, { isSecret: () => false, hasBase: true, ...more });
+const fold = (pillars: Pillars, overrides = {}) =>
+  foldPolicies(fromPlain(pillars) as ValueObject, { isSecret: () => false, hasBase: true, ...overrides });
 
 const THREE_RULES: Pillars = {
   ...Object.fromEntries(
@@ -51,14 +51,14 @@ test('a single-instance technique runs once across all its versions, and explain
 
 test('a directive in two rules runs once, in the first rule', () => {
   for (const instances of ['one', 'merged', 'many']) {
-    const found = explain({
+    const policies = explain({
       'technique/t/1': technique(instances),
       'directive/d': { technique: 't/1' },
       'rule/b': { directives: ['d'] },
       'rule/a': { directives: ['d', 'd'] },
     });
-    const rules = found.map((one) =>
-      [one.directives, one.discarded].map((uses) => uses.map(({ rule }) => rule)),
+    const rules = policies.map((policy) =>
+      [policy.directives, policy.discarded].map((uses) => uses.map(({ rule }) => rule)),
     );
     assert.deepEqual(rules, [[['a'], ['b']]]);
   }
@@ -83,15 +83,17 @@ test('disabled policies are omitted, and those that cannot run keep their positi
 
 test('compares names by character, ignoring case, numeric value and locale', () => {
   const names = ['100', '50', '_x', 'a', 'A b', 'ab', 'Zebra', 'ß', 'Éclair', 'ασ', 'ΑΣ 1', 'ας 2'];
-  const ids = names.map((_, at) => `d${99 - at}`);
-  const directives = ids.map((id, at) => [`directive/${id}`, { name: names[at], technique: 't/1' }]);
+  const ids = names.map((_, index) => `d${99 - index}`);
+  const directives = ids.map((id, index) => [`directive/${id}`, { name: names[index], technique: 't/1' }]);
   const rest = { 'technique/t/1': technique('many'), 'rule/r': { directives: ids.toReversed() } };
   assert.deepEqual(order({ ...Object.fromEntries(directives), ...rest }), ids);
 });
 
 function permutations<T>(items: readonly T[]): T[][] {
   if (items.length < 2) return [[...items]];
-  return items.flatMap((item, at) => permutations(items.toSpliced(at, 1)).map((rest) => [item, ...rest]));
+  return items.flatMap((item, index) =>
+    permutations(items.toSpliced(index, 1)).map((rest) => [item, ...rest]),
+  );
 }
 
 test('every permutation gives the same bytes, even if all names are equal', () => {
@@ -105,7 +107,7 @@ test('every permutation gives the same bytes, even if all names are equal', () =
         'rule/a': { name: 'Same', directives },
         'rule/b': { name: 'same', directives },
       });
-      return permutations(pillars).map((some) => orderedText(fold(Object.fromEntries(some))));
+      return permutations(pillars).map((entries) => orderedText(fold(Object.fromEntries(entries))));
     });
     assert.deepEqual([texts.length, new Set(texts).size], [720, 1]);
   }
@@ -127,7 +129,7 @@ test('leaves other pillars unchanged, whatever their names', () => {
 
 test('an error names its field', () => {
   const files = { 'init.sls': '0'.repeat(64), '../x': '0'.repeat(64) };
-  for (const [name, value, fault] of [
+  for (const [name, value, problem] of [
     ['rule/a b', { directives: [] }, /name after "rule\/"/],
     ['rule/a', { name: 10, directives: [] }, /^name: .*quotes/],
     ['directive/a', { technique: 'users' }, /^technique: must be ID\/VERSION/],
@@ -135,6 +137,6 @@ test('an error names its field', () => {
     ['technique/t/1', technique('one', { path: 'a/../b' }), /^path: /],
     ['technique/t/1', technique('one', { files }), /relative path/],
   ] as const) {
-    assert.match(String(readDefinition(name, fromPlain(value))), fault);
+    assert.match(String(readDefinition(name, fromPlain(value))), problem);
   }
 });

@@ -24,7 +24,7 @@ export type Policy = {
  * and refreshes the minion.
  */
 export function orderPolicies(definitions: readonly Definition[]): Policy[] {
-  const techniques = byId(definitions.filter((one) => one.kind === 'technique'));
+  const techniques = indexById(definitions.filter((definition) => definition.kind === 'technique'));
   const uses = listUses(definitions);
   const policies: Policy[] = [];
   const runnable: Runnable[] = [];
@@ -33,10 +33,10 @@ export function orderPolicies(definitions: readonly Definition[]): Policy[] {
     const technique = directive && techniques.get(directive.technique);
     if (directive?.enabled === false || technique?.enabled === false) continue;
     if (directive !== undefined && technique !== undefined) runnable.push({ ...use, directive, technique });
-    else policies.push({ id: use.id, uses: [use], discarded: [], error: whatIsMissing(use) });
+    else policies.push({ id: use.id, uses: [use], discarded: [], error: describeMissingDefinition(use) });
   }
   for (const [id, group] of Map.groupBy(runnable, ({ technique }) => withoutVersion(technique.id))) {
-    policies.push(...policiesOfTechnique(id, group));
+    policies.push(...buildTechniquePolicies(id, group));
   }
   const byFirstUse = new Map(policies.map((policy) => [policy.uses[0]?.id, policy]));
   return uses.flatMap(({ id }) => byFirstUse.get(id) ?? []);
@@ -44,8 +44,10 @@ export function orderPolicies(definitions: readonly Definition[]): Policy[] {
 
 /** Sorts by rule name and then directive name, with IDs breaking ties. */
 function listUses(definitions: readonly Definition[]): Use[] {
-  const directives = byId(definitions.filter((one) => one.kind === 'directive'));
-  const rules = definitions.filter((one) => one.kind === 'rule').filter(({ enabled }) => enabled !== false);
+  const directives = indexById(definitions.filter((definition) => definition.kind === 'directive'));
+  const rules = definitions
+    .filter((definition) => definition.kind === 'rule')
+    .filter(({ enabled }) => enabled !== false);
   const keyed = rules.flatMap((rule) =>
     [...new Set(rule.directives)].map((directiveId) => {
       const directive = directives.get(directiveId);
@@ -69,22 +71,29 @@ function foldCase(name: string): string {
 }
 
 /** @param group the uses of all versions of one technique, in run order */
-function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
-  const each = [...Map.groupBy(group, ({ directiveId }) => directiveId).values()].map((same) => {
-    const [use, ...again] = same as [Runnable, ...Runnable[]];
-    const reason = `the rule ${use.rule.id} has the same directive and comes first`;
-    const discarded = again.map((other) => ({ ...other, reason }));
-    return { id: use.id, technique: use.technique, uses: [use], discarded };
-  });
+function buildTechniquePolicies(id: string, group: readonly Runnable[]): Policy[] {
+  const perDirective = [...Map.groupBy(group, ({ directiveId }) => directiveId).values()].map(
+    (directiveUses) => {
+      const [use, ...duplicates] = directiveUses as [Runnable, ...Runnable[]];
+      const reason = `the rule ${use.rule.id} has the same directive and comes first`;
+      const discarded = duplicates.map((other) => ({ ...other, reason }));
+      return { id: use.id, technique: use.technique, uses: [use], discarded };
+    },
+  );
   // If the versions disagree on `instances`, the strictest setting applies.
   const kinds = new Set(group.map(({ technique }) => technique.instances));
-  if (!kinds.has('one') && !kinds.has('merged')) return each;
-  const uses = each.flatMap((one) => one.uses).sort((a, b) => a.directive.priority - b.directive.priority);
-  const repeated = each.flatMap(({ discarded }) => discarded);
+  if (!kinds.has('one') && !kinds.has('merged')) return perDirective;
+  const uses = perDirective
+    .flatMap((policy) => policy.uses)
+    .sort((a, b) => a.directive.priority - b.directive.priority);
+  const repeated = perDirective.flatMap(({ discarded }) => discarded);
   const [first, ...others] = uses as [Runnable, ...Runnable[]];
   if (kinds.has('one')) {
-    const lost = others.map((use) => ({ ...use, reason: `${id} runs once, and ${whyItWins(first, use)}` }));
-    return [{ id: first.id, technique: first.technique, uses: [first], discarded: [...lost, ...repeated] }];
+    const losers = others.map((use) => ({
+      ...use,
+      reason: `${id} runs once, and ${describePrecedence(first, use)}`,
+    }));
+    return [{ id: first.id, technique: first.technique, uses: [first], discarded: [...losers, ...repeated] }];
   }
   const merged = { id: `merged:${id}`, uses, discarded: repeated };
   const versions = [...new Set(uses.map(({ technique }) => technique.id))];
@@ -94,17 +103,20 @@ function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
   ];
 }
 
-function whyItWins({ id, directive: { priority } }: Runnable, { directive: loser }: Runnable): string {
+function describePrecedence(
+  { id, directive: { priority } }: Runnable,
+  { directive: loser }: Runnable,
+): string {
   if (priority === loser.priority) return `${id} has the same priority and comes first by name`;
   return `${id} has the higher priority (${priority} against ${loser.priority}; 0 is the highest)`;
 }
 
-function whatIsMissing({ rule, directiveId, directive }: Use): string {
+function describeMissingDefinition({ rule, directiveId, directive }: Use): string {
   return directive === undefined
     ? `the rule ${rule.id} names the directive ${directiveId}, which this minion does not have`
     : `the directive ${directiveId} names the technique ${directive.technique}, which is not loaded`;
 }
 
-function byId<T extends { id: string }>(all: readonly T[]): ReadonlyMap<string, T> {
-  return new Map(all.map((one) => [one.id, one]));
+function indexById<T extends { id: string }>(items: readonly T[]): ReadonlyMap<string, T> {
+  return new Map(items.map((item) => [item.id, item]));
 }

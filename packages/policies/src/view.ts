@@ -10,24 +10,24 @@ export function explainPolicies(
   const definitions: Definition[] = [];
   const ignored: ExplainedPolicies['ignored'] = [];
   for (const { name, value, is_secret } of keys) {
-    const found = readDefinition(name, value);
-    if (found === undefined) continue;
+    const definition = readDefinition(name, value);
+    if (definition === undefined) continue;
     if (is_secret) ignored.push({ name, reason: 'it is a secret' });
-    else if (typeof found === 'string') ignored.push({ name, reason: found });
-    else definitions.push(found);
+    else if (typeof definition === 'string') ignored.push({ name, reason: definition });
+    else definitions.push(definition);
   }
   const order = orderPolicies(definitions).map((policy) => ({
     id: policy.id,
     ...('error' in policy
       ? { error: policy.error }
       : { technique: policy.technique.id, instances: policy.technique.instances }),
-    directives: policy.uses.map(viewUse),
-    discarded: policy.discarded.map((use) => ({ ...viewUse(use), reason: use.reason })),
+    directives: policy.uses.map(toUseView),
+    discarded: policy.discarded.map((use) => ({ ...toUseView(use), reason: use.reason })),
   }));
   return order.length + ignored.length === 0 ? undefined : { order, ignored };
 }
 
-function viewUse({ rule, directiveId, directive }: Use) {
+function toUseView({ rule, directiveId, directive }: Use) {
   return {
     rule: rule.id,
     rule_name: rule.name,

@@ -64,13 +64,13 @@ describe('configuration', () => {
 
   test('never prints a secret', () => {
     const { password } = readConfig(settings, { WAIT_MS: '1', PASSWORD: 'hidden' });
-    for (const shown of [
+    for (const output of [
       String(password),
       JSON.stringify({ password }),
       inspect({ password }),
       `${password}`,
     ]) {
-      assert.ok(!shown.includes('hidden'), shown);
+      assert.ok(!output.includes('hidden'), output);
     }
   });
 });

@@ -51,29 +51,34 @@ export function optionalSecretSetting(env: string, options: { help: string }): S
  * @throws ColonnadeError `misconfigured`, listing every problem
  */
 export function readConfig<S extends Settings>(settings: S, env: Env): ConfigOf<S> {
-  const faults: string[] = [];
+  const problems: string[] = [];
   const config: Record<string, unknown> = {};
-  for (const [key, one] of Object.entries(settings)) {
+  for (const [key, definition] of Object.entries(settings)) {
     try {
-      config[key] = readSetting(one, env);
-    } catch (thrown) {
-      faults.push(`${one.env}: ${thrown instanceof Error ? thrown.message : 'not readable'} (${one.help})`);
+      config[key] = readSetting(definition, env);
+    } catch (error) {
+      problems.push(
+        `${definition.env}: ${error instanceof Error ? error.message : 'not readable'} (${definition.help})`,
+      );
     }
   }
-  if (faults.length > 0) {
+  if (problems.length > 0) {
     throw new ColonnadeError(
       'misconfigured',
-      `the configuration has ${quantity(faults.length, 'fault')}:\n  ${faults.join('\n  ')}`,
+      `the configuration has ${quantity(problems.length, 'fault')}:\n  ${problems.join('\n  ')}`,
     );
   }
   return config as ConfigOf<S>;
 }
 
-function readSetting(one: Setting<unknown>, env: Env): unknown {
-  const text = (one.secret ? readSecretText(one.env, env) : env[one.env]) || one.fallback;
-  if (text !== undefined && text !== '') return one.parse(text);
-  if (one.optional) return undefined;
-  throw new Error(one.secret ? `is missing; set ${one.env}_FILE or ${one.env}` : 'is missing; set it');
+function readSetting(definition: Setting<unknown>, env: Env): unknown {
+  const text =
+    (definition.secret ? readSecretText(definition.env, env) : env[definition.env]) || definition.fallback;
+  if (text !== undefined && text !== '') return definition.parse(text);
+  if (definition.optional) return undefined;
+  throw new Error(
+    definition.secret ? `is missing; set ${definition.env}_FILE or ${definition.env}` : 'is missing; set it',
+  );
 }
 
 function readSecretText(name: string, env: Env): string | undefined {
@@ -106,9 +111,9 @@ export function busSettings(user: string) {
 }
 
 /** The health and metrics settings for a service that has no other HTTP server. */
-export function opsSettings(defaultPort: number, serves = 'health and metrics') {
+export function opsSettings(defaultPort: number, purpose = 'health and metrics') {
   return {
-    opsHost: setting('OPS_HOST', plainText, { help: `Listen address for ${serves}`, default: '127.0.0.1' }),
+    opsHost: setting('OPS_HOST', plainText, { help: `Listen address for ${purpose}`, default: '127.0.0.1' }),
     opsPort: setting('OPS_PORT', portNumber, {
       help: 'Port for health and metrics, or 0 for any free port',
       default: String(defaultPort),

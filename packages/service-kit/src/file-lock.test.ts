@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { acquireFileLock, type FileLock } from './file-lock.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const acquire = async (file: string): Promise<FileLock> => {
-  const lock = await acquireFileLock(file, never, () => assert.fail('it must be free'));
+  const lock = await acquireFileLock(file, neverAborted, () => assert.fail('it must be free'));
   assert.ok(lock !== undefined);
   return lock;
 };
@@ -29,15 +29,15 @@ test('a lock has only one holder until it is released', async () => {
   assert.equal(await isFree(file), true);
 });
 
-for (const [what, spoil] of [
+for (const [label, invalidate] of [
   ['removed', (file: string) => rm(file)],
   ['moved away', (file: string) => rename(file, `${file}.old`)],
 ] as const) {
-  test(`a holder whose file was ${what} sees that the lock is lost, and others can lock the new file`, async () => {
+  test(`a holder whose file was ${label} sees that the lock is lost, and others can lock the new file`, async () => {
     await using dir = await tempDir('lock');
     const file = path.join(dir.path, 'lock');
     using lock = await acquire(file);
-    await spoil(file);
+    await invalidate(file);
     assert.equal(lock.isHeld(), false);
     using next = await acquire(file);
     assert.ok(next.isHeld());

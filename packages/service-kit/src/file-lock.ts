@@ -6,7 +6,7 @@ import { pause } from './scheduling.ts';
 
 const RETRY_MS = 250;
 const SQLITE_BUSY = 5;
-const LOOK_EVERY_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 export type FileLock = Disposable & {
   /** Returns false if the file has been removed or replaced, which lets others lock the new one. */
@@ -25,10 +25,10 @@ export async function acquireFileLock(
   signal: AbortSignal,
   onWait: () => void,
 ): Promise<FileLock | undefined> {
-  for (let told = false; !signal.aborted; told = true) {
+  for (let hasNotified = false; !signal.aborted; hasNotified = true) {
     const lock = tryLock(file);
     if (lock !== undefined) return lock;
-    if (!told) onWait();
+    if (!hasNotified) onWait();
     await pause(RETRY_MS, signal);
   }
   return undefined;
@@ -55,16 +55,16 @@ export type Hold = Disposable & {
   giveUp(): void;
 };
 
-/** Calls `look` on every `isHeld` and four times a second, until the hold is disposed of. */
-export function watchHold(look: () => boolean): Hold {
+/** Calls `check` on every `isHeld` and four times a second, until the hold is disposed of. */
+export function watchHold(check: () => boolean): Hold {
   const lost = new AbortController();
   const isHeld = () => {
-    if (!lost.signal.aborted && !look()) lost.abort();
+    if (!lost.signal.aborted && !check()) lost.abort();
     return !lost.signal.aborted;
   };
   const giveUp = () => lost.abort();
-  const watching = startJob({
-    everyMs: LOOK_EVERY_MS,
+  const job = startJob({
+    everyMs: CHECK_INTERVAL_MS,
     waitsFirst: true,
     run: () => void isHeld(),
     // If the check itself fails, treat the claim as lost.
@@ -74,45 +74,45 @@ export function watchHold(look: () => boolean): Hold {
     isHeld,
     lost: lost.signal,
     giveUp,
-    [Symbol.dispose]: () => void watching.stop(),
+    [Symbol.dispose]: () => void job.stop(),
   };
 }
 
 function tryLock(file: string): FileLock | undefined {
-  const database = lock(file);
+  const database = lockDatabase(file);
   if (database === undefined) return undefined;
-  const mark = fileIdentity(file);
+  const identity = fileIdentity(file);
   // If a second lock succeeds, the file was replaced after we opened it, and our lock is on the old file.
-  const other = mark === undefined ? undefined : lock(file);
-  if (mark === undefined || other !== undefined) {
-    other?.close();
+  const secondLock = identity === undefined ? undefined : lockDatabase(file);
+  if (identity === undefined || secondLock !== undefined) {
+    secondLock?.close();
     database.close();
     return undefined;
   }
-  return { isHeld: () => fileIdentity(file) === mark, [Symbol.dispose]: () => database.close() };
+  return { isHeld: () => fileIdentity(file) === identity, [Symbol.dispose]: () => database.close() };
 }
 
 /** @returns undefined if someone else holds the lock */
-function lock(file: string): DatabaseSync | undefined {
+function lockDatabase(file: string): DatabaseSync | undefined {
   const database = openDatabase(file);
   try {
     database.exec('BEGIN EXCLUSIVE');
     return database;
-  } catch (thrown) {
+  } catch (error) {
     database.close();
-    if ((thrown as { errcode?: number }).errcode === SQLITE_BUSY) return undefined;
-    throw unusable(thrown);
+    if ((error as { errcode?: number }).errcode === SQLITE_BUSY) return undefined;
+    throw createLockError(error);
   }
 }
 
 function openDatabase(file: string): DatabaseSync {
   try {
     return new DatabaseSync(file, { timeout: 0 });
-  } catch (thrown) {
-    throw unusable(thrown);
+  } catch (error) {
+    throw createLockError(error);
   }
 }
 
-function unusable(cause: unknown): ColonnadeError {
+function createLockError(cause: unknown): ColonnadeError {
   return new ColonnadeError('unavailable', 'the lock file cannot be locked', { cause });
 }

@@ -4,14 +4,14 @@ import { ColonnadeError, decode, encodeOrdered, zFlowState } from '@colonnade/co
 import { createFlows } from './flow.ts';
 import { createMetrics } from './telemetry.ts';
 
-function flowsWithClock() {
+function createFlowsWithClock() {
   const clock = { ms: 0.5 };
   const metric = { inc() {}, set() {} } as never;
   return { clock, ...createFlows({ counter: () => metric, gauge: () => metric }, () => clock.ms) };
 }
 
 test('a run of failures ends without any traffic, and the next one starts from nothing', () => {
-  const { clock, flow, readFlows } = flowsWithClock();
+  const { clock, flow, readFlows } = createFlowsWithClock();
   for (const error of ['first', 'second', 'last']) {
     clock.ms += 15_000;
     flow('merges', 'salt').failed(error);
@@ -25,7 +25,7 @@ test('a run of failures ends without any traffic, and the next one starts from n
 });
 
 test('the failures of retried work last through its pauses, and end when it succeeds', () => {
-  const { clock, flow, readFlows } = flowsWithClock();
+  const { clock, flow, readFlows } = createFlowsWithClock();
   flow('audit_backend', 'webhook').failed('HTTP 503', 300_000);
   clock.ms += 300_000;
   assert.equal(readFlows()[0]?.failures?.count, 1);
@@ -34,7 +34,7 @@ test('the failures of retried work last through its pauses, and end when it succ
 });
 
 test('a queue is dated by its oldest item, even while it shrinks', () => {
-  const { clock, flow, readFlows } = flowsWithClock();
+  const { clock, flow, readFlows } = createFlowsWithClock();
   const waits = [1, 5, 5, 4, 3, 6, 3, 0, 2].map((count) => {
     flow('audit').waiting(count);
     clock.ms += 1000;
@@ -44,7 +44,7 @@ test('a queue is dated by its oldest item, even while it shrinks', () => {
 });
 
 test('drops add up until an hour passes without one', () => {
-  const { clock, flow, readFlows } = flowsWithClock();
+  const { clock, flow, readFlows } = createFlowsWithClock();
   flow('publish', 'shop').dropped(0, 'nothing');
   assert.deepEqual(readFlows(), []);
   for (const count of [2, 3]) {
@@ -57,18 +57,18 @@ test('drops add up until an hour passes without one', () => {
 });
 
 test("an error shows neither a library's message nor anything in a URL but its origin", () => {
-  const { flow, readFlows } = flowsWithClock();
-  const full = Object.assign(new Error('cannot write hunter2'), { code: 'ENOSPC' });
-  const shown = [
-    full,
-    new ColonnadeError('unavailable', 'cannot use the database', { cause: full }),
+  const { flow, readFlows } = createFlowsWithClock();
+  const diskFullError = Object.assign(new Error('cannot write hunter2'), { code: 'ENOSPC' });
+  const messages = [
+    diskFullError,
+    new ColonnadeError('unavailable', 'cannot use the database', { cause: diskFullError }),
     new ColonnadeError('unavailable', 'https://me:hunter2@siem.example:8443/hunter2?key=hunter2 is down'),
     'mongodb+srv://me:hun/ter@2@db.example/estate is down',
   ].map((error) => {
     flow('http').failed(error);
     return readFlows()[0]?.failures?.error;
   });
-  assert.deepEqual(shown, [
+  assert.deepEqual(messages, [
     'an unexpected fault; the service log has the details (ENOSPC)',
     'cannot use the database (ENOSPC)',
     'https://siem.example:8443 is down',
@@ -77,12 +77,12 @@ test("an error shows neither a library's message nor anything in a URL but its o
 });
 
 test('any number of subjects fits into one message, and no drop goes uncounted', () => {
-  const { flow, readFlows } = flowsWithClock();
+  const { flow, readFlows } = createFlowsWithClock();
   for (let i = 0; i < 5000; i++) flow('publish', `service-${i}`).dropped(1, 'x'.repeat(5000));
-  const sent = readFlows().map((state) => Buffer.from(encodeOrdered(zFlowState, state)));
-  assert.ok(Buffer.concat(sent).length < 256 * 1024);
+  const payloads = readFlows().map((state) => Buffer.from(encodeOrdered(zFlowState, state)));
+  assert.ok(Buffer.concat(payloads).length < 256 * 1024);
   assert.equal(
-    sent.reduce((sum, one) => sum + (decode(zFlowState, one).drops?.count ?? 0), 0),
+    payloads.reduce((sum, payload) => sum + (decode(zFlowState, payload).drops?.count ?? 0), 0),
     5000,
   );
 });

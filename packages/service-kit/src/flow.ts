@@ -24,8 +24,8 @@ export type Flow = {
 };
 
 export type Flows = {
-  /** @param about the flow's subject, such as a master. It becomes a label, so a stranger must not get to choose it */
-  flow(name: FlowName, about?: string): Flow;
+  /** @param subject the flow's subject, such as a master. It becomes a label, so a stranger must not get to choose it */
+  flow(name: FlowName, subject?: string): Flow;
   /** Returns the flows that have something to report, for the vitals. */
   readFlows(): FlowState[];
 };
@@ -36,7 +36,7 @@ export type Meters = {
   gauge<L extends string>(name: string, help: string, labels: readonly L[]): Gauge<L>;
 };
 
-type Tracked = {
+type TrackedFlow = {
   name: FlowName;
   about: string;
   failures?: { count: number; firstMs: number; lastMs: number; untilMs: number; error: unknown } | undefined;
@@ -45,14 +45,14 @@ type Tracked = {
   drops?: { count: number; untilMs: number; cause: unknown } | undefined;
 };
 
-const FAILURES_END_MS = 20_000;
+const FAILURE_EXPIRY_MS = 20_000;
 /** The limit for slow failures. It is short because a job that runs until it is stopped never reports a success. */
-const SLOW_FAILURES_END_MS = 50_000;
+const SLOW_FAILURE_EXPIRY_MS = 50_000;
 const GROUP_MS = 1000;
-const DROPS_END_MS = 3_600_000;
+const DROP_EXPIRY_MS = 3_600_000;
 /** Further subjects share one flow. This bounds the metrics, and keeps the vitals within one message. */
 const MAX_SUBJECTS = 500;
-const ERROR_CHARS = 300;
+const MAX_ERROR_CHARS = 300;
 
 /** @param nowMs a monotonic clock */
 export function createFlows(metrics: Meters, nowMs: () => number = () => performance.now()): Flows {
@@ -60,19 +60,19 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
   const failures = metrics.counter('flow_failures_total', 'Failed requests, batches and rounds', labelNames);
   const drops = metrics.counter('flow_dropped_total', 'Items that were permanently lost', labelNames);
   const lengths = metrics.gauge('flow_waiting', 'Items that are waiting inside the process', labelNames);
-  const all = new Map<string, { tracked: Tracked; flow: Flow }>();
+  const flowsByKey = new Map<string, { tracked: TrackedFlow; flow: Flow }>();
 
-  const track = (tracked: Tracked): Flow => {
+  const track = (tracked: TrackedFlow): Flow => {
     const labels = { flow: tracked.name, about: tracked.about };
-    const current = <Run extends { untilMs: number }>(run: Run | undefined) =>
+    const getIfActive = <Run extends { untilMs: number }>(run: Run | undefined) =>
       run !== undefined && nowMs() < run.untilMs ? run : undefined;
     let length = 0;
     return {
       failed(error, retryInMs = 0, tookMs = 0) {
         failures.inc(labels);
         const lastMs = nowMs();
-        const { count = 0, firstMs = lastMs } = current(tracked.failures) ?? {};
-        const quietMs = Math.min(Math.max(FAILURES_END_MS, 2 * tookMs), SLOW_FAILURES_END_MS);
+        const { count = 0, firstMs = lastMs } = getIfActive(tracked.failures) ?? {};
+        const quietMs = Math.min(Math.max(FAILURE_EXPIRY_MS, 2 * tookMs), SLOW_FAILURE_EXPIRY_MS);
         const untilMs = lastMs + retryInMs + quietMs;
         tracked.failures = { count: count + 1, firstMs, lastMs, untilMs, error };
       },
@@ -88,64 +88,68 @@ export function createFlows(metrics: Meters, nowMs: () => number = () => perform
       dropped(count, cause) {
         if (count === 0) return;
         drops.inc(labels, count);
-        const before = current(tracked.drops)?.count ?? 0;
-        tracked.drops = { count: before + count, untilMs: nowMs() + DROPS_END_MS, cause };
+        const previousCount = getIfActive(tracked.drops)?.count ?? 0;
+        tracked.drops = { count: previousCount + count, untilMs: nowMs() + DROP_EXPIRY_MS, cause };
       },
     };
   };
   return {
     flow(name, subject = '') {
-      const about = all.size < MAX_SUBJECTS || all.has(`${name} ${subject}`) ? subject : '(others)';
+      const about =
+        flowsByKey.size < MAX_SUBJECTS || flowsByKey.has(`${name} ${subject}`) ? subject : '(others)';
       const key = `${name} ${about}`;
-      const known = all.get(key);
-      if (known !== undefined) return known.flow;
-      const tracked: Tracked = { name, about, queue: [] };
+      const existing = flowsByKey.get(key);
+      if (existing !== undefined) return existing.flow;
+      const tracked: TrackedFlow = { name, about, queue: [] };
       const flow = track(tracked);
-      all.set(key, { tracked, flow });
+      flowsByKey.set(key, { tracked, flow });
       return flow;
     },
-    readFlows: () => [...all.values()].flatMap(({ tracked }) => stateOf(tracked, nowMs())),
+    readFlows: () => [...flowsByKey.values()].flatMap(({ tracked }) => toFlowStates(tracked, nowMs())),
   };
 }
 
-function addItems(queue: Tracked['queue'], count: number, atMs: number): void {
+function addItems(queue: TrackedFlow['queue'], count: number, atMs: number): void {
   const newest = queue.at(-1);
   if (newest !== undefined && atMs - newest.sinceMs < GROUP_MS) newest.count += count;
   else queue.push({ count, sinceMs: atMs });
 }
 
-function removeItems(queue: Tracked['queue'], count: number): void {
-  let left = count;
-  while (queue[0] !== undefined && queue[0].count <= left) left -= queue.shift()?.count ?? 0;
-  if (queue[0] !== undefined) queue[0].count -= left;
+function removeItems(queue: TrackedFlow['queue'], count: number): void {
+  let remaining = count;
+  while (queue[0] !== undefined && queue[0].count <= remaining) remaining -= queue.shift()?.count ?? 0;
+  if (queue[0] !== undefined) queue[0].count -= remaining;
 }
 
-function stateOf({ name, about, failures, queue: [oldest], drops }: Tracked, atMs: number): FlowState[] {
-  const found: Omit<FlowState, 'name' | 'about'> = {};
+function toFlowStates(
+  { name, about, failures, queue: [oldest], drops }: TrackedFlow,
+  atMs: number,
+): FlowState[] {
+  const state: Omit<FlowState, 'name' | 'about'> = {};
   if (failures !== undefined && atMs < failures.untilMs) {
     const { count, firstMs, lastMs, error } = failures;
-    found.failures = { count, span_ms: Math.round(lastMs - firstMs), error: describe(error) };
+    state.failures = { count, span_ms: Math.round(lastMs - firstMs), error: describeError(error) };
   }
-  if (oldest !== undefined) found.waiting_ms = Math.round(atMs - oldest.sinceMs);
+  if (oldest !== undefined) state.waiting_ms = Math.round(atMs - oldest.sinceMs);
   if (drops !== undefined && atMs < drops.untilMs)
-    found.drops = { count: drops.count, cause: describe(drops.cause) };
-  return Object.keys(found).length === 0 ? [] : [{ name, about, ...found }];
+    state.drops = { count: drops.count, cause: describeError(drops.cause) };
+  return Object.keys(state).length === 0 ? [] : [{ name, about, ...state }];
 }
 
 /**
  * Describes an error for everyone who may read `health`. A library's message could quote anything, so only its code is
  * shown. URLs are cut down to their origin, because a credential can be in the path or the query too.
  */
-function describe(error: unknown): string {
+function describeError(error: unknown): string {
   const message = typeof error === 'string' ? error : toColonnadeError(error).message;
-  const code = systemCodeOf(error);
+  const code = findSystemErrorCode(error);
   const text = code === undefined || message.includes(code) ? message : `${message} (${code})`;
-  return clipText(text.replaceAll(/:\/\/(?:\S*@)?([^\s/?#]*)\S*/gu, '://$1'), ERROR_CHARS);
+  return clipText(text.replaceAll(/:\/\/(?:\S*@)?([^\s/?#]*)\S*/gu, '://$1'), MAX_ERROR_CHARS);
 }
 
 /** Finds a code such as ENOSPC among an error's causes. */
-function systemCodeOf(error: unknown, depth = 5): string | undefined {
+function findSystemErrorCode(error: unknown, depth = 5): string | undefined {
   if (!(error instanceof Error) || depth === 0) return undefined;
   const code = !(error instanceof ColonnadeError) && 'code' in error ? String(error.code) : '';
-  return /^[A-Z][A-Z\d_]+$/u.test(code) ? code : systemCodeOf(error.cause, depth - 1);
+  return /^[A-Z][A-Z\d_]+$/u.test(code) ? code : findSystemErrorCode(error.cause, depth - 1);
 }

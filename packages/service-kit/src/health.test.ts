@@ -26,9 +26,11 @@ test('readiness reflects its checks and names the failing one, while liveness ig
   };
   assert.equal((await get('/readyz')).status, 200);
   broken = true;
-  const down = await get('/readyz');
-  assert.equal(down.status, 503);
-  assert.deepEqual(JSON.parse(down.body).checks, [{ name: 'store', ok: false, reason: 'no answer' }]);
+  const unreadyResponse = await get('/readyz');
+  assert.equal(unreadyResponse.status, 503);
+  assert.deepEqual(JSON.parse(unreadyResponse.body).checks, [
+    { name: 'store', ok: false, reason: 'no answer' },
+  ]);
   assert.equal((await get('/healthz')).status, 200);
   broken = false;
   health.setDraining();
@@ -41,18 +43,18 @@ test('readiness reflects its checks and names the failing one, while liveness ig
 
 test('a hanging check fails readiness, is started only once, and recovers when it returns', async () => {
   const health = createHealth();
-  let begun = 0;
-  let answer = Promise.withResolvers<void>();
+  let startedCount = 0;
+  let checkDone = Promise.withResolvers<void>();
   health.addCheck('redis', () => {
-    begun += 1;
-    return answer.promise;
+    startedCount += 1;
+    return checkDone.promise;
   });
-  const [one, other] = await Promise.all([health.ready(), health.ready()]);
-  assert.deepEqual([one.ok, other.ok, begun], [false, false, 1]);
-  assert.match(one.checks[0]?.reason ?? '', /^no answer within/u);
-  answer.resolve();
+  const [first, second] = await Promise.all([health.ready(), health.ready()]);
+  assert.deepEqual([first.ok, second.ok, startedCount], [false, false, 1]);
+  assert.match(first.checks[0]?.reason ?? '', /^no answer within/u);
+  checkDone.resolve();
   assert.equal((await health.ready()).ok, true);
-  answer = Promise.withResolvers<void>();
-  answer.resolve();
+  checkDone = Promise.withResolvers<void>();
+  checkDone.resolve();
   assert.equal((await health.ready()).ok, true);
 });

@@ -57,18 +57,18 @@ export function createHealth(): Health {
           reason: `left its work to other processes: ${fitness.fault}`,
         });
       if (draining) results.push({ name: 'draining', ok: false, reason: 'the service is shutting down' });
-      return { ok: results.every((r) => r.ok || optional.has(r.name)), checks: results };
+      return { ok: results.every((result) => result.ok || optional.has(result.name)), checks: results };
     },
   };
 }
 
 async function runCheck(name: string, check: () => Promise<void>): Promise<CheckResult> {
-  const late = () => new Error(`no answer within ${CHECK_TIMEOUT_MS} ms`);
+  const createTimeoutError = () => new Error(`no answer within ${CHECK_TIMEOUT_MS} ms`);
   try {
-    await within(check(), CHECK_TIMEOUT_MS, late);
+    await within(check(), CHECK_TIMEOUT_MS, createTimeoutError);
     return { name, ok: true };
-  } catch (thrown) {
-    return { name, ok: false, reason: thrown instanceof Error ? thrown.message : 'failed' };
+  } catch (error) {
+    return { name, ok: false, reason: error instanceof Error ? error.message : 'failed' };
   }
 }
 
@@ -119,12 +119,12 @@ export async function createOpsServer(options: {
   extraRoutes?: readonly OpsRoute[];
 }): Promise<OpsServer> {
   const routes = [...opsRoutes(options.health, options.metrics), ...(options.extraRoutes ?? [])];
-  const byPath = new Map(routes.map((r) => [r.path, r]));
+  const byPath = new Map(routes.map((route) => [route.path, route]));
   const server = createServer(
     { requestTimeout: 10_000, headersTimeout: 5000, maxHeaderSize: 16_384 },
     (req, res) => {
-      void handle(byPath, req, res).catch((thrown) => {
-        options.logger.error({ err: thrown }, 'ops request failed');
+      void handle(byPath, req, res).catch((error) => {
+        options.logger.error({ err: error }, 'ops request failed');
         send(res, { status: 500, contentType: 'application/json', body: '{"code":"internal"}' });
       });
     },
@@ -149,8 +149,8 @@ async function handle(
   res: ServerResponse,
 ): Promise<void> {
   const path = (req.url ?? '/').split('?', 1)[0] ?? '/';
-  const found = routes.get(path);
-  if (found === undefined)
+  const route = routes.get(path);
+  if (route === undefined)
     return send(res, { status: 404, contentType: 'application/json', body: '{"code":"not_found"}' });
   if (req.method !== 'GET' && req.method !== 'HEAD') {
     return send(res, {
@@ -160,15 +160,15 @@ async function handle(
       headers: { allow: 'GET, HEAD' },
     });
   }
-  send(res, await found.answer());
+  send(res, await route.answer());
 }
 
-function send(res: ServerResponse, answer: OpsAnswer): void {
+function send(res: ServerResponse, response: OpsAnswer): void {
   if (res.headersSent) return;
-  res.writeHead(answer.status, {
-    'content-type': answer.contentType,
+  res.writeHead(response.status, {
+    'content-type': response.contentType,
     'cache-control': 'no-store',
-    ...answer.headers,
+    ...response.headers,
   });
-  res.end(answer.body);
+  res.end(response.body);
 }

@@ -1,4 +1,4 @@
 /** A `catch` handler that turns a missing file or folder into undefined. @throws any other error */
-export function ignoreMissing(thrown: NodeJS.ErrnoException): undefined {
-  if (thrown.code !== 'ENOENT') throw thrown;
+export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
 }

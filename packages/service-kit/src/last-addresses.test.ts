@@ -7,44 +7,45 @@ import { type Lookup, useLastAddresses, withLastAddresses } from './last-address
 
 test('uses the last known address when a lookup is slow, and the current one otherwise', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const asked: Parameters<Lookup>[2][] = [];
-  const got: unknown[] = [];
-  const lookup = withLastAddresses((_name, _options, callback) => void asked.push(callback));
-  const ask = (name = 'b.test') => lookup(name, {}, (error, address) => got.push(error?.message ?? address));
+  const pendingCallbacks: Parameters<Lookup>[2][] = [];
+  const results: unknown[] = [];
+  const lookup = withLastAddresses((_name, _options, callback) => void pendingCallbacks.push(callback));
+  const resolveName = (name = 'b.test') =>
+    lookup(name, {}, (error, address) => results.push(error?.message ?? address));
 
-  ask();
+  resolveName();
   t.mock.timers.tick(5000);
-  assert.deepEqual(got, [], 'a first lookup has nothing to fall back on');
-  asked.pop()?.(null, '192.0.2.1');
-  assert.deepEqual(got.splice(0), ['192.0.2.1']);
+  assert.deepEqual(results, [], 'a first lookup has nothing to fall back on');
+  pendingCallbacks.pop()?.(null, '192.0.2.1');
+  assert.deepEqual(results.splice(0), ['192.0.2.1']);
 
-  ask();
-  ask();
-  assert.equal(asked.length, 1);
+  resolveName();
+  resolveName();
+  assert.equal(pendingCallbacks.length, 1);
   t.mock.timers.tick(1000);
-  asked.pop()?.(null, '192.0.2.2');
-  assert.deepEqual(got.splice(0), ['192.0.2.1', '192.0.2.1']);
+  pendingCallbacks.pop()?.(null, '192.0.2.2');
+  assert.deepEqual(results.splice(0), ['192.0.2.1', '192.0.2.1']);
 
-  ask();
-  asked.pop()?.(new Error('EAI_AGAIN'));
-  ask();
-  ask('c.test');
+  resolveName();
+  pendingCallbacks.pop()?.(new Error('EAI_AGAIN'));
+  resolveName();
+  resolveName('c.test');
   t.mock.timers.tick(1000);
-  assert.deepEqual(got, ['EAI_AGAIN', '192.0.2.2']);
+  assert.deepEqual(results, ['EAI_AGAIN', '192.0.2.2']);
 });
 
 test('forgets the address of a deleted name, even if the name server answers late', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const asked: Parameters<Lookup>[2][] = [];
-  const got: unknown[] = [];
-  const lookup = withLastAddresses((_name, _options, callback) => void asked.push(callback));
-  const gone = Object.assign(new Error('gone'), { code: 'ENOTFOUND' });
-  for (const error of [null, gone, gone]) {
-    lookup('b.test', {}, (failure, address) => got.push(failure?.code ?? address));
+  const pendingCallbacks: Parameters<Lookup>[2][] = [];
+  const results: unknown[] = [];
+  const lookup = withLastAddresses((_name, _options, callback) => void pendingCallbacks.push(callback));
+  const notFoundError = Object.assign(new Error('gone'), { code: 'ENOTFOUND' });
+  for (const error of [null, notFoundError, notFoundError]) {
+    lookup('b.test', {}, (failure, address) => results.push(failure?.code ?? address));
     t.mock.timers.tick(1000);
-    asked.pop()?.(error, '192.0.2.1');
+    pendingCallbacks.pop()?.(error, '192.0.2.1');
   }
-  assert.deepEqual(got, ['192.0.2.1', '192.0.2.1', 'ENOTFOUND']);
+  assert.deepEqual(results, ['192.0.2.1', '192.0.2.1', 'ENOTFOUND']);
 });
 
 test('a socket reconnects while the name server hangs', async (t) => {
@@ -52,9 +53,9 @@ test('a socket reconnects while the name server hangs', async (t) => {
   await once(server, 'listening');
   const { port } = server.address() as net.AddressInfo;
   const nameServer = t.mock.method(dns, 'lookup', () => {});
-  const answer: Lookup = (_name, _options, callback) =>
+  const fakeLookup: Lookup = (_name, _options, callback) =>
     void setImmediate(callback, null, [{ address: '127.0.0.1', family: 4 }]);
-  nameServer.mock.mockImplementationOnce(answer as () => void);
+  nameServer.mock.mockImplementationOnce(fakeLookup as () => void);
   useLastAddresses();
   for (let round = 0; round < 2; round++) await once(net.connect(port, 'b.test').resume(), 'end');
   assert.equal(nameServer.mock.callCount(), 2);

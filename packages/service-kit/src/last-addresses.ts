@@ -1,11 +1,11 @@
 import dns from 'node:dns';
 
-type Answer = [error: NodeJS.ErrnoException | null, ...found: unknown[]];
-type Callback = (...answer: Answer) => void;
+type LookupResult = [error: NodeJS.ErrnoException | null, ...found: unknown[]];
+type Callback = (...result: LookupResult) => void;
 export type Lookup = (name: string, options: unknown, callback: Callback) => void;
 
 /** Longer than a healthy name server needs, but shorter than any client's connection timeout. */
-const PATIENCE_MS = 250;
+const FALLBACK_DELAY_MS = 250;
 /** Caps the cache, because webhooks can use any number of host names. */
 const MAX_NAMES = 1000;
 
@@ -15,32 +15,32 @@ const MAX_NAMES = 1000;
  * reconnect in time.
  */
 export function withLastAddresses(lookup: Lookup): Lookup {
-  const known = new Map<string, Answer>();
-  const asking = new Map<string, Set<Callback>>();
-  const ask = (key: string, name: string, options: unknown): Set<Callback> => {
-    const waiting = new Set<Callback>();
-    lookup(name, options, (...answer) => {
-      asking.delete(key);
-      if (known.size >= MAX_NAMES) known.clear();
-      if (answer[0] === null) known.set(key, answer);
+  const cache = new Map<string, LookupResult>();
+  const pendingLookups = new Map<string, Set<Callback>>();
+  const startLookup = (key: string, name: string, options: unknown): Set<Callback> => {
+    const waiters = new Set<Callback>();
+    lookup(name, options, (...result) => {
+      pendingLookups.delete(key);
+      if (cache.size >= MAX_NAMES) cache.clear();
+      if (result[0] === null) cache.set(key, result);
       // Forget a deleted name, because its address may now belong to someone else.
-      else if (answer[0].code === 'ENOTFOUND') known.delete(key);
-      for (const callback of waiting) callback(...answer);
+      else if (result[0].code === 'ENOTFOUND') cache.delete(key);
+      for (const callback of waiters) callback(...result);
     });
-    asking.set(key, waiting);
-    return waiting;
+    pendingLookups.set(key, waiters);
+    return waiters;
   };
   return (name, options, callback) => {
     const key = JSON.stringify([name, options]);
-    const waiting = asking.get(key) ?? ask(key, name, options);
-    const last = known.get(key);
-    const timer = last && setTimeout(() => answer(...last), PATIENCE_MS);
-    const answer: Callback = (...given) => {
+    const waiters = pendingLookups.get(key) ?? startLookup(key, name, options);
+    const cached = cache.get(key);
+    const timer = cached && setTimeout(() => respond(...cached), FALLBACK_DELAY_MS);
+    const respond: Callback = (...result) => {
       clearTimeout(timer);
-      waiting.delete(answer);
-      callback(...given);
+      waiters.delete(respond);
+      callback(...result);
     };
-    waiting.add(answer);
+    waiters.add(respond);
   };
 }
 

@@ -41,10 +41,10 @@ export function programOf(name: ProgramName): string {
 export const hasPackage = (): boolean => existsSync(programOf('pillar-api'));
 
 /** @throws ColonnadeError `misconfigured` in the single-file CLI */
-export function requirePackage(what: string): void {
+export function requirePackage(feature: string): void {
   if (hasPackage()) return;
   throw new ColonnadeError(
     'misconfigured',
-    `${what} needs the whole npm package, but this is the single-file CLI: install colonnade-VERSION.tgz with npm`,
+    `${feature} needs the whole npm package, but this is the single-file CLI: install colonnade-VERSION.tgz with npm`,
   );
 }

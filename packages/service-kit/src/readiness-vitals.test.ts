@@ -5,7 +5,7 @@ import { createHealth } from './health.ts';
 import { withReadiness } from './readiness-vitals.ts';
 
 test('vitals list a failing check, unless it is optional or the process is shutting down', async () => {
-  const unreadyOf = async ({ isOptional = false, isDraining = false }) => {
+  const readUnreadyChecks = async ({ isOptional = false, isDraining = false }) => {
     const health = createHealth();
     health.addCheck('store', () => Promise.reject(new Error('no primary')), { isOptional });
     if (isDraining) health.setDraining();
@@ -15,6 +15,9 @@ test('vitals list a failing check, unless it is optional or the process is shutt
     const { unready = [] } = await read();
     return unready.map(({ check, reason }) => `${check}: ${reason}`);
   };
-  assert.deepEqual(await unreadyOf({}), ['store: no primary']);
-  assert.deepEqual([await unreadyOf({ isOptional: true }), await unreadyOf({ isDraining: true })], [[], []]);
+  assert.deepEqual(await readUnreadyChecks({}), ['store: no primary']);
+  assert.deepEqual(
+    [await readUnreadyChecks({ isOptional: true }), await readUnreadyChecks({ isDraining: true })],
+    [[], []],
+  );
 });

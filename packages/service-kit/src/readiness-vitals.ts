@@ -3,7 +3,7 @@ import type { OwnVitals } from '@colonnade/contracts';
 import type { Health } from './health.ts';
 import { shareRun } from './scheduling.ts';
 
-const CHECK_AGAIN_MS = 2000;
+const RECHECK_INTERVAL_MS = 2000;
 
 /**
  * Adds the failing readiness checks to a process's vitals. The checks can take longer than a caller waits, so each read
@@ -14,27 +14,27 @@ export function withReadiness<Args extends unknown[]>(
   read: (...args: Args) => Promise<OwnVitals>,
 ): (...args: Args) => Promise<OwnVitals> {
   let failing: { check: string; reason: string; sinceMs: number }[] = [];
-  const follow = shareRun(async () => {
+  const pollUntilReady = shareRun(async () => {
     for (;;) {
       const { ok, checks } = await health.ready();
       const failed =
-        ok || checks.some(({ name }) => name === 'draining') ? [] : checks.filter((one) => !one.ok);
+        ok || checks.some(({ name }) => name === 'draining') ? [] : checks.filter((result) => !result.ok);
       failing = failed.map(({ name: check, reason = '' }) => ({
         check,
         reason,
-        sinceMs: failing.find((one) => one.check === check)?.sinceMs ?? performance.now(),
+        sinceMs: failing.find((failure) => failure.check === check)?.sinceMs ?? performance.now(),
       }));
       if (failing.length === 0) return;
-      await sleep(CHECK_AGAIN_MS, undefined, { ref: false });
+      await sleep(RECHECK_INTERVAL_MS, undefined, { ref: false });
     }
   });
   return async (...args) => {
-    void follow();
-    const own = await read(...args);
-    const unready = failing.map(({ sinceMs, ...one }) => ({
-      ...one,
+    void pollUntilReady();
+    const vitals = await read(...args);
+    const unready = failing.map(({ sinceMs, ...failure }) => ({
+      ...failure,
       for_ms: Math.round(performance.now() - sinceMs),
     }));
-    return { ...own, unready };
+    return { ...vitals, unready };
   };
 }

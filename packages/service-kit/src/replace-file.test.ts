@@ -31,11 +31,11 @@ test('keeps the old file if the content stream fails partway', async () => {
   await using dir = await tempDir('replace');
   const file = path.join(dir.path, 'file');
   await replaceFile(file, 'old', { mode: 0o600 });
-  async function* breakOff() {
+  async function* failMidStream() {
     yield Buffer.from('half');
     throw new Error('broken');
   }
-  await assert.rejects(replaceFile(file, breakOff(), { mode: 0o600 }), /broken/u);
+  await assert.rejects(replaceFile(file, failMidStream(), { mode: 0o600 }), /broken/u);
   assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['old', 0o600]);
   assert.deepEqual(await readdir(dir.path), ['file']);
 });

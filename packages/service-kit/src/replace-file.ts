@@ -15,7 +15,7 @@ export type ReplaceOptions = {
   sync?: boolean;
 };
 
-const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY;
+const FOLDER_OPEN_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY;
 
 /**
  * Atomically creates or replaces a file. Readers see either the old content or the new, even after a power failure.
@@ -24,7 +24,7 @@ const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY;
 export async function replaceFile(
   file: string,
   content: string | Uint8Array | AsyncIterable<Uint8Array>,
-  { mode, draft = draftOf(file), sync = true }: ReplaceOptions,
+  { mode, draft = createDraftPath(file), sync = true }: ReplaceOptions,
 ): Promise<void> {
   try {
     // An old draft would keep its own mode and owner.
@@ -35,9 +35,9 @@ export async function replaceFile(
       if (sync) await handle.sync();
     }
     await rename(draft, file);
-  } catch (thrown) {
+  } catch (error) {
     await rm(draft, { force: true }).catch(() => {});
-    throw thrown;
+    throw error;
   }
   if (sync) await syncFolder(path.dirname(file));
 }
@@ -48,7 +48,7 @@ export async function replaceFile(
 export function replaceFileSync(
   file: string,
   content: string | Uint8Array,
-  { mode, draft = draftOf(file), sync = true }: ReplaceOptions,
+  { mode, draft = createDraftPath(file), sync = true }: ReplaceOptions,
 ): void {
   try {
     rmSync(draft, { force: true });
@@ -58,33 +58,33 @@ export function replaceFileSync(
     rmSync(draft, { force: true });
   }
   if (!sync) return;
-  let folder: number | undefined;
+  let folderFd: number | undefined;
   try {
-    folder = openSync(path.dirname(file), FOLDER);
-    fsyncSync(folder);
-  } catch (thrown) {
-    ignoreUnsupported(thrown);
+    folderFd = openSync(path.dirname(file), FOLDER_OPEN_FLAGS);
+    fsyncSync(folderFd);
+  } catch (error) {
+    ignoreUnsupported(error);
   } finally {
-    if (folder !== undefined) closeSync(folder);
+    if (folderFd !== undefined) closeSync(folderFd);
   }
 }
 
 /** Flushes a folder's entries to disk so that they survive a power failure. */
 export async function syncFolder(dir: string): Promise<void> {
   try {
-    await using handle = await open(dir, FOLDER);
+    await using handle = await open(dir, FOLDER_OPEN_FLAGS);
     await handle.sync();
-  } catch (thrown) {
-    ignoreUnsupported(thrown);
+  } catch (error) {
+    ignoreUnsupported(error);
   }
 }
 
-function draftOf(file: string): string {
+function createDraftPath(file: string): string {
   return `${file}.${randomBytes(4).toString('hex')}.new`;
 }
 
 /** A folder can't be synced if it is unreadable, or on some file systems, such as a virtual machine's shared folders. */
-function ignoreUnsupported(thrown: unknown): void {
-  const { code } = thrown as NodeJS.ErrnoException;
-  if (code !== 'EINVAL' && code !== 'EACCES') throw thrown;
+function ignoreUnsupported(error: unknown): void {
+  const { code } = error as NodeJS.ErrnoException;
+  if (code !== 'EINVAL' && code !== 'EACCES') throw error;
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { retryStart } from './retry-start.ts';
 
-const IN_POD = { COLONNADE_WAIT_FOR_SETUP: 'true' };
+const POD_ENV = { COLONNADE_WAIT_FOR_SETUP: 'true' };
 
 function startAfter(error: Error, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const errors = [error];
@@ -12,8 +12,8 @@ function startAfter(error: Error, env: NodeJS.ProcessEnv): Promise<string | unde
 }
 
 test('only a pod waits for its servers to be set up, and other mistakes still stop it', async () => {
-  const early = new ColonnadeError('misconfigured', 'no user yet', { reason: 'not_set_up' });
-  assert.equal(await startAfter(early, IN_POD), 'started');
-  await assert.rejects(startAfter(early, {}), early);
-  await assert.rejects(startAfter(new ColonnadeError('misconfigured', 'wrong PIN'), IN_POD), /wrong PIN/u);
+  const notSetUpError = new ColonnadeError('misconfigured', 'no user yet', { reason: 'not_set_up' });
+  assert.equal(await startAfter(notSetUpError, POD_ENV), 'started');
+  await assert.rejects(startAfter(notSetUpError, {}), notSetUpError);
+  await assert.rejects(startAfter(new ColonnadeError('misconfigured', 'wrong PIN'), POD_ENV), /wrong PIN/u);
 });

@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { retry } from './retry.ts';
 
 /** Long enough that a supervisor won't mistake the resulting restarts for a crash loop. */
-const RETRY_FOR_MS = 120_000;
+const RETRY_TIMEOUT_MS = 120_000;
 const BACKOFF = { firstMs: 250, maxMs: 5000 };
 
 /**
@@ -25,19 +25,20 @@ export async function retryStart<T>(
   const stopping = new AbortController();
   const { signal } = stopping;
   void stop.then(() => stopping.abort());
-  let told: string | undefined;
+  let lastMessage: string | undefined;
   const onFailure = ({ message }: Error): void => {
-    if (message !== told) logger.warn({ reason: message }, 'waiting to start');
-    told = message;
+    if (message !== lastMessage) logger.warn({ reason: message }, 'waiting to start');
+    lastMessage = message;
   };
-  const isPatient = waitsForSetup(env);
-  const limitMs = isPatient ? Number.POSITIVE_INFINITY : RETRY_FOR_MS;
-  const isTransient = (thrown: unknown): boolean =>
-    thrown instanceof ColonnadeError && (thrown.retryable || (isPatient && thrown.reason === 'not_set_up'));
+  const isWaitingForSetup = waitsForSetup(env);
+  const timeoutMs = isWaitingForSetup ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS;
+  const isTransient = (error: unknown): boolean =>
+    error instanceof ColonnadeError &&
+    (error.retryable || (isWaitingForSetup && error.reason === 'not_set_up'));
   try {
-    return await retry({ limitMs, pause: BACKOFF, signal, isTransient, onFailure }, start);
-  } catch (thrown) {
-    if (signal.aborted && (thrown as Error).name === 'AbortError') return undefined;
-    throw thrown;
+    return await retry({ limitMs: timeoutMs, pause: BACKOFF, signal, isTransient, onFailure }, start);
+  } catch (error) {
+    if (signal.aborted && (error as Error).name === 'AbortError') return undefined;
+    throw error;
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { poll, retry } from './retry.ts';
 
-const PATIENT = { limitMs: 3_600_000, pause: 1 };
+const LONG_TIMEOUT = { limitMs: 3_600_000, pause: 1 };
 const fail = (): Promise<never> => Promise.reject(new Error('away'));
 
 test('a jump of the date neither ends a wait nor prolongs it', async (t) => {
@@ -11,19 +11,19 @@ test('a jump of the date neither ends a wait nor prolongs it', async (t) => {
   const jumpBy = (days: number) => (): void => {
     dateMs += days * 86_400_000;
   };
-  const thirdWorks = async (_: number, failures: number) => (failures < 2 ? fail() : 'done');
-  assert.equal(await retry({ ...PATIENT, onFailure: jumpBy(400) }, thirdWorks), 'done');
+  const succeedOnThirdTry = async (_: number, failures: number) => (failures < 2 ? fail() : 'done');
+  assert.equal(await retry({ ...LONG_TIMEOUT, onFailure: jumpBy(400) }, succeedOnThirdTry), 'done');
   await assert.rejects(retry({ limitMs: 20, pause: 1, onFailure: jumpBy(-400) }, fail), /away/u);
 });
 
 test('a retry ends at a lasting error, or when it is aborted', async () => {
-  await assert.rejects(retry({ ...PATIENT, isTransient: () => false }, fail), /away/u);
-  await assert.rejects(retry({ ...PATIENT, signal: AbortSignal.abort() }, fail), { name: 'AbortError' });
+  await assert.rejects(retry({ ...LONG_TIMEOUT, isTransient: () => false }, fail), /away/u);
+  await assert.rejects(retry({ ...LONG_TIMEOUT, signal: AbortSignal.abort() }, fail), { name: 'AbortError' });
 });
 
 test('a poll looks at least once, and says whether it succeeded', async () => {
-  let looks = 0;
-  assert.equal(await poll({ limitMs: 0, pause: 1 }, () => ++looks === 3), false);
-  assert.equal(looks, 1);
-  assert.equal(await poll(PATIENT, () => ++looks === 3), true);
+  let attempts = 0;
+  assert.equal(await poll({ limitMs: 0, pause: 1 }, () => ++attempts === 3), false);
+  assert.equal(attempts, 1);
+  assert.equal(await poll(LONG_TIMEOUT, () => ++attempts === 3), true);
 });

@@ -12,9 +12,9 @@ export type Patience = {
 
 export type RetryTerms = Patience & {
   /** By default, every error is worth another attempt. */
-  isTransient?(thrown: unknown): boolean;
+  isTransient?(error: unknown): boolean;
   /** Called after each transient error. */
-  onFailure?(thrown: unknown): unknown;
+  onFailure?(error: unknown): unknown;
 };
 
 /**
@@ -23,17 +23,17 @@ export type RetryTerms = Patience & {
  * @throws the last error from `work`, if it is not transient or the time is up
  */
 export async function retry<T>(
-  terms: RetryTerms,
-  work: (leftMs: number, failures: number) => Promise<T>,
+  options: RetryTerms,
+  work: (remainingMs: number, failures: number) => Promise<T>,
 ): Promise<T> {
-  const deadlineMs = performance.now() + terms.limitMs;
+  const deadlineMs = performance.now() + options.limitMs;
   for (let failures = 0; ; failures += 1) {
     try {
       return await work(Math.max(1, Math.floor(deadlineMs - performance.now())), failures);
-    } catch (thrown) {
-      if (terms.isTransient?.(thrown) === false) throw thrown;
-      await terms.onFailure?.(thrown);
-      if (!(await pauseWithin(deadlineMs, failures + 1, terms))) throw thrown;
+    } catch (error) {
+      if (options.isTransient?.(error) === false) throw error;
+      await options.onFailure?.(error);
+      if (!(await pauseBeforeDeadline(deadlineMs, failures + 1, options))) throw error;
     }
   }
 }
@@ -42,14 +42,14 @@ export async function retry<T>(
  * Repeats `isDone` until it returns true.
  * @returns false if the time is up
  */
-export async function poll(patience: Patience, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
-  const deadlineMs = performance.now() + patience.limitMs;
-  for (let looks = 1; !(await isDone()); looks += 1)
-    if (!(await pauseWithin(deadlineMs, looks, patience))) return false;
+export async function poll(options: Patience, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
+  const deadlineMs = performance.now() + options.limitMs;
+  for (let attempts = 1; !(await isDone()); attempts += 1)
+    if (!(await pauseBeforeDeadline(deadlineMs, attempts, options))) return false;
   return true;
 }
 
-async function pauseWithin(
+async function pauseBeforeDeadline(
   deadlineMs: number,
   attempts: number,
   { pause, signal }: Patience,

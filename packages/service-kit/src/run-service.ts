@@ -28,7 +28,7 @@ export async function runService(options: {
 }): Promise<void> {
   const logger = createLogger({
     service: options.name,
-    level: levelOf(process.env.LOG_LEVEL),
+    level: parseLogLevel(process.env.LOG_LEVEL),
     destination: openLogDestination(options.logFd?.(process.env) ?? 1),
   });
   process.on('uncaughtException', (err) => exitWithError(logger, err, 'uncaught exception'));
@@ -36,49 +36,49 @@ export async function runService(options: {
   useLastAddresses();
   warnOfCompatibility(process.env.COMPATIBILITY, (message) => logger.warn({}, message));
   try {
-    const asked = stopSignal();
+    const stopRequested = waitForStopSignal();
     const tracing = await startTracing(options.name, logger);
-    const running = await retryStart(() => options.start(process.env, logger), asked, logger);
+    const running = await retryStart(() => options.start(process.env, logger), stopRequested, logger);
     needAtRestart(keepCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
-    const files = watchNeededFiles(logger);
+    const fileWatcher = watchNeededFiles(logger);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');
-    const signal = await asked;
+    const signal = await stopRequested;
     logger.info({ signal }, 'stopping');
     setTimeout(() => process.exit(1), FORCE_EXIT_MS).unref();
-    await files[Symbol.asyncDispose]();
+    await fileWatcher[Symbol.asyncDispose]();
     await running?.[Symbol.asyncDispose]();
     await tracing?.[Symbol.asyncDispose]();
     logger.info({}, 'stopped');
     logger.flush();
     process.exitCode = 0;
     setTimeout(() => process.exit(0), 500).unref();
-  } catch (thrown) {
-    exitWithError(logger, thrown, 'cannot start');
+  } catch (error) {
+    exitWithError(logger, error, 'cannot start');
   }
 }
 
 /** Resolves on SIGTERM or SIGINT, and keeps the process alive until then even if it has no open sockets. */
-function stopSignal(): Promise<string> {
-  const alive = setInterval(() => {}, 2 ** 30);
+function waitForStopSignal(): Promise<string> {
+  const keepAliveTimer = setInterval(() => {}, 2 ** 30);
   return new Promise((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
       process.once(signal, () => {
-        clearInterval(alive);
+        clearInterval(keepAliveTimer);
         resolve(signal);
       });
     }
   });
 }
 
-function exitWithError(logger: Logger, thrown: unknown, message: string): never {
-  const misconfigured = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
-  logger.fatal({ err: thrown }, message);
+function exitWithError(logger: Logger, error: unknown, message: string): never {
+  const misconfigured = error instanceof ColonnadeError && error.code === 'misconfigured';
+  logger.fatal({ err: error }, message);
   logger.flush();
-  if (misconfigured) process.stderr.write(`${thrown.message}\n`);
+  if (misconfigured) process.stderr.write(`${error.message}\n`);
   process.exit(misconfigured ? 78 : 1);
 }
 
-function levelOf(text: string | undefined): LogLevel {
+function parseLogLevel(text: string | undefined): LogLevel {
   return LOG_LEVELS.find((level) => level === text) ?? 'info';
 }

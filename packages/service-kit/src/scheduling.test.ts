@@ -9,16 +9,16 @@ test('concurrent callers share one run and its error, and a later caller starts 
     if (runs === 1) throw new Error('first');
     return runs;
   });
-  const both = await Promise.allSettled([run(), run()]);
+  const results = await Promise.allSettled([run(), run()]);
   assert.deepEqual(
-    both.map(({ status }) => status),
+    results.map(({ status }) => status),
     ['rejected', 'rejected'],
   );
   assert.deepEqual(await Promise.all([run(), run()]), [2, 2]);
 });
 
 test('within rejects when the time limit passes', async () => {
-  const late = () => new Error('late');
-  assert.equal(await within(Promise.resolve(1), 10_000, late), 1);
-  await assert.rejects(within(new Promise(() => {}), 1, late), /late/u);
+  const createTimeoutError = () => new Error('late');
+  assert.equal(await within(Promise.resolve(1), 10_000, createTimeoutError), 1);
+  await assert.rejects(within(new Promise(() => {}), 1, createTimeoutError), /late/u);
 });

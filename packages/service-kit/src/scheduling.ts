@@ -12,12 +12,12 @@ export function shareRun<T>(work: () => Promise<T>): () => Promise<T> {
 }
 
 /**
- * Waits up to `ms` milliseconds for a promise, then throws `late()`. If the promise settles later, its result or error
+ * Waits up to `ms` milliseconds for a promise, then throws `createError()`. If the promise settles later, its result or error
  * is ignored.
  */
-export function within<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
+export function within<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(late()), ms);
+    const timer = setTimeout(() => reject(createError()), ms);
     void promise.then(resolve, reject).then(() => clearTimeout(timer));
   });
 }

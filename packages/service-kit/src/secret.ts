@@ -6,8 +6,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 export type Secret = { reveal(): string; toString(): string; toJSON(): string };
 
 export function createSecret(text: string): Secret {
-  const hidden = () => '[secret]';
-  return Object.freeze({ reveal: () => text, toString: hidden, toJSON: hidden, [inspect.custom]: hidden });
+  const redact = () => '[secret]';
+  return Object.freeze({ reveal: () => text, toString: redact, toJSON: redact, [inspect.custom]: redact });
 }
 
 const privateFiles = new Set<string>();

@@ -15,7 +15,7 @@ import {
   withRule,
 } from './setting-parsers.ts';
 
-const short = withRule(plainText, (text) => text.length < 3, 'is too long; set two characters');
+const parseShortText = withRule(plainText, (text) => text.length < 3, 'is too long; set two characters');
 
 const cases: readonly [
   what: string,
@@ -89,7 +89,7 @@ const cases: readonly [
   ],
   [
     'a rule on top',
-    short,
+    parseShortText,
     [['ab', 'ab']],
     [
       ['abc', /two characters/u],
@@ -110,8 +110,8 @@ const cases: readonly [
   ],
 ];
 
-for (const [what, parse, good, bad] of cases) {
-  test(`parses ${what}, and explains errors without echoing the value`, () => {
+for (const [label, parse, good, bad] of cases) {
+  test(`parses ${label}, and explains errors without echoing the value`, () => {
     for (const [text, value] of good) assert.deepEqual(parse(text), value, text);
     for (const [text, message] of bad) assert.throws(() => parse(text), { message }, text);
   });

@@ -65,7 +65,7 @@ export function urlOf(...protocols: readonly string[]): Parse<string> {
     const url = URL.canParse(text) ? new URL(text) : undefined;
     if (url !== undefined && protocols.includes(url.protocol)) return text;
     throw new Error(
-      `is not a valid URL for this setting; set one that begins with ${protocols.map((p) => `${p}//`).join(' or ')}`,
+      `is not a valid URL for this setting; set one that begins with ${protocols.map((protocol) => `${protocol}//`).join(' or ')}`,
     );
   };
 }
@@ -83,8 +83,8 @@ export function oneOf<const T extends string>(choices: readonly T[]): Parse<T> {
 /** An IP address, or a network such as `10.0.0.0/8`. Names are refused, because DNS could change what they mean. */
 export const networkAddress: Parse<string> = (text) => {
   const [address = '', bits = '0', ...rest] = text.split('/');
-  const longest = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
-  if (rest.length === 0 && /^\d{1,3}$/u.test(bits) && Number(bits) <= longest) return text;
+  const maxBits = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
+  if (rest.length === 0 && /^\d{1,3}$/u.test(bits) && Number(bits) <= maxBits) return text;
   throw new Error(
     'has an entry that is not an address or network; use a value such as 10.0.0.7 or 10.0.0.0/24',
   );
@@ -101,17 +101,18 @@ export const hostAndPort: Parse<{ host: string; port: number }> = (text) => {
 export function listOf<T>(parseItem: Parse<T>, { min = 0 } = {}): Parse<readonly T[]> {
   return (text) => {
     const items = text.split(',').map((item) => item.trim());
-    const given = items.filter((item) => item !== '');
-    if (given.length < min) throw new Error(`has too few entries; set at least ${min}, separated by commas`);
-    return given.map(parseItem);
+    const nonEmptyItems = items.filter((item) => item !== '');
+    if (nonEmptyItems.length < min)
+      throw new Error(`has too few entries; set at least ${min}, separated by commas`);
+    return nonEmptyItems.map(parseItem);
   };
 }
 
-/** Adds a validation rule to `parse`. `fault` should say what is wrong and what to set. */
-export function withRule<T>(parse: Parse<T>, isRight: (value: T) => boolean, fault: string): Parse<T> {
+/** Adds a validation rule to `parse`. `message` should say what is wrong and what to set. */
+export function withRule<T>(parse: Parse<T>, isValid: (value: T) => boolean, message: string): Parse<T> {
   return (text) => {
     const value = parse(text);
-    if (!isRight(value)) throw new Error(fault);
+    if (!isValid(value)) throw new Error(message);
     return value;
   };
 }

@@ -30,8 +30,8 @@ export type Tracer = {
 /** Undefined while tracing is off, so that each function here costs only one comparison. */
 let tracer: Tracer | undefined;
 
-export function setTracer(given: Tracer): void {
-  tracer = given;
+export function setTracer(newTracer: Tracer): void {
+  tracer = newTracer;
 }
 
 export function isTracing(): boolean {
@@ -51,25 +51,25 @@ export function startEntrySpan(name: string, options: EntryOptions): Span | unde
 /**
  * Runs work in a span. If the options include `traceparent`, this is an entry span. Otherwise it is a child of the
  * current span, and is skipped if there isn't one, so that background polling creates no traces.
- * @param failureOf extracts the error code from work that returns a failure instead of throwing
+ * @param getFailureCode extracts the error code from work that returns a failure instead of throwing
  * @throws whatever the work throws
  */
 export function inSpan<T>(
   name: string,
   options: SpanOptions | EntryOptions,
   work: () => Promise<T>,
-  failureOf?: (result: T) => string | undefined,
+  getFailureCode?: (result: T) => string | undefined,
 ): Promise<T> {
   if (tracer === undefined || !('traceparent' in options || tracer.current() !== undefined)) return work();
   const span = tracer.start(name, options);
   return span.run(async () => {
     try {
       const result = await work();
-      span.end(failureOf?.(result));
+      span.end(getFailureCode?.(result));
       return result;
-    } catch (thrown) {
-      span.end(toColonnadeError(thrown).code);
-      throw thrown;
+    } catch (error) {
+      span.end(toColonnadeError(error).code);
+      throw error;
     }
   });
 }

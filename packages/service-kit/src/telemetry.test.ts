@@ -20,10 +20,10 @@ test("the first scrape has the event loop's lag, and the CPU time that was used 
   const metrics = createMetrics('x');
   const { user, system } = process.cpuUsage();
   for (const text of await Promise.all([metrics.render(), metrics.render()]))
-    assert.ok(sampleOf(text, 'process_cpu_seconds_total') >= (user + system) / 1e6, text);
-  assert.ok(sampleOf(await createMetrics('x').render(), 'nodejs_eventloop_lag_mean_seconds') > 0);
+    assert.ok(parseSample(text, 'process_cpu_seconds_total') >= (user + system) / 1e6, text);
+  assert.ok(parseSample(await createMetrics('x').render(), 'nodejs_eventloop_lag_mean_seconds') > 0);
 });
 
-function sampleOf(text: string, name: string): number {
+function parseSample(text: string, name: string): number {
   return Number(new RegExp(`^${name}\\{.*\\} (.+)$`, 'mu').exec(text)?.[1]);
 }

@@ -47,11 +47,11 @@ export function createLogger(options: {
 }
 
 /** Lines that can't be written yet are buffered up to this size, and any more are dropped. */
-const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+const MAX_BUFFERED_BYTES = 64 * 1024 * 1024;
 
 /** Opens standard output or standard error for logging. A full disk neither crashes the process nor blocks its exit. */
 export function openLogDestination(fd: 1 | 2): DestinationStream {
-  const destination = pino.destination({ dest: fd, sync: false, maxLength: MAX_WAITING_BYTES });
+  const destination = pino.destination({ dest: fd, sync: false, maxLength: MAX_BUFFERED_BYTES });
   let isFailing = false;
   destination.on('error', () => {
     isFailing = true;
@@ -65,11 +65,11 @@ export function openLogDestination(fd: 1 | 2): DestinationStream {
   return destination;
 }
 
-function describeError(thrown: unknown): object {
-  if (!(thrown instanceof Error)) return { message: 'not an error', type: typeof thrown };
-  const code = 'code' in thrown ? String(thrown.code) : undefined;
-  const cause = thrown.cause === undefined ? undefined : describeError(thrown.cause);
-  return { type: thrown.name, code, message: thrown.message, stack: thrown.stack, cause };
+function describeError(error: unknown): object {
+  if (!(error instanceof Error)) return { message: 'not an error', type: typeof error };
+  const code = 'code' in error ? String(error.code) : undefined;
+  const cause = error.cause === undefined ? undefined : describeError(error.cause);
+  return { type: error.name, code, message: error.message, stack: error.stack, cause };
 }
 
 /** The metrics of one service. Names get the prefix `colonnade_`; labels must stay low in cardinality. */
@@ -89,11 +89,11 @@ export type Metrics = Flows &
 /** Adds up the series of a counter that have the given labels. */
 export async function totalOf<L extends string>(
   counter: Counter<L>,
-  wanted: Partial<Record<L, string>> = {},
+  labelFilter: Partial<Record<L, string>> = {},
 ): Promise<number> {
-  const names = Object.keys(wanted) as L[];
+  const names = Object.keys(labelFilter) as L[];
   return (await counter.get()).values
-    .filter(({ labels }) => names.every((name) => labels[name] === wanted[name]))
+    .filter(({ labels }) => names.every((name) => labels[name] === labelFilter[name]))
     .reduce((total, { value }) => total + value, 0);
 }
 
@@ -104,13 +104,20 @@ export function createMetrics(service: string): Metrics {
   registry.setDefaultLabels({ service });
   let processMetrics: Promise<void> | undefined;
   const registers = [registry];
-  const named = (name: string) => `colonnade_${name}`;
+  const addPrefix = (name: string) => `colonnade_${name}`;
   const kinds: Omit<Metrics, keyof Flows> = {
     counter: (name, help, labels) =>
-      new Counter({ name: named(name), help, labelNames: [...labels], registers }),
-    gauge: (name, help, labels) => new Gauge({ name: named(name), help, labelNames: [...labels], registers }),
+      new Counter({ name: addPrefix(name), help, labelNames: [...labels], registers }),
+    gauge: (name, help, labels) =>
+      new Gauge({ name: addPrefix(name), help, labelNames: [...labels], registers }),
     histogram: (name, help, labels, buckets = BUCKETS_SECONDS) =>
-      new Histogram({ name: named(name), help, labelNames: [...labels], buckets: [...buckets], registers }),
+      new Histogram({
+        name: addPrefix(name),
+        help,
+        labelNames: [...labels],
+        buckets: [...buckets],
+        registers,
+      }),
     async render() {
       processMetrics ??= addProcessMetrics(registry);
       await processMetrics;

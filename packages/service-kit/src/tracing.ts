@@ -7,7 +7,7 @@ import { createTracingWarner } from './tracing-warnings.ts';
 import { VERSION } from './version.ts';
 
 /** The longest that an unreachable collector can delay shutdown. */
-const FLUSH_MS = 2000;
+const FLUSH_TIMEOUT_MS = 2000;
 
 /** Whether the standard `OTEL_*` variables configure a span exporter. */
 function isTracingOn(env: NodeJS.ProcessEnv): boolean {
@@ -39,17 +39,19 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
   setTracer(createTracer(api));
   return {
     [Symbol.asyncDispose]: () =>
-      Promise.race([sdk.shutdown().catch(warn), sleep(FLUSH_MS, undefined, { ref: false })]),
+      Promise.race([sdk.shutdown().catch(warn), sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })]),
   };
 }
 
 /** The SDK reads its resource from the environment as it starts. The operator's attributes come last, so they win. */
 function startWithVersion(sdk: { start(): void }): void {
-  const given = process.env.OTEL_RESOURCE_ATTRIBUTES;
-  process.env.OTEL_RESOURCE_ATTRIBUTES = [`service.version=${VERSION}`, given].filter(Boolean).join(',');
+  const originalAttributes = process.env.OTEL_RESOURCE_ATTRIBUTES;
+  process.env.OTEL_RESOURCE_ATTRIBUTES = [`service.version=${VERSION}`, originalAttributes]
+    .filter(Boolean)
+    .join(',');
   sdk.start();
-  if (given === undefined) delete process.env.OTEL_RESOURCE_ATTRIBUTES;
-  else process.env.OTEL_RESOURCE_ATTRIBUTES = given;
+  if (originalAttributes === undefined) delete process.env.OTEL_RESOURCE_ATTRIBUTES;
+  else process.env.OTEL_RESOURCE_ATTRIBUTES = originalAttributes;
 }
 
 /** Parses the context directly. Our services always use the W3C format, whatever OTEL_PROPAGATORS selects. */

@@ -7,12 +7,15 @@ import { createVitalsReader } from './vitals.ts';
 
 test('CAs that share an email address are both reported, while a renewed one is reported once', async () => {
   await using dir = await tempDir('vitals');
-  const make = (name: string, days: number) => {
+  const createCertificate = (name: string, days: number) => {
     const request = `req -x509 -newkey ed25519 -nodes -keyout key -days ${days} -subj /CN=${name}/emailAddress=a@example.com`;
     return execFileSync('openssl', request.split(' '), { cwd: dir.path, encoding: 'utf8', stdio: 'pipe' });
   };
   const file = `${dir.path}/bundle.crt`;
-  await writeFile(file, make('old', 2) + make('new', 3650) + make('new', 1));
+  await writeFile(
+    file,
+    createCertificate('old', 2) + createCertificate('new', 3650) + createCertificate('new', 1),
+  );
   const { certificates = [] } = await createVitalsReader({ certificateFiles: [file] })();
   assert.deepEqual(
     Object.fromEntries(

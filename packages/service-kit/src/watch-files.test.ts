@@ -13,10 +13,10 @@ test("an empty or truncated CA file is unusable, and so is a certificate with an
 }, async () => {
   await using dir = await tempDir('watch-files');
   const authority = await makeAuthority(dir.path, 'ours');
-  const [one, other] = [await authority.issue('one'), await authority.issue('other')];
+  const [first, second] = [await authority.issue('one'), await authority.issue('other')];
   checkCaFile(authority.certFile);
-  checkKeyPair(one.certFile, one.keyFile);
-  assert.throws(() => checkKeyPair(one.certFile, other.keyFile), { code: 'misconfigured' });
+  checkKeyPair(first.certFile, first.keyFile);
+  assert.throws(() => checkKeyPair(first.certFile, second.keyFile), { code: 'misconfigured' });
   const pem = await readFile(authority.certFile, 'utf8');
   for (const text of ['', pem + pem.slice(0, 200)]) {
     await writeFile(authority.certFile, text);

@@ -8,7 +8,7 @@ import { startJobs } from './jobs/table.ts';
 /** A file, which is undefined if its setting is unset, and a function that throws if the service could not use it. */
 type WatchedFile = readonly [file: string | undefined, check: (file: string) => unknown];
 
-const EVERY_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 
 /** The last valid contents of each CA file. Parsing a system's bundle blocks the process for 100 ms. */
 const validAuthorities = new Map<string, string>();
@@ -21,7 +21,9 @@ export function watchFiles(flows: Flows | undefined, files: readonly WatchedFile
   const jobs = files.flatMap(([file, check]) => {
     if (flows === undefined || file === undefined) return [];
     const run = () => void check(file);
-    return [[file, { everyMs: EVERY_MS, waitsFirst: true, run, flow: flows.flow('file', file) }] as const];
+    return [
+      [file, { everyMs: CHECK_INTERVAL_MS, waitsFirst: true, run, flow: flows.flow('file', file) }] as const,
+    ];
   });
   return startJobs(Object.fromEntries(jobs));
 }
@@ -55,10 +57,10 @@ export function checkKeyPair(certFile: string, keyFile = certFile): void {
  * @throws Error
  */
 export function checkAuthorities(pem: string): void {
-  const begun = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/gu) ?? [];
-  const whole =
+  const beginMarkers = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/gu) ?? [];
+  const blocks =
     pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----.*?-----END [A-Z0-9 ]*CERTIFICATE-----/gsu) ?? [];
-  if (whole.length === 0 || whole.length < begun.length)
+  if (blocks.length === 0 || blocks.length < beginMarkers.length)
     throw new Error('the certificate is missing or incomplete');
-  for (const one of whole) new X509Certificate(one);
+  for (const block of blocks) new X509Certificate(block);
 }

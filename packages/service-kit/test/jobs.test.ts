@@ -18,12 +18,12 @@ import { createMetrics } from '../src/telemetry.ts';
  * Freezes the clock.
  * @returns a function that advances it in 10 ms steps, letting jobs run after each
  */
-function fakeClock(t: TestContext): (ms: number) => Promise<void> {
+function useFakeClock(t: TestContext): (ms: number) => Promise<void> {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
   return async (ms) => {
     await nextTurn();
-    for (let passed = 0; passed < ms; passed += 10) {
+    for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 10) {
       t.mock.timers.tick(10);
       await nextTurn();
     }
@@ -31,7 +31,7 @@ function fakeClock(t: TestContext): (ms: number) => Promise<void> {
 }
 
 /** Starts a job, and records when its rounds start and its failures are logged. */
-function observe(job: Partial<Job>) {
+function startObservedJob(job: Partial<Job>) {
   const rounds: number[] = [];
   const logged: number[] = [];
   const running = startJob({
@@ -53,74 +53,74 @@ const hang = (): Promise<never> => new Promise(() => {});
 
 describe('a job', () => {
   test('counts as failing between rare rounds, until one succeeds or the job stops', async (t) => {
-    const pass = fakeClock(t);
+    const advance = useFakeClock(t);
     const metrics = createMetrics('test');
     let isBroken = true;
     const hourly = { everyMs: 3_600_000, run: () => (isBroken ? fail() : undefined) };
     await using jobs = startJobs({ kept: hourly, stopped: hourly }, metrics);
-    const failuresAfter = async (ms: number) => {
-      await pass(0);
+    const getFailuresAfter = async (ms: number) => {
+      await advance(0);
       t.mock.timers.tick(ms);
-      await pass(0);
+      await advance(0);
       return metrics.readFlows().map(({ about, failures }) => `${about} ${failures?.count}`);
     };
-    await failuresAfter(hourly.everyMs);
-    await failuresAfter(hourly.everyMs);
-    assert.deepEqual(await failuresAfter(hourly.everyMs - 1), ['kept 3', 'stopped 3']);
+    await getFailuresAfter(hourly.everyMs);
+    await getFailuresAfter(hourly.everyMs);
+    assert.deepEqual(await getFailuresAfter(hourly.everyMs - 1), ['kept 3', 'stopped 3']);
     await jobs.stopped.stop();
-    assert.deepEqual(await failuresAfter(0), ['kept 3']);
+    assert.deepEqual(await getFailuresAfter(0), ['kept 3']);
     isBroken = false;
-    assert.deepEqual(await failuresAfter(1), []);
+    assert.deepEqual(await getFailuresAfter(1), []);
   });
 
   test('runs immediately and after each pause, or starts with a pause', async (t) => {
-    const pass = fakeClock(t);
-    await using eager = observe({ everyMs: 100 });
-    await using late = observe({ everyMs: 100, waitsFirst: true });
-    await using rare = observe({ everyMs: 2 ** 32 });
-    await pass(250);
+    const advance = useFakeClock(t);
+    await using eager = startObservedJob({ everyMs: 100 });
+    await using late = startObservedJob({ everyMs: 100, waitsFirst: true });
+    await using rare = startObservedJob({ everyMs: 2 ** 32 });
+    await advance(250);
     assert.deepEqual([eager.rounds, late.rounds, rare.rounds], [[0, 100, 200], [100, 200], [0]]);
   });
 
   test('jobs that start at different times come to wake up together, and never pause for longer', async (t) => {
-    const pass = fakeClock(t);
-    await pass(130);
-    await using often = observe({ everyMs: 500 });
-    await pass(750);
-    await using seldom = observe({ everyMs: 2000 });
-    await using exact = observe({ everyMs: 1000, run: () => ({ pauseMs: 2000 }) });
-    await pass(5200);
-    assert.deepEqual(often.rounds.slice(0, 4), [130, 500, 1000, 1500]);
-    assert.deepEqual(seldom.rounds, [880, 2380, 4000, 6000]);
+    const advance = useFakeClock(t);
+    await advance(130);
+    await using frequentJob = startObservedJob({ everyMs: 500 });
+    await advance(750);
+    await using infrequentJob = startObservedJob({ everyMs: 2000 });
+    await using exact = startObservedJob({ everyMs: 1000, run: () => ({ pauseMs: 2000 }) });
+    await advance(5200);
+    assert.deepEqual(frequentJob.rounds.slice(0, 4), [130, 500, 1000, 1500]);
+    assert.deepEqual(infrequentJob.rounds, [880, 2380, 4000, 6000]);
     assert.deepEqual(exact.rounds, [880, 2880, 4880]);
   });
 
   test('continues immediately when there is more work, and can choose its next pause', async (t) => {
-    const pass = fakeClock(t);
-    const answers = ['more', 'more', { pauseMs: 30 }] as const;
+    const advance = useFakeClock(t);
+    const results = ['more', 'more', { pauseMs: 30 }] as const;
     let round = 0;
-    await using job = observe({ everyMs: 100, run: () => answers[round++] });
+    await using job = startObservedJob({ everyMs: 100, run: () => results[round++] });
     await job.idle();
-    await pass(130);
+    await advance(130);
     assert.deepEqual(job.rounds, [0, 0, 0, 30, 100]);
   });
 
   test('yields to the event loop even if it never pauses', async () => {
-    await using job = observe({ run: () => 'more' });
+    await using job = startObservedJob({ run: () => 'more' });
     await nextTurn();
     assert.ok(job.rounds.length > 0);
   });
 
   test('skips rounds while its condition is false', async (t) => {
-    const pass = fakeClock(t);
-    await using job = observe({ everyMs: 100, when: () => Date.now() >= 200 });
-    await pass(300);
+    const advance = useFakeClock(t);
+    await using job = startObservedJob({ everyMs: 100, when: () => Date.now() >= 200 });
+    await advance(300);
     assert.deepEqual(job.rounds, [200, 300]);
   });
 
   test('runs one more round if it is woken during a round', async () => {
     const first = Promise.withResolvers<void>();
-    await using job = observe({ run: () => first.promise });
+    await using job = startObservedJob({ run: () => first.promise });
     await nextTurn();
     job.wake();
     job.wake();
@@ -134,56 +134,56 @@ describe('a job', () => {
   });
 
   test('backs off after an error even when woken, and resets after a success', async (t) => {
-    const pass = fakeClock(t);
+    const advance = useFakeClock(t);
     const backoff = { firstMs: 100, maxMs: 400 };
-    await using job = observe({
+    await using job = startObservedJob({
       everyMs: 10,
       backoff,
       run: () => (Date.now() === 1100 ? undefined : fail()),
     });
-    await pass(50);
+    await advance(50);
     job.wake();
-    await pass(1200);
+    await advance(1200);
     assert.deepEqual(job.rounds, [0, 100, 300, 700, 1100, 1110, 1210]);
   });
 
   test('counts every failure, and logs five and then two a minute', async (t) => {
-    const pass = fakeClock(t);
+    const advance = useFakeClock(t);
     const countFailure = t.mock.fn();
-    await using job = observe({ everyMs: 1000, run: fail, countFailure });
-    await pass(65_000);
+    await using job = startObservedJob({ everyMs: 1000, run: fail, countFailure });
+    await advance(65_000);
     assert.equal(countFailure.mock.callCount(), 66);
     assert.deepEqual(job.logged.slice(0, 5), [0, 1000, 2000, 3000, 4000]);
     assert.equal(job.logged.length, 7);
   });
 
   test('can log each outage once, even right after a long one', async (t) => {
-    const pass = fakeClock(t);
-    await using job = observe({
+    const advance = useFakeClock(t);
+    await using job = startObservedJob({
       everyMs: 100,
       logsOnce: true,
       run: () => (Date.now() === 1000 ? undefined : fail()),
     });
-    await pass(2000);
+    await advance(2000);
     assert.deepEqual(job.logged, [0, 1100]);
   });
 
   test('survives errors in its condition, logger and finish step', async (t) => {
-    const pass = fakeClock(t);
-    const job = observe({
+    const advance = useFakeClock(t);
+    const job = startObservedJob({
       everyMs: 100,
       when: () => Date.now() > 0 || fail(),
       logFailure: fail,
       finish: fail,
     });
-    await pass(100);
+    await advance(100);
     await job.stop();
     assert.deepEqual(job.rounds, [100]);
   });
 
   test('aborts the round when stopped, then finishes once', async () => {
     const steps: string[] = [];
-    const job = observe({
+    const job = startObservedJob({
       async run({ signal }) {
         await untilAborted(signal);
         await nextTurn();
@@ -219,72 +219,72 @@ describe('a lease', () => {
   }
 
   test('stays with one job for many TTLs, and passes to the next as soon as that job stops', async (t) => {
-    const pass = fakeClock(t);
+    const advance = useFakeClock(t);
     const { lease } = createStore();
     const job: Partial<Job> = { everyMs: 100, lease, run: ({ signal }) => untilAborted(signal) };
-    await using first = observe(job);
-    await using second = observe(job);
-    await pass(2000);
+    await using first = startObservedJob(job);
+    await using second = startObservedJob(job);
+    await advance(2000);
     await first.stop();
-    await pass(100);
+    await advance(100);
     assert.deepEqual([first.rounds, second.rounds], [[0], [2100]]);
   });
 
-  for (const [what, fault] of Object.entries({ hangs: hang, throws: fail })) {
-    test(`aborts the round when it expires because the store ${what}`, async (t) => {
-      const pass = fakeClock(t);
+  for (const [label, fault] of Object.entries({ hangs: hang, throws: fail })) {
+    test(`aborts the round when it expires because the store ${label}`, async (t) => {
+      const advance = useFakeClock(t);
       const { lease, state } = createStore();
       const aborted: number[] = [];
-      await using job = observe({
+      await using job = startObservedJob({
         everyMs: 100,
         lease,
         run: ({ signal }) => untilAborted(signal).then(() => void aborted.push(Date.now())),
       });
-      await pass(150);
+      await advance(150);
       state.fault = fault;
-      await pass(400);
+      await advance(400);
       assert.deepEqual(aborted, [500]);
       state.fault = undefined;
-      await pass(100);
+      await advance(100);
       assert.deepEqual(job.rounds, [0, 600]);
     });
   }
 
   test('survives a short outage, and is lost when the store reports another holder', async (t) => {
-    const pass = fakeClock(t);
+    const advance = useFakeClock(t);
     const { lease, state } = createStore();
-    await using held = await holdLease(lease);
+    await using heldLease = await holdLease(lease);
     state.fault = fail;
-    await pass(250);
+    await advance(250);
     state.fault = undefined;
-    await pass(1000);
-    assert.equal(held?.lost.aborted, false);
+    await advance(1000);
+    assert.equal(heldLease?.lost.aborted, false);
     state.holder = 'another';
-    await pass(100);
-    assert.equal(held?.lost.aborted, true);
+    await advance(100);
+    assert.equal(heldLease?.lost.aborted, true);
   });
 
   test('fails its check after a stall, before any timer has fired', async (t) => {
-    fakeClock(t);
-    await using held = await holdLease(createStore().lease);
-    held?.check();
+    useFakeClock(t);
+    await using heldLease = await holdLease(createStore().lease);
+    heldLease?.check();
     t.mock.timers.setTime(400);
-    assert.throws(() => held?.check(), { code: 'conflict' });
+    assert.throws(() => heldLease?.check(), { code: 'conflict' });
   });
 
   test('waits for a hanging release only until it expires', async (t) => {
-    const pass = fakeClock(t);
+    const advance = useFakeClock(t);
     const { lease, state } = createStore();
-    const held = await holdLease(lease);
+    const heldLease = await holdLease(lease);
     state.fault = hang;
-    const disposed = held?.[Symbol.asyncDispose]().then(() => Date.now());
-    await pass(500);
+    const disposed = heldLease?.[Symbol.asyncDispose]().then(() => Date.now());
+    await advance(500);
     assert.equal(await disposed, 400);
   });
 });
 
 describe('a table', () => {
-  function noteSteps(steps: string[], name: string): Job {
+  function createRecordingJob(steps: string[], name: string): Job {
     return {
       async run({ signal }) {
         await untilAborted(signal);
@@ -299,9 +299,9 @@ describe('a table', () => {
     const steps: string[] = [];
     {
       await using jobs = startJobs({
-        last: { ...noteSteps(steps, 'last'), stopsLast: true },
-        a: noteSteps(steps, 'a'),
-        b: noteSteps(steps, 'b'),
+        last: { ...createRecordingJob(steps, 'last'), stopsLast: true },
+        a: createRecordingJob(steps, 'a'),
+        b: createRecordingJob(steps, 'b'),
         broken: { run: fail },
       });
       await jobs.broken.idle();
@@ -312,7 +312,7 @@ describe('a table', () => {
 
   test('under runTogether throws the first failure after all jobs have stopped', async () => {
     const steps: string[] = [];
-    const table = { a: noteSteps(steps, 'a'), broken: { run: fail } };
+    const table = { a: createRecordingJob(steps, 'a'), broken: { run: fail } };
     await assert.rejects(runTogether(table, new AbortController().signal), /broken/u);
     assert.deepEqual(steps, ['a aborted', 'a ended']);
     await runTogether({ a: table.a }, AbortSignal.abort());
@@ -332,15 +332,15 @@ test('logUnlessOutage logs a bug in the job, but not an unreachable server', asy
 });
 
 test('rounds that take half a minute to fail are one run of failures, without a break', async (t) => {
-  const pass = fakeClock(t);
+  const advance = useFakeClock(t);
   const flows = createMetrics('test');
   const job = startJob({
     run: () => new Promise((_resolve, reject) => setTimeout(reject, 30_000, 'no answer')),
     flow: flows.flow('job', 'hangs'),
   });
-  await pass(120_000);
+  await advance(120_000);
   assert.equal(flows.readFlows()[0]?.failures?.count, 3);
   const stopped = job.stop();
-  await pass(5000);
+  await advance(5000);
   await stopped;
 });

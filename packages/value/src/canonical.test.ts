@@ -88,9 +88,9 @@ describe('canonicalText', () => {
     });
   }
 
-  for (const [name, x, code] of REFUSED) {
+  for (const [name, input, code] of REFUSED) {
     test(`rejects ${name}`, () => {
-      assert.throws(() => canonicalText(x as Value), { name: 'ValueError', code, offset: undefined });
+      assert.throws(() => canonicalText(input as Value), { name: 'ValueError', code, offset: undefined });
     });
   }
 

@@ -6,7 +6,7 @@ import type { Value } from './value.ts';
 export const VALUE_TYPES = ['text', 'number', 'boolean', 'null', 'list', 'mapping'] as const;
 export type ValueType = (typeof VALUE_TYPES)[number];
 
-const BLANK_AT_AN_END = /^[^\S\r\ufeff]|[^\S\ufeff]$/u;
+const OUTER_WHITESPACE = /^[^\S\r\ufeff]|[^\S\ufeff]$/u;
 
 export function typeOfValue(value: Value): ValueType {
   if (value === null) return 'null';
@@ -23,9 +23,9 @@ export function nameType(type: ValueType): string {
 /** Describes a value without revealing it: `text, 8 characters`, `mapping, 3 keys`. */
 export function describeValue(value: Value): string {
   if (typeof value === 'string') return describeText(value);
-  if (Array.isArray(value)) return `list, ${count(value.length, 'item')}`;
+  if (Array.isArray(value)) return `list, ${pluralize(value.length, 'item')}`;
   if (typeof value !== 'object' || value === null) return typeOfValue(value);
-  return `mapping, ${count(Object.keys(value).length, 'key')}`;
+  return `mapping, ${pluralize(Object.keys(value).length, 'key')}`;
 }
 
 function describeText(text: string): string {
@@ -36,8 +36,8 @@ function describeText(text: string): string {
   const shape = lines > 1 ? ` in ${lines} lines${text.includes('\r\n') ? ' with CRLF' : ''}` : '';
   const unspaced = body.replaceAll(/\t|\r?\n/gu, '');
   return [
-    `text, ${count([...text].length, 'character')}${shape}`,
-    lines === 1 && BLANK_AT_AN_END.test(body) && 'with a leading or trailing space',
+    `text, ${pluralize([...text].length, 'character')}${shape}`,
+    lines === 1 && OUTER_WHITESPACE.test(body) && 'with a leading or trailing space',
     escapeInvisible(unspaced) !== unspaced && 'contains an invisible character',
     describeEnding(text.slice(end), lines),
   ]
@@ -53,8 +53,8 @@ function describeEnding(ending: string, lines: number): string | undefined {
   return breaks === 1 && lines === 1 ? 'ends with a line break' : undefined;
 }
 
-function count(amount: number, thing: string): string {
-  return `${amount} ${thing}${amount === 1 ? '' : 's'}`;
+function pluralize(amount: number, noun: string): string {
+  return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }
 
 /**
@@ -65,19 +65,19 @@ export function describeRespelling(
   { written, value, column }: Respelling,
   isSecret: boolean | 'perhaps',
 ): string {
-  const which = isSecret === 'perhaps' ? `the unquoted value in column ${column}` : 'an unquoted value';
-  const what = isSecret
-    ? `${which} becomes ${nameType(typeOfValue(value))} that is spelled differently`
+  const subject = isSecret === 'perhaps' ? `the unquoted value in column ${column}` : 'an unquoted value';
+  const problem = isSecret
+    ? `${subject} becomes ${nameType(typeOfValue(value))} that is spelled differently`
     : `${written} becomes ${orderedText(value)}`;
-  return `${what}; to keep it as text, quote it`;
+  return `${problem}; to keep it as text, quote it`;
 }
 
 /** Describes what YAML may have dropped from a secret, without revealing it. */
 export function describeOmission({ kind }: Omission): string {
-  const what = {
+  const problem = {
     empty: 'a field of the secret is empty or only a comment, and becomes null',
     comment: 'a comment after an unquoted value is left out of the secret',
     anchor: 'an unused anchor is left out of the secret',
   }[kind];
-  return `${what}; to keep the whole value, quote it`;
+  return `${problem}; to keep the whole value, quote it`;
 }

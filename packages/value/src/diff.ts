@@ -38,9 +38,9 @@ export function* findDifferences(
     if (!left.has(key)) yield { steps: [...steps, key], after: value };
   }
   // Reordering keys counts as a change, because a template may loop over the mapping.
-  const stayed = [...left.keys()].filter((key) => right.has(key));
-  const now = [...right.keys()].filter((key) => left.has(key));
-  if (stayed.some((key, i) => key !== now[i])) yield { steps, before, after };
+  const oldOrder = [...left.keys()].filter((key) => right.has(key));
+  const newOrder = [...right.keys()].filter((key) => left.has(key));
+  if (oldOrder.some((key, i) => key !== newOrder[i])) yield { steps, before, after };
 }
 
 function* compareLists(
@@ -49,7 +49,7 @@ function* compareLists(
   isLeaf: IsLeaf,
   steps: readonly Step[],
 ): Generator<Difference> {
-  const parts =
+  const changes =
     diffArrays(before.map(orderedText), after.map(orderedText), { maxEditLength: MAX_EDITS }) ?? [];
   let [i, j] = [0, 0];
   /**
@@ -63,7 +63,7 @@ function* compareLists(
     for (; j < endAfter; j++) yield { steps: [...steps, j], after: after[j] as Value };
   }
   let [seenBefore, seenAfter] = [0, 0];
-  for (const { added, removed, count } of parts) {
+  for (const { added, removed, count } of changes) {
     const isCommon = !added && !removed;
     if (isCommon) yield* differUpTo(seenBefore, seenAfter);
     if (!added) seenBefore += count;

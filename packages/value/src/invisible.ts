@@ -5,11 +5,11 @@
 const INVISIBLE =
   /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\u{e0000}-\u{e007f}]/gu;
 
-const SHORT: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /** Escapes every invisible character, so that the result is a single line that is safe to display. */
 export function escapeInvisible(text: string): string {
-  return text.replaceAll(INVISIBLE, (c) => SHORT[c] ?? escapeCharacter(c));
+  return text.replaceAll(INVISIBLE, (character) => SHORT_ESCAPES[character] ?? escapeCharacter(character));
 }
 
 export function escapeCharacter(character: string): string {
@@ -23,14 +23,14 @@ export function escapeCharacter(character: string): string {
  * quoted.
  */
 export function showName(name: string): string {
-  const shown = escapeInvisible(name);
-  return shown === shown.trim() ? shown : `"${shown}"`;
+  const escaped = escapeInvisible(name);
+  return escaped === escaped.trim() ? escaped : `"${escaped}"`;
 }
 
 /** Explains why a name could be mistaken for another, or returns undefined if it couldn't. */
 export function warnAboutName(name: string): string | undefined {
   if (showName(name) === name) return undefined;
-  const what =
+  const problem =
     escapeInvisible(name) === name ? 'begins or ends with a space' : 'contains an invisible character';
-  return `the name ${showName(name)} ${what}`;
+  return `the name ${showName(name)} ${problem}`;
 }

@@ -5,9 +5,9 @@ import { parseValue } from './parse.ts';
 import type { Limits } from './value.ts';
 
 /** An input, the expected error code, and the expected offset, line and column. */
-type Refusal = [text: string, code: ValueErrorCode, offset: number, line: number, column: number];
+type ErrorCase = [text: string, code: ValueErrorCode, offset: number, line: number, column: number];
 
-const SYNTAX: Refusal[] = [
+const SYNTAX_ERRORS: ErrorCase[] = [
   ['', 'syntax', 0, 1, 1],
   ['  \n ', 'syntax', 4, 2, 2],
   ['\ufeff{}', 'syntax', 0, 1, 1],
@@ -63,7 +63,7 @@ const SYNTAX: Refusal[] = [
   ['1n', 'syntax', 1, 1, 2],
 ];
 
-const MEANING: Refusal[] = [
+const SEMANTIC_ERRORS: ErrorCase[] = [
   ['{"a":1,"a":2}', 'duplicate_key', 7, 1, 8],
   ['{"a":null,\n"\\u0061":2}', 'duplicate_key', 11, 2, 1],
   ['{"__proto__":1,"__proto__":2}', 'duplicate_key', 15, 1, 16],
@@ -89,7 +89,7 @@ const MEANING: Refusal[] = [
 ];
 
 describe('parseValue', () => {
-  for (const [text, code, offset, line, column] of [...SYNTAX, ...MEANING]) {
+  for (const [text, code, offset, line, column] of [...SYNTAX_ERRORS, ...SEMANTIC_ERRORS]) {
     test(`rejects ${JSON.stringify(text.slice(0, 40))}`, () => {
       const expected = { name: 'ValueError', code, offset, line, column };
       assert.throws(() => parseValue(text), expected);

@@ -17,13 +17,14 @@ describe('fromPlain', () => {
     [{ a: [1, { b: null }] }, '{"a":[1,{"b":null}]}'],
     [JSON.parse('{"__proto__":1}'), '{"__proto__":1}'],
   ];
-  for (const [x, text] of cases) {
-    test(`produces ${text}`, () => assert.equal(canonicalText(fromPlain(x)), text));
+  for (const [input, text] of cases) {
+    test(`produces ${text}`, () => assert.equal(canonicalText(fromPlain(input)), text));
   }
 
   const refused: unknown[] = [undefined, { a: undefined }, new Array(2), Number.NaN, 2n ** 63n, '\ud800'];
-  for (const x of [...refused, { '\ud800': 1 }, new Date(0), () => 1, new Map()]) {
-    test(`rejects ${typeof x} ${String(x)}`, () => assert.throws(() => fromPlain(x), { name: 'ValueError' }));
+  for (const input of [...refused, { '\ud800': 1 }, new Date(0), () => 1, new Map()]) {
+    test(`rejects ${typeof input} ${String(input)}`, () =>
+      assert.throws(() => fromPlain(input), { name: 'ValueError' }));
   }
 
   test('copies its input', () => {

@@ -7,7 +7,7 @@ import type { Limits } from './value.ts';
  */
 export function readText(input: string | Uint8Array, limits: Limits | undefined): string {
   const maxBytes = limits?.maxBytes ?? Number.POSITIVE_INFINITY;
-  if (exceeds(input, maxBytes)) {
+  if (exceedsMaxBytes(input, maxBytes)) {
     throw new ValueError('too_large', `the text is larger than ${maxBytes} bytes`);
   }
   if (typeof input !== 'string') return decodeUtf8(input);
@@ -17,7 +17,7 @@ export function readText(input: string | Uint8Array, limits: Limits | undefined)
   return input;
 }
 
-function exceeds(input: string | Uint8Array, maxBytes: number): boolean {
+function exceedsMaxBytes(input: string | Uint8Array, maxBytes: number): boolean {
   if (typeof input !== 'string') return input.byteLength > maxBytes;
   // A UTF-16 unit takes one to three bytes in UTF-8, so most strings don't need to be measured.
   if (input.length > maxBytes) return true;
@@ -28,14 +28,14 @@ function exceeds(input: string | Uint8Array, maxBytes: number): boolean {
  * Shared because creating a decoder costs more than decoding a request. It never streams, so it keeps no state between
  * calls.
  */
-const wholeTexts = strictDecoder();
+const sharedDecoder = createStrictDecoder();
 
 function decodeUtf8(bytes: Uint8Array): string {
   try {
-    return wholeTexts.decode(bytes);
+    return sharedDecoder.decode(bytes);
   } catch {
     if (isUtf16(bytes)) throw errorAt('invalid_utf8', 'the text is UTF-16; save it as UTF-8', '', 0);
-    const valid = validPrefix(bytes);
+    const valid = findValidPrefix(bytes);
     throw errorAt('invalid_utf8', 'not valid UTF-8', valid, valid.length);
   }
 }
@@ -45,7 +45,7 @@ export function isUtf16([first, second]: Uint8Array): boolean {
   return (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
 }
 
-function strictDecoder() {
+function createStrictDecoder() {
   return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 }
 
@@ -53,14 +53,14 @@ function strictDecoder() {
  * Returns the text before the first invalid byte. The decoder doesn't report where it stopped, so this uses a binary
  * search.
  */
-function validPrefix(bytes: Uint8Array): string {
+function findValidPrefix(bytes: Uint8Array): string {
   let good = 0;
   let bad = bytes.byteLength + 1;
   let text = '';
   while (bad - good > 1) {
     const middle = (good + bad) >>> 1;
     try {
-      text = strictDecoder().decode(bytes.subarray(0, middle), { stream: true });
+      text = createStrictDecoder().decode(bytes.subarray(0, middle), { stream: true });
       good = middle;
     } catch {
       bad = middle;

@@ -7,7 +7,7 @@ import { asJson, asJsonOrText, asText, type Format, readTyped } from './typed.ts
 import { asYaml } from './yaml-read.ts';
 import { valueToYaml } from './yaml-write.ts';
 
-const respelled = (text: string, format: Format) =>
+const listRespellings = (text: string, format: Format) =>
   readTyped(text, format).respellings.map(({ line, written }) => `${line} ${written}`);
 
 test('keeps multiline text byte for byte, and strips the line ending from a single line', () => {
@@ -28,14 +28,14 @@ test('blank input is empty, but an explicit empty value is not', () => {
 });
 
 test('reports each respelled scalar with its line', () => {
-  assert.deepEqual(respelled('[1.10, "\\"2.50", 1.5,\r\n1.0, 7, 1e3, -0]', asJson), [
+  assert.deepEqual(listRespellings('[1.10, "\\"2.50", 1.5,\r\n1.0, 7, 1e3, -0]', asJson), [
     '1 1.10',
     '2 1e3',
     '2 -0',
   ]);
   const yaml = 'a: 0012_345\nb: ["1.10", 1.10, True, ~, 5]\nc: no\nd: 1:30';
-  assert.deepEqual(respelled(yaml, asYaml), ['1 0012_345', '2 1.10', '3 no', '4 1:30']);
-  assert.deepEqual(respelled(valueToYaml([1e20, 1.5e-9, 1, -0, 5n, 'no']), asYaml), []);
+  assert.deepEqual(listRespellings(yaml, asYaml), ['1 0012_345', '2 1.10', '3 no', '4 1:30']);
+  assert.deepEqual(listRespellings(valueToYaml([1e20, 1.5e-9, 1, -0, 5n, 'no']), asYaml), []);
   const [pin] = readTyped(yaml, asYaml).respellings;
   assert.ok(pin);
   assert.match(describeRespelling(pin, false), /^0012_345 becomes 12345;/u);
@@ -66,9 +66,17 @@ test('points out invisible characters and trailing line breaks', () => {
 });
 
 test('reports each line where YAML may have truncated a password', () => {
-  const cut = ['a: #Xy12', 'b: ab #cd', 'c: &Xy12 z', 'd: {e: ab,cd}', 'f:'];
-  const whole = ['# note', 'g: "ab" # note', 'h: ab#cd', 'i: &used x', 'j: *used', 'k: # note', '  l: null'];
-  const { omissions = [] } = readTyped([...cut, ...whole].join('\n'), asYaml);
+  const truncatedLines = ['a: #Xy12', 'b: ab #cd', 'c: &Xy12 z', 'd: {e: ab,cd}', 'f:'];
+  const intactLines = [
+    '# note',
+    'g: "ab" # note',
+    'h: ab#cd',
+    'i: &used x',
+    'j: *used',
+    'k: # note',
+    '  l: null',
+  ];
+  const { omissions = [] } = readTyped([...truncatedLines, ...intactLines].join('\n'), asYaml);
   assert.deepEqual(
     omissions.map(({ line, kind }) => `${line} ${kind}`),
     ['1 empty', '2 comment', '3 anchor', '4 empty', '5 empty'],

@@ -86,8 +86,8 @@ export function isPlainText(text: string): boolean {
   try {
     parseValue(text);
     return false;
-  } catch (thrown) {
-    return thrown instanceof ValueError && thrown.code === 'syntax';
+  } catch (error) {
+    return error instanceof ValueError && error.code === 'syntax';
   }
 }
 
@@ -95,8 +95,8 @@ export function isPlainText(text: string): boolean {
 export function tryJson(text: string): Typed | undefined {
   try {
     return asJson(text);
-  } catch (thrown) {
-    if (thrown instanceof ValueError) return undefined;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ValueError) return undefined;
+    throw error;
   }
 }

@@ -57,19 +57,19 @@ test('every value round-trips through YAML', () => {
 });
 
 test('corrupted input either parses or is rejected with a position inside it', () => {
-  const damaged = fc
+  const corruptedJson = fc
     .tuple(
       arbitraryValue().map(canonicalText),
       fc.nat(),
       fc.nat({ max: 3 }),
       fc.string({ unit: 'binary', maxLength: 2 }),
     )
-    .map(([text, at, cut, put]) => {
-      const start = at % (text.length + 1);
-      return text.slice(0, start) + put + text.slice(start + cut);
+    .map(([text, position, deleteCount, insertion]) => {
+      const start = position % (text.length + 1);
+      return text.slice(0, start) + insertion + text.slice(start + deleteCount);
     });
   fc.assert(
-    fc.property(damaged, (text) => checkRefusalOrValue(text)),
+    fc.property(corruptedJson, (text) => checkRefusalOrValue(text)),
     { numRuns: 5000 },
   );
 });

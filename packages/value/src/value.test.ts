@@ -17,18 +17,18 @@ const REFUSED: [name: string, x: unknown, code: ValueErrorCode][] = [
 ];
 
 describe('checkValue', () => {
-  for (const [name, x, code] of REFUSED) {
+  for (const [name, input, code] of REFUSED) {
     test(`rejects ${name}`, () => {
-      assert.throws(() => checkValue(x), { name: 'ValueError', code });
-      assert.equal(isValue(x), false);
+      assert.throws(() => checkValue(input), { name: 'ValueError', code });
+      assert.equal(isValue(input), false);
     });
   }
 
   test('accepts serializable values', () => {
     const shared = [1n];
-    for (const x of [null, false, 0n, -0, '', '\ud83d\ude00', [], {}, { a: shared, b: shared }]) {
-      checkValue(x);
-      assert.equal(isValue(x), true);
+    for (const input of [null, false, 0n, -0, '', '\ud83d\ude00', [], {}, { a: shared, b: shared }]) {
+      checkValue(input);
+      assert.equal(isValue(input), true);
     }
   });
 

@@ -79,8 +79,8 @@ export function checkKeys(object: object): string[] {
 }
 
 /** Builds the error for an unsupported JavaScript type. It names the type, never the content. */
-export function notAValue(x: unknown): ValueError {
-  return new ValueError('not_a_value', `${typeof x} is not a value`);
+export function notAValue(input: unknown): ValueError {
+  return new ValueError('not_a_value', `${typeof input} is not a value`);
 }
 
 /** Throws `too_deep` if a container at this depth exceeds the limit. This also catches cycles. */
@@ -88,15 +88,15 @@ export function checkDepth(depth: number, maxDepth: number): void {
   if (depth > maxDepth) throw new ValueError('too_deep', `nested deeper than ${maxDepth}`);
 }
 
-/** Throws `ValueError` unless `x` is a value that can be serialized and read back unchanged. */
-export function checkValue(x: unknown, limits?: Limits): asserts x is Value {
-  check(x, 0, depthLimit(limits));
+/** Throws `ValueError` unless `input` is a value that can be serialized and read back unchanged. */
+export function checkValue(input: unknown, limits?: Limits): asserts input is Value {
+  check(input, 0, depthLimit(limits));
 }
 
-/** Whether {@link checkValue} accepts `x`. */
-export function isValue(x: unknown, limits?: Limits): x is Value {
+/** Whether {@link checkValue} accepts `input`. */
+export function isValue(input: unknown, limits?: Limits): input is Value {
   try {
-    checkValue(x, limits);
+    checkValue(input, limits);
     return true;
   } catch (error) {
     if (error instanceof ValueError) return false;
@@ -104,24 +104,24 @@ export function isValue(x: unknown, limits?: Limits): x is Value {
   }
 }
 
-function check(x: unknown, depth: number, maxDepth: number): void {
-  switch (typeof x) {
+function check(input: unknown, depth: number, maxDepth: number): void {
+  switch (typeof input) {
     case 'string':
-      checkText(x);
+      checkText(input);
       return;
     case 'bigint':
-      checkInteger(x);
+      checkInteger(input);
       return;
     case 'number':
-      checkFloat(x);
+      checkFloat(input);
       return;
     case 'boolean':
       return;
     case 'object':
-      if (x !== null) checkContainer(x, depth + 1, maxDepth);
+      if (input !== null) checkContainer(input, depth + 1, maxDepth);
       return;
     default:
-      throw notAValue(x);
+      throw notAValue(input);
   }
 }
 

@@ -13,7 +13,7 @@ test('splitting and rejoining JSON preserves its numbers, key order and strings'
 });
 
 test('kept JSON replaces its object in ordered text, but not in a copy or in canonical text', () => {
-  const kept = keepJson({ a: 1.1 }, '{"a":1.10}');
-  assert.equal(orderedText([kept, { ...kept }]), '[{"a":1.10},{"a":1.1}]');
-  assert.equal(canonicalText(kept), '{"a":1.1}');
+  const withRawJson = keepJson({ a: 1.1 }, '{"a":1.10}');
+  assert.equal(orderedText([withRawJson, { ...withRawJson }]), '[{"a":1.10},{"a":1.1}]');
+  assert.equal(canonicalText(withRawJson), '{"a":1.1}');
 });

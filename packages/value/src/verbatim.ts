@@ -4,7 +4,7 @@ import type { ValueObject } from './value.ts';
 
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/gu;
 
-const texts = new WeakMap<object, string>();
+const rawJsonByObject = new WeakMap<object, string>();
 
 /**
  * Splits a JSON object into its members, or a list into its items keyed by index, each as JSON text. Numbers stay as
@@ -12,7 +12,7 @@ const texts = new WeakMap<object, string>();
  * @param json text that `parseValue` accepts
  */
 export function partsOfJson(json: string): Map<string, string> {
-  const parts = new Map<string, string>();
+  const members = new Map<string, string>();
   let depth = 0;
   let name: string | undefined;
   let text = '';
@@ -22,25 +22,25 @@ export function partsOfJson(json: string): Map<string, string> {
       name = JSON.parse(text);
       text = '';
     } else if (depth === 0 || (depth === 1 && token === ',')) {
-      if (text !== '') parts.set(name ?? String(parts.size), text);
+      if (text !== '') members.set(name ?? String(members.size), text);
       text = '';
     } else text += token.includes('\\') ? JSON.stringify(JSON.parse(token)) : token;
     if (token === '{' || token === '[') depth += 1;
   }
-  return parts;
+  return members;
 }
 
 /** Joins already serialized members into a JSON object. */
-export function jsonOfParts(parts: Iterable<readonly [name: string, json: string]>): string {
-  return `{${Array.from(parts, ([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`;
+export function jsonOfParts(members: Iterable<readonly [name: string, json: string]>): string {
+  return `{${Array.from(members, ([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`;
 }
 
 /** Freezes an object and makes `orderedText` write this JSON for it. Copies of the object are serialized normally. */
 export function keepJson(object: ValueObject, json: string): ValueObject {
-  texts.set(object, json);
+  rawJsonByObject.set(object, json);
   return Object.freeze(object);
 }
 
 export function keptJsonOf(object: object): string | undefined {
-  return Object.isFrozen(object) ? texts.get(object) : undefined;
+  return Object.isFrozen(object) ? rawJsonByObject.get(object) : undefined;
 }

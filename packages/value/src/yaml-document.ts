@@ -10,9 +10,9 @@ const MERGE_TAG = 'tag:yaml.org,2002:merge';
 /**
  * Unprintable characters, and those on which YAML 1.1 and 1.2 may disagree about line breaks (a lone CR, NEL, LS, PS).
  */
-const REFUSED_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\r(?!\n)/;
+const FORBIDDEN_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\r(?!\n)/;
 
-const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
+const CHARACTER_MESSAGES: Readonly<Record<string, string>> = {
   '\r': LONE_CR,
   '\0': 'a NUL character; if the file is UTF-16, save it as UTF-8',
   '\ufeff': 'a byte order mark; save the file without it',
@@ -24,12 +24,12 @@ const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
  * @throws ValueError that gives the position, but never the content
  */
 export function parseDocumentOf(text: string, hasTags = false): Document.Parsed {
-  const refused = text.search(REFUSED_CHARACTER);
-  if (refused >= 0) {
-    const why =
-      NAMED_CHARACTERS[text.charAt(refused)] ??
+  const forbiddenOffset = text.search(FORBIDDEN_CHARACTER);
+  if (forbiddenOffset >= 0) {
+    const reason =
+      CHARACTER_MESSAGES[text.charAt(forbiddenOffset)] ??
       'YAML forbids this character; write it as \\uXXXX in double quotes';
-    throw errorAt('syntax', why, text, refused);
+    throw errorAt('syntax', reason, text, forbiddenOffset);
   }
   const document = parseDocument(text, {
     schema: 'failsafe',
@@ -44,8 +44,8 @@ export function parseDocumentOf(text: string, hasTags = false): Document.Parsed 
   const [problem] = [...document.errors, ...warnings];
   if (problem !== undefined) {
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
-    const slip = findYamlSlip(text, problem.pos[0]);
-    if (slip !== undefined) throw errorAt(code, `not valid YAML: ${slip.what}`, text, slip.offset);
+    const mistake = findYamlSlip(text, problem.pos[0]);
+    if (mistake !== undefined) throw errorAt(code, `not valid YAML: ${mistake.what}`, text, mistake.offset);
     // The library's own message may quote the text, which may be a secret.
     throw errorAt(
       code,
@@ -54,20 +54,20 @@ export function parseDocumentOf(text: string, hasTags = false): Document.Parsed 
       problem.pos[0],
     );
   }
-  checkBrackets(text, document.contents, false);
+  checkFlowScalars(text, document.contents, false);
   return document;
 }
 
 /** In a flow collection, libyaml (Salt's parser) reads `?x` as the key `x`, and can't read `:x` or `x:,` at all. */
-function checkBrackets(text: string, node: unknown, inBrackets: boolean): void {
+function checkFlowScalars(text: string, node: unknown, isInFlow: boolean): void {
   if (isMap(node)) {
     for (const { key, value } of node.items) {
-      checkBrackets(text, key, inBrackets || node.flow === true);
-      checkBrackets(text, value, inBrackets || node.flow === true);
+      checkFlowScalars(text, key, isInFlow || node.flow === true);
+      checkFlowScalars(text, value, isInFlow || node.flow === true);
     }
   } else if (isSeq(node)) {
-    for (const item of node.items) checkBrackets(text, item, inBrackets || node.flow === true);
-  } else if (inBrackets && isScalar(node) && node.type === Scalar.PLAIN) {
+    for (const item of node.items) checkFlowScalars(text, item, isInFlow || node.flow === true);
+  } else if (isInFlow && isScalar(node) && node.type === Scalar.PLAIN) {
     const after = text.slice(node.range?.[1], (node.range?.[1] ?? 0) + 2);
     if (!/^[?:]|:\?/.test(node.source ?? '') && !/^:[,?[\]{}]/.test(after)) return;
     throw errorAt(

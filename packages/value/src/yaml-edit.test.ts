@@ -68,8 +68,8 @@ const EDITS: Readonly<Record<string, readonly [string, string]>> = {
   'the last line has no end': ['a: 1', 'a: 1\nb: 2\n'],
 };
 
-for (const [what, [before, after]] of Object.entries(EDITS))
-  test(what, () => assert.equal(editOutlineYaml(before, read(after)), after));
+for (const [label, [before, after]] of Object.entries(EDITS))
+  test(label, () => assert.equal(editOutlineYaml(before, read(after)), after));
 
 const scalar = fc.constantFrom<Value>(
   ...[null, 1n, 2n, true, 'x', '- y', '', 'one\n\n- two\n', 'a: b\n#c'],
@@ -85,13 +85,13 @@ const { mapping } = fc.letrec<{ mapping: ValueObject; value: Value }>((tie) => (
 }));
 
 test('an edited document has the desired value, whatever its original style', () => {
-  const commented = (value: Value) =>
+  const toCommentedYaml = (value: Value) =>
     outlineToYaml(value).replaceAll(/(: (?:\d|x|null|!secret))\s*$/gmu, '$1 # c');
   const styles = [
     outlineToYaml,
-    commented,
+    toCommentedYaml,
     (value: Value) => outlineToFileYaml(value).replaceAll(/^( *)- (?=[\dx!])/gmu, '\n$1# c\n$&'),
-    (value: Value) => commented(value).replaceAll('\n', '\r\n'),
+    (value: Value) => toCommentedYaml(value).replaceAll('\n', '\r\n'),
     (value: Value) =>
       outlineToYaml(value)
         .replaceAll(/: null$/gmu, ':')
@@ -108,18 +108,18 @@ test('an edited document has the desired value, whatever its original style', ()
 });
 
 test("a new list item doesn't get the comments of a removed item that shares a field with it", () => {
-  const edited = (text: string, after: string) =>
+  const edit = (text: string, after: string) =>
     editOutlineYaml(text, asOutlineYaml(after).value as ValueObject);
   for (const key of ['name', 'login']) {
     const text = `users:\n  # the boss\n  - ${key}: ann # on leave\n    shell: bash\n  - ${key}: bob # new\n    shell: zsh\n`;
     assert.equal(
-      edited(text, `users: [{${key}: bob, shell: fish}, {${key}: cy, shell: bash}]`),
+      edit(text, `users: [{${key}: bob, shell: fish}, {${key}: cy, shell: bash}]`),
       `users:\n  - ${key}: bob # new\n    shell: fish\n  - ${key}: cy\n    shell: bash\n`,
     );
   }
   assert.doesNotMatch(
-    edited('a:\n  - name: ann # boss\n    shell: sh\n', 'a: [{name: cy, shell: sh}]'),
+    edit('a:\n  - name: ann # boss\n    shell: sh\n', 'a: [{name: cy, shell: sh}]'),
     /boss/u,
   );
-  assert.match(edited('a:\n  - port: 80 # web\n    host: b\n', 'a: [{port: 81, host: b}]'), /81 # web/u);
+  assert.match(edit('a:\n  - port: 80 # web\n    host: b\n', 'a: [{port: 81, host: b}]'), /81 # web/u);
 });

@@ -25,7 +25,7 @@ export function editOutlineYaml(text: string, after: ValueObject): string {
   const edits = editCollection(text, root, before, after) ?? [
     {
       from: offsetOf(root),
-      to: lineEndOf(text, endOf(text, root)),
+      to: findLineEnd(text, findNodeEnd(text, root)),
       text: outlineToFileYaml(after).trimEnd(),
     },
   ];
@@ -41,12 +41,12 @@ export function editOutlineYaml(text: string, after: ValueObject): string {
 /** Returns the edited text, or a range of it that contains all the edits. */
 function applyEdits(text: string, edits: readonly Edit[], from = 0, to = text.length): string {
   const pieces: string[] = [];
-  let at = from;
+  let offset = from;
   for (const edit of edits) {
-    pieces.push(text.slice(at, edit.from), edit.text);
-    at = edit.to;
+    pieces.push(text.slice(offset, edit.from), edit.text);
+    offset = edit.to;
   }
-  return pieces.join('') + text.slice(at, to);
+  return pieces.join('') + text.slice(offset, to);
 }
 
 function editSlot(text: string, slot: Slot, before: Value, after: Value): Edit[] {
@@ -57,7 +57,7 @@ function editSlot(text: string, slot: Slot, before: Value, after: Value): Edit[]
 /** Returns undefined if the whole node must be replaced. */
 function editCollection(text: string, node: Node | null, before: Value, after: Value): Edit[] | undefined {
   if (!isCollection(node) || node.tag !== undefined || isMarker(after)) return undefined;
-  if (node.flow) return editBrackets(text, node, before, after);
+  if (node.flow) return editFlowCollection(text, node, before, after);
   if (isMap(node) && isMapping(before) && isMapping(after)) return editMap(text, node, before, after);
   if (isSeq(node) && Array.isArray(before) && Array.isArray(after))
     return editList(text, node, before, after);
@@ -66,32 +66,34 @@ function editCollection(text: string, node: Node | null, before: Value, after: V
 
 function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueObject): Edit[] | undefined {
   const keys = keysOf(before);
-  const stayed = keys.filter((key) => after[key] !== undefined);
-  const now = keysOf(after).filter((key) => before[key] !== undefined);
-  if (stayed.length === 0 || stayed.some((key, i) => key !== now[i])) return undefined;
+  const retainedKeys = keys.filter((key) => after[key] !== undefined);
+  const newOrder = keysOf(after).filter((key) => before[key] !== undefined);
+  if (retainedKeys.length === 0 || retainedKeys.some((key, i) => key !== newOrder[i])) return undefined;
   // Keys inherited through a merge key (<<) come first and have no pair of their own.
   const pairs = (map.items as Pair<Node, Node | null>[]).filter(({ key }) => !isMergeKey(key));
-  const merged = keys.slice(0, keys.length - pairs.length);
-  const own = new Map(keys.slice(merged.length).map((key, i) => [key, pairs[i] as Pair<Node, Node | null>]));
-  const isKept = (key: string, i: number) =>
+  const inheritedKeys = keys.slice(0, keys.length - pairs.length);
+  const ownPairs = new Map(
+    keys.slice(inheritedKeys.length).map((key, i) => [key, pairs[i] as Pair<Node, Node | null>]),
+  );
+  const isUnchanged = (key: string, i: number) =>
     keysOf(after)[i] === key && valuesIdentical(before[key] as Value, after[key] as Value);
-  if (stayed.length <= merged.length || !merged.every(isKept)) return undefined;
+  if (retainedKeys.length <= inheritedKeys.length || !inheritedKeys.every(isUnchanged)) return undefined;
 
   const first = offsetOf((map.items[0] as Pair).key);
-  const indent = first - lineStartOf(text, first);
+  const indent = first - findLineStart(text, first);
   const added = groupAdded(before, after);
   const edits: Edit[] = [];
-  const leading = added.get(merged.at(-1));
-  for (const [key, { key: keyNode, value: node }] of own) {
-    const from = text.indexOf(':', endOf(text, keyNode)) + 1;
-    const end = lineEndOf(text, Math.max(from, endOf(text, node)));
+  const leading = added.get(inheritedKeys.at(-1));
+  for (const [key, { key: keyNode, value: node }] of ownPairs) {
+    const from = text.indexOf(':', findNodeEnd(text, keyNode)) + 1;
+    const end = findLineEnd(text, Math.max(from, findNodeEnd(text, node)));
     const value = after[key];
     if (value === undefined) {
       if (!beginsLine(text, offsetOf(keyNode))) return undefined;
       edits.push(removeLines(text, offsetOf(keyNode), end));
       continue;
     }
-    if (leading !== undefined && key === stayed[merged.length])
+    if (leading !== undefined && key === retainedKeys[inheritedKeys.length])
       edits.push(insertBefore(offsetOf(keyNode), leading, indent));
     edits.push(...editSlot(text, { node, from, indicator: ':', indent }, before[key] as Value, value));
     const following = added.get(key);
@@ -121,46 +123,49 @@ type Item = { slot: Slot; gap: string; from: number; to: number };
  */
 function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] | undefined {
   if (after.length === 0) return undefined;
-  const items = itemsOf(text, list);
+  const items = locateItems(text, list);
   const [first, last] = [items[0], items.at(-1)] as [Item, Item];
   const margin = ' '.repeat(first.slot.indent);
   // In `- - a`, the first item shares its line with the outer list.
-  const isCompact = first.from !== lineStartOf(text, first.from);
-  let passed = 0;
-  const gapsUpTo = (end: number, kept?: Item) => {
-    const some = items.slice(passed, end);
-    passed = Math.max(passed, end);
-    return some.map((item) => (item === kept || item.gap.includes('#') ? item.gap : '')).join('');
+  const isCompact = first.from !== findLineStart(text, first.from);
+  let consumedCount = 0;
+  const takeGapsUpTo = (end: number, keptItem?: Item) => {
+    const consumedItems = items.slice(consumedCount, end);
+    consumedCount = Math.max(consumedCount, end);
+    return consumedItems
+      .map((item) => (item === keptItem || item.gap.includes('#') ? item.gap : ''))
+      .join('');
   };
-  const pieces = matchItems(list, before, after).map((i, at) => {
-    if (i === undefined) return `${margin}${writeMembers([after[at] as Value], margin.length)}\n`;
-    const item = items[i] as Item;
-    const edits = editSlot(text, item.slot, before[i] as Value, after[at] as Value);
+  const pieces = matchItems(list, before, after).map((oldIndex, newIndex) => {
+    if (oldIndex === undefined)
+      return `${margin}${writeMembers([after[newIndex] as Value], margin.length)}\n`;
+    const item = items[oldIndex] as Item;
+    const edits = editSlot(text, item.slot, before[oldIndex] as Value, after[newIndex] as Value);
     const lines = applyEdits(text, edits, item.from, item.to).replace(/(?<!\n)$/u, '\n');
-    return gapsUpTo(i + 1, item) + (isCompact && i === 0 ? margin : '') + lines;
+    return takeGapsUpTo(oldIndex + 1, item) + (isCompact && oldIndex === 0 ? margin : '') + lines;
   });
-  const lines = (pieces.join('') + gapsUpTo(items.length))
+  const lines = (pieces.join('') + takeGapsUpTo(items.length))
     .replaceAll('\r\n', '\n')
     .replace(/^\n+|\n+$/gu, '');
   return [
-    { from: first.from, to: lineEndOf(text, last.to - 1), text: isCompact ? lines.trimStart() : lines },
+    { from: first.from, to: findLineEnd(text, last.to - 1), text: isCompact ? lines.trimStart() : lines },
   ];
 }
 
 const NEXT_DASH = /^ *-/gmu;
 
-function itemsOf(text: string, list: YAMLSeq): Item[] {
+function locateItems(text: string, list: YAMLSeq): Item[] {
   let dash = offsetOf(list);
-  const indent = dash - lineStartOf(text, dash);
+  const indent = dash - findLineStart(text, dash);
   const deeperComments = new RegExp(String.raw`(?:\s*^ {${indent + 1},}#.*\r?\n)*`, 'muy');
   let previous: number | undefined;
   return (list.items as (Node | null)[]).map((node, i) => {
     const slot = { node, from: dash + 1, indicator: '-', indent } as const;
     const from = beginsLine(text, dash)
-      ? startOfComments(text, lineStartOf(text, dash), previous ?? 0)
+      ? findCommentsStart(text, findLineStart(text, dash), previous ?? 0)
       : dash;
     const gap = text.slice(previous ?? from, from);
-    let to = nextLineOf(text, Math.max(dash + 1, endOf(text, node)));
+    let to = findNextLine(text, Math.max(dash + 1, findNodeEnd(text, node)));
     deeperComments.lastIndex = to;
     if (i < list.items.length - 1 && deeperComments.test(text)) to = deeperComments.lastIndex;
     previous = to;
@@ -171,47 +176,60 @@ function itemsOf(text: string, list: YAMLSeq): Item[] {
 }
 
 /** Returns the start of the comment lines directly above a line, looking no further back than `limit`. */
-function startOfComments(text: string, lineStart: number, limit: number): number {
+function findCommentsStart(text: string, lineStart: number, limit: number): number {
   let start = lineStart;
-  while (start > limit && /^\s*#/u.test(text.slice(lineStartOf(text, start - 1), start)))
-    start = lineStartOf(text, start - 1);
+  while (start > limit && /^\s*#/u.test(text.slice(findLineStart(text, start - 1), start)))
+    start = findLineStart(text, start - 1);
   return start;
 }
 
 /** Splits the comments in a flow list into two entries for each item, those above it and beside it, and the rest. */
-function commentsOf(text: string, list: YAMLSeq): string[][] {
-  const starts = [offsetOf(list), ...list.items.map((item) => endOf(text, item))];
-  const ends = [...list.items.map(offsetOf), endOf(text, list)];
+function listFlowComments(text: string, list: YAMLSeq): string[][] {
+  const starts = [offsetOf(list), ...list.items.map((item) => findNodeEnd(text, item))];
+  const ends = [...list.items.map(offsetOf), findNodeEnd(text, list)];
   return starts.flatMap((start, i) => {
     const lines = text.slice(start, ends[i]).split('\n');
-    const [beside = [], ...above] = lines.map((line) => /#.*/u.exec(line)?.slice(0, 1) ?? []);
-    return i === 0 ? [[...beside, ...above.flat()]] : [beside, above.flat()];
+    const [trailing = [], ...above] = lines.map((line) => /#.*/u.exec(line)?.slice(0, 1) ?? []);
+    return i === 0 ? [[...trailing, ...above.flat()]] : [trailing, above.flat()];
   });
 }
 
 /** Rewrites a flow list with one item on each line, next to its comments. */
-function editCommentedBrackets(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] {
-  const comments = commentsOf(text, list);
-  const lines = matchItems(list, before, after).flatMap((i, at) => {
-    const [above = [], beside = []] = i === undefined ? [] : comments.slice(2 * i, 2 * i + 2);
-    return [...above, [`${outlineToFlowYaml([after[at] as Value]).slice(1, -1)},`, ...beside].join(' ')];
+function editCommentedFlowList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] {
+  const comments = listFlowComments(text, list);
+  const lines = matchItems(list, before, after).flatMap((oldIndex, newIndex) => {
+    const [above = [], trailing = []] =
+      oldIndex === undefined ? [] : comments.slice(2 * oldIndex, 2 * oldIndex + 2);
+    return [
+      ...above,
+      [`${outlineToFlowYaml([after[newIndex] as Value]).slice(1, -1)},`, ...trailing].join(' '),
+    ];
   });
   const from = offsetOf(list);
-  const lead = text.slice(lineStartOf(text, from), from).search(/[^ -]|$/u);
+  const lead = text.slice(findLineStart(text, from), from).search(/[^ -]|$/u);
   const margin = ' '.repeat(beginsLine(text, from) ? lead : lead + 2);
   const body = [...lines, ...(comments.at(-1) ?? [])].map((line) => `${margin}  ${line}\n`).join('');
-  return [{ from, to: endOf(text, list), text: `[\n${body}${margin}]` }];
+  return [{ from, to: findNodeEnd(text, list), text: `[\n${body}${margin}]` }];
 }
 
 /**
  * Edits the members of a flow collection in place. Returns undefined if its keys or length changed, so that it is
  * rewritten.
  */
-function editBrackets(text: string, node: Node | null, before: Value, after: Value): Edit[] | undefined {
+function editFlowCollection(
+  text: string,
+  node: Node | null,
+  before: Value,
+  after: Value,
+): Edit[] | undefined {
   if (valuesIdentical(before, after)) return [];
   if (node === null || node.tag !== undefined) return undefined;
-  if (isSeq(node) && Array.isArray(after) && commentsOf(text, node).some((one) => one.length > 0))
-    return editCommentedBrackets(text, node, before as Value[], after);
+  if (
+    isSeq(node) &&
+    Array.isArray(after) &&
+    listFlowComments(text, node).some((comments) => comments.length > 0)
+  )
+    return editCommentedFlowList(text, node, before as Value[], after);
   if (!isCollection(node)) {
     const [from = 0, to = 0] = node.range ?? [];
     const isScalarValue = typeof after !== 'object' || after === null;
@@ -227,7 +245,7 @@ function editBrackets(text: string, node: Node | null, before: Value, after: Val
     : node.items;
   if (!hasSameKeys || members.length !== keys.length) return undefined;
   const edits = keys.map((key, i) =>
-    editBrackets(
+    editFlowCollection(
       text,
       members[i] as Node | null,
       (before as ValueObject)[key] as Value,
@@ -239,31 +257,31 @@ function editBrackets(text: string, node: Node | null, before: Value, after: Val
 
 /** Replaces a node, keeping its anchor, its flow style and the comment on its first line. */
 function replaceSlot(text: string, { node, from, indicator, indent }: Slot, after: Value): Edit {
-  const end = Math.max(from, endOf(text, node));
-  const to = lineEndOf(text, end);
-  const isOneLine = to === lineEndOf(text, from);
-  const opening = /^(?:[ \t]+[&!|>]\S*)*([ \t]+#.*)$/u.exec(text.slice(from, lineEndOf(text, from)))?.[1];
+  const end = Math.max(from, findNodeEnd(text, node));
+  const to = findLineEnd(text, end);
+  const isOneLine = to === findLineEnd(text, from);
+  const opening = /^(?:[ \t]+[&!|>]\S*)*([ \t]+#.*)$/u.exec(text.slice(from, findLineEnd(text, from)))?.[1];
   const comment = isOneLine ? text.slice(end, to).trimEnd() : (opening ?? '');
   const anchor = node?.anchor === undefined ? '' : ` &${node.anchor}`;
   const isInBrackets = isCollection(node) && node.flow && node.tag === undefined && node.items.length > 0;
   const isFlow = isInBrackets && typeof after === 'object' && !isMarker(after);
-  const written = isFlow ? ` ${outlineToFlowYaml(after)}` : writeSlot(after, indicator);
-  const [first = '', ...rest] = written.split('\n');
+  const yaml = isFlow ? ` ${outlineToFlowYaml(after)}` : writeSlot(after, indicator);
+  const [first = '', ...rest] = yaml.split('\n');
   const isCompact =
     anchor !== '' && indicator === '-' && typeof after === 'object' && !isInBrackets && !isMarker(after);
   // Put the anchor on its own line, because before an item's first key it would belong to that key.
   const lines = isCompact ? [comment, ` ${first}`, ...rest] : [first + comment, ...rest];
-  return { from, to, text: anchor + indented(lines.join('\n'), indent) };
+  return { from, to, text: anchor + indentLines(lines.join('\n'), indent) };
 }
 
 /** Serializes a value to follow a `:` or `-`. */
 function writeSlot(value: Value, indicator: Slot['indicator']): string {
-  const whole = outlineToFileYaml(indicator === '-' ? [value] : objectOf([['k', value]]));
-  return whole.slice(whole.indexOf(indicator) + 1).trimEnd();
+  const yaml = outlineToFileYaml(indicator === '-' ? [value] : objectOf([['k', value]]));
+  return yaml.slice(yaml.indexOf(indicator) + 1).trimEnd();
 }
 
-function insertBefore(at: number, members: Value, indent: number): Edit {
-  return { from: at, to: at, text: `${writeMembers(members, indent)}\n${' '.repeat(indent)}` };
+function insertBefore(offset: number, members: Value, indent: number): Edit {
+  return { from: offset, to: offset, text: `${writeMembers(members, indent)}\n${' '.repeat(indent)}` };
 }
 
 function insertAfter(lineEnd: number, members: Value, indent: number): Edit {
@@ -271,46 +289,46 @@ function insertAfter(lineEnd: number, members: Value, indent: number): Edit {
 }
 
 function writeMembers(members: Value, indent: number): string {
-  return indented(outlineToFileYaml(members).trimEnd(), indent);
+  return indentLines(outlineToFileYaml(members).trimEnd(), indent);
 }
 
 /** Indents every non-empty line except the first. */
-function indented(lines: string, indent: number): string {
+function indentLines(lines: string, indent: number): string {
   return lines.replaceAll(/\n(?=.)/gu, `\n${' '.repeat(indent)}`);
 }
 
 /** Removes the lines of a node that starts its own line. Comments above it are kept. */
 function removeLines(text: string, start: number, lineEnd: number): Edit {
-  return { from: lineStartOf(text, start), to: nextLineOf(text, lineEnd), text: '' };
+  return { from: findLineStart(text, start), to: findNextLine(text, lineEnd), text: '' };
 }
 
 /** Returns the offset just past a node's own text. The library's ranges also include comments and line endings. */
-function endOf(text: string, node: unknown): number {
+function findNodeEnd(text: string, node: unknown): number {
   if (isCollection(node) && !node.flow) {
     const last = node.items.at(-1);
-    if (isSeq(node)) return endOf(text, last);
+    if (isSeq(node)) return findNodeEnd(text, last);
     const { key, value } = last as Pair;
-    return Math.max(text.indexOf(':', endOf(text, key)) + 1, endOf(text, value));
+    return Math.max(text.indexOf(':', findNodeEnd(text, key)) + 1, findNodeEnd(text, value));
   }
   let end = (node as Node | null)?.range?.[1] ?? 0;
   while (end > 0 && ' \t\r\n'.includes(text.charAt(end - 1))) end -= 1;
   return end;
 }
 
-function lineStartOf(text: string, at: number): number {
-  return at === 0 ? 0 : text.lastIndexOf('\n', at - 1) + 1;
+function findLineStart(text: string, offset: number): number {
+  return offset === 0 ? 0 : text.lastIndexOf('\n', offset - 1) + 1;
 }
 
-function lineEndOf(text: string, at: number): number {
-  const next = text.indexOf('\n', at);
+function findLineEnd(text: string, offset: number): number {
+  const next = text.indexOf('\n', offset);
   if (next < 0) return text.length;
   return text[next - 1] === '\r' ? next - 1 : next;
 }
 
-function nextLineOf(text: string, at: number): number {
-  return text.indexOf('\n', at) + 1 || text.length;
+function findNextLine(text: string, offset: number): number {
+  return text.indexOf('\n', offset) + 1 || text.length;
 }
 
-function beginsLine(text: string, at: number): boolean {
-  return text.slice(lineStartOf(text, at), at).trim() === '';
+function beginsLine(text: string, offset: number): boolean {
+  return text.slice(findLineStart(text, offset), offset).trim() === '';
 }

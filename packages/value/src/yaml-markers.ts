@@ -13,7 +13,7 @@ export const BINARY_TAG = 'tag:yaml.org,2002:binary';
  */
 export function readTaggedScalar(tag: string, text: string | null): Value {
   if (tag === BINARY_TAG) return markerOf('!binary', (text ?? '').replaceAll(/\s/gu, ''));
-  if (!isTag(tag)) throw unknownTag();
+  if (!isTag(tag)) throw createUnknownTagError();
   if (tag === '!remove') return markerOf(tag, text || null);
   return markerOf(tag, tag === '!generate' ? objectOf([['type', text]]) : text);
 }
@@ -23,7 +23,7 @@ export function readTaggedScalar(tag: string, text: string | null): Value {
  * @throws ValueError
  */
 export function readTaggedCollection(tag: string, collection: Value): Value {
-  if (!isTag(tag)) throw unknownTag();
+  if (!isTag(tag)) throw createUnknownTagError();
   if (tag === '!generate') return markerOf(tag, collection);
   if (tag === '!remove') throw new ValueError('syntax', '!remove takes no value');
   if (tag !== '!secret') throw new ValueError('syntax', `${tag} takes text: put what follows it in quotes`);
@@ -36,7 +36,10 @@ export function readTaggedCollection(tag: string, collection: Value): Value {
 }
 
 /** The message omits the tag, because it may be a password that begins with `!`. */
-function unknownTag(): ValueError {
-  const known = ['!secret', '!sealed', ...REFERENCE_TAGS, '!generate', '!remove', '!!binary'].join(', ');
-  return new ValueError('syntax', `a tag that is not one of ${known}; quote a string that begins with "!"`);
+function createUnknownTagError(): ValueError {
+  const knownTags = ['!secret', '!sealed', ...REFERENCE_TAGS, '!generate', '!remove', '!!binary'].join(', ');
+  return new ValueError(
+    'syntax',
+    `a tag that is not one of ${knownTags}; quote a string that begins with "!"`,
+  );
 }

@@ -1,11 +1,11 @@
 import { CST, type Document, Lexer, Scalar, visit } from 'yaml';
 import { escapeCharacter } from './invisible.ts';
 
-type Slip = { offset: number; what: string };
+type YamlMistake = { offset: number; what: string };
 
 export const LONE_CR = 'a line that ends with CR alone; save the file with LF or CRLF line endings';
 
-const SLIPS: readonly (readonly [RegExp, string])[] = [
+const MISTAKE_PATTERNS: readonly (readonly [RegExp, string])[] = [
   [/\r(?!\n)/u, LONE_CR],
   [/^(?:```|~~~)/mu, 'a Markdown fence; remove this line'],
   [/^[ -]*(?:\w[\w./-]*:)?[\u00a0\u2007\u202f]/mu, 'a no-break space; use a regular space'],
@@ -16,10 +16,10 @@ const SLIPS: readonly (readonly [RegExp, string])[] = [
  * something else, often several lines later.
  * @param errorOffset where the parser stopped
  */
-export function findYamlSlip(text: string, errorOffset = text.length): Slip | undefined {
-  for (const [pattern, what] of SLIPS) {
-    const found = pattern.exec(text);
-    if (found !== null) return { offset: found.index + found[0].length - 1, what };
+export function findYamlSlip(text: string, errorOffset = text.length): YamlMistake | undefined {
+  for (const [pattern, message] of MISTAKE_PATTERNS) {
+    const match = pattern.exec(text);
+    if (match !== null) return { offset: match.index + match[0].length - 1, what: message };
   }
   return findOpenQuote(text, errorOffset);
 }
@@ -27,7 +27,7 @@ export function findYamlSlip(text: string, errorOffset = text.length): Slip | un
 /** The lexer's signals, which are not part of the text. */
 const SIGNALS: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
 
-function findOpenQuote(text: string, errorOffset: number): Slip | undefined {
+function findOpenQuote(text: string, errorOffset: number): YamlMistake | undefined {
   let [offset, previous] = [0, ''];
   for (const token of new Lexer().lex(text)) {
     if (offset > errorOffset) break;
@@ -48,8 +48,8 @@ const FALSE_INDENT = /^[ -]*[\u00a0\u1680\u2000-\u200d\u202f\u205f\u2060\u3000]/
  * Looks for indentation with no-break spaces and the like. Such YAML is often valid, but the indented field leaves its
  * mapping. These characters are fine inside quotes and block scalars.
  */
-export function findFalseIndent(text: string, document: Document.Parsed): Slip | undefined {
-  const offsets = Array.from(text.matchAll(FALSE_INDENT), (found) => found.index + found[0].length - 1);
+export function findFalseIndent(text: string, document: Document.Parsed): YamlMistake | undefined {
+  const offsets = Array.from(text.matchAll(FALSE_INDENT), (match) => match.index + match[0].length - 1);
   if (offsets.length === 0) return undefined;
   const quoted = new Uint8Array(text.length);
   visit(document, {
@@ -57,7 +57,7 @@ export function findFalseIndent(text: string, document: Document.Parsed): Slip |
       if (type !== Scalar.PLAIN && range) quoted.fill(1, range[0], range[1]);
     },
   });
-  const offset = offsets.find((one) => quoted[one] === 0);
+  const offset = offsets.find((candidate) => quoted[candidate] === 0);
   if (offset === undefined) return undefined;
   const character = escapeCharacter(text.charAt(offset));
   return {

@@ -13,7 +13,7 @@ export function createKeyFinder(text: string): (path: readonly string[]) => numb
     let key: unknown;
     for (const name of path) {
       const pair = isMap(node)
-        ? node.items.find((one) => isScalar(one.key) && String(one.key.value) === name)
+        ? node.items.find((candidate) => isScalar(candidate.key) && String(candidate.key.value) === name)
         : undefined;
       if (pair === undefined) return undefined;
       key = pair.key;

@@ -72,8 +72,8 @@ export function resolveSaltPlain(
   text: string,
 ): null | boolean | bigint | number | string | typeof MERGE | typeof DEFAULT {
   if (SALT_BOOL.test(text)) return /^(?:y|t|on$)/i.test(text);
-  if (SALT_FLOAT.test(text)) return checkFloat(floatOf(text.replaceAll('_', '').toLowerCase()));
-  if (SALT_INT.test(text)) return checkInteger(integerOf(text));
+  if (SALT_FLOAT.test(text)) return checkFloat(parseYamlFloat(text.replaceAll('_', '').toLowerCase()));
+  if (SALT_INT.test(text)) return checkInteger(parseYamlInteger(text));
   if (text === '<<') return MERGE;
   if (SALT_NULL.test(text)) return null;
   return text === '=' ? DEFAULT : text;
@@ -81,17 +81,17 @@ export function resolveSaltPlain(
 
 /** Returns the integer, of any size, that Salt reads from a plain scalar, or undefined if Salt reads another type. */
 export function resolveSaltInteger(text: string): bigint | undefined {
-  return SALT_INT.test(text) ? integerOf(text) : undefined;
+  return SALT_INT.test(text) ? parseYamlInteger(text) : undefined;
 }
 
-function floatOf(text: string): number {
+function parseYamlFloat(text: string): number {
   const [sign, digits] = splitSign(text);
   if (/^\.(?:inf|nan)$/.test(digits)) return Number.NaN;
-  return Number(sign) * (digits.includes(':') ? sexagesimalFloat(digits) : Number(digits));
+  return Number(sign) * (digits.includes(':') ? parseSexagesimalFloat(digits) : Number(digits));
 }
 
 /** Adds the parts from last to first, as PyYAML does, because floating-point sums depend on the order. */
-function sexagesimalFloat(text: string): number {
+function parseSexagesimalFloat(text: string): number {
   let base = 1n;
   let sum = 0;
   for (const part of text.split(':').reverse()) {
@@ -101,13 +101,13 @@ function sexagesimalFloat(text: string): number {
   return sum;
 }
 
-function integerOf(text: string): bigint {
-  const [sign, digits] = splitSign(unpadded(text).replaceAll('_', ''));
-  if (digits === '' || digits === '0b' || digits === '0x') throw notAnInteger();
-  return sign * magnitudeOf(digits);
+function parseYamlInteger(text: string): bigint {
+  const [sign, digits] = splitSign(stripLeadingZeros(text).replaceAll('_', ''));
+  if (digits === '' || digits === '0b' || digits === '0x') throw createEmptyIntegerError();
+  return sign * parseMagnitude(digits);
 }
 
-function magnitudeOf(digits: string): bigint {
+function parseMagnitude(digits: string): bigint {
   if (digits.startsWith('0b') || digits.startsWith('0x')) return BigInt(digits);
   if (digits.startsWith('0') && digits !== '0') return BigInt(`0o${digits}`);
   if (!digits.includes(':')) return BigInt(digits);
@@ -115,7 +115,7 @@ function magnitudeOf(digits: string): bigint {
 }
 
 /** Salt strips leading zeros from an unsigned integer, so `0644` is not octal. */
-function unpadded(text: string): string {
+function stripLeadingZeros(text: string): string {
   if (!text.startsWith('0') || /^0[bx]/.test(text)) return text;
   return text.replace(/^0+/, '') || '0';
 }
@@ -125,6 +125,6 @@ function splitSign(text: string): [1n | -1n, string] {
   return [text.startsWith('-') ? -1n : 1n, digits];
 }
 
-function notAnInteger(): ValueError {
+function createEmptyIntegerError(): ValueError {
   return new ValueError('syntax', 'an integer without digits, which Salt cannot read: quote it');
 }

@@ -4,7 +4,7 @@ import { canonicalText } from './canonical.ts';
 import { ValueError, type ValueErrorCode } from './errors.ts';
 import { valueFromYaml } from './yaml-read.ts';
 
-const READ: [yaml: string, canonical: string][] = [
+const ACCEPTED: [yaml: string, canonical: string][] = [
   ['', 'null'],
   ['# only a comment', 'null'],
   ['a:\nb: ~\nc: null', '{"a":null,"b":null,"c":null}'],
@@ -70,7 +70,7 @@ const AMBIGUOUS = [
 ];
 
 describe('valueFromYaml', () => {
-  for (const [yaml, canonical] of READ) {
+  for (const [yaml, canonical] of ACCEPTED) {
     test(`reads ${JSON.stringify(yaml)}`, () => assert.equal(canonicalText(valueFromYaml(yaml)), canonical));
   }
 

@@ -5,7 +5,7 @@ import { ValueError, type ValueErrorCode } from './errors.ts';
 import { valueFromSaltYaml } from './yaml-read.ts';
 
 // These results were checked against Salt itself in test/conformance/yaml.
-const READ: [yaml: string, canonical: string][] = [
+const ACCEPTED: [yaml: string, canonical: string][] = [
   ['', 'null'],
   ['[0644, -0644, +0644, 00, 0_7, -0_7, 08, 0o17]', '[644,-420,420,0,7,-7,"08","0o17"]'],
   ['[0b101, -0b1, 0x_1F, 1_000, 1:30, -1:30, 0:30]', '[5,-1,31,1000,90,-90,"0:30"]'],
@@ -63,7 +63,7 @@ const REFUSED: [yaml: string, code: ValueErrorCode, line: number, column: number
 ];
 
 describe('valueFromSaltYaml', () => {
-  for (const [yaml, canonical] of READ) {
+  for (const [yaml, canonical] of ACCEPTED) {
     test(`reads ${JSON.stringify(yaml)}`, () =>
       assert.equal(canonicalText(valueFromSaltYaml(yaml)), canonical));
   }

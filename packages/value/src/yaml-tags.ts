@@ -14,8 +14,8 @@ export function tagsIn(text: string): string[] {
       tag === '!binary' ? '!!binary' : tag,
     );
     return [...new Set(tags)].filter((tag) => tag !== '!int');
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
     // Jinja or a typo must not hide a secret, so fall back to checking each line separately.
     const lines = text.split(/\r\n?|\n/u).map((line) => line.replaceAll(QUOTED_OR_COMMENT, '_'));
     return [...new Set(lines.flatMap((line) => [...line.matchAll(TAG_AT_VALUE)].map(([, tag = '']) => tag)))];

@@ -5,7 +5,7 @@ import { type Value, valuesEqual } from './value.ts';
 import { valueFromYaml } from './yaml-read.ts';
 import { valueToYaml } from './yaml-write.ts';
 
-const WRITTEN: [value: Value, yaml: string][] = [
+const CASES: [value: Value, yaml: string][] = [
   [null, 'null\n'],
   [1n, '1\n'],
   [1, '1.0\n'],
@@ -64,7 +64,7 @@ const QUOTED = [
 ];
 
 describe('valueToYaml', () => {
-  for (const [value, yaml] of WRITTEN) {
+  for (const [value, yaml] of CASES) {
     test(`writes ${JSON.stringify(yaml)}`, () => {
       assert.equal(valueToYaml(value), yaml);
       assert.ok(valuesEqual(valueFromYaml(yaml), value));

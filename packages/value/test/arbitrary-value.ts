@@ -1,7 +1,7 @@
 import { fc } from '../../../test/support/property.ts';
 import type { Value, ValueObject } from '../src/value.ts';
 
-const INTEGER_BORDERS = [
+const INTEGER_EDGE_CASES = [
   0n,
   1n,
   -1n,
@@ -13,7 +13,7 @@ const INTEGER_BORDERS = [
   -(2n ** 63n),
 ];
 
-const FLOAT_BORDERS = [
+const FLOAT_EDGE_CASES = [
   0,
   -0,
   1,
@@ -42,7 +42,7 @@ const SPECIAL_CHARACTERS = [
 ];
 
 /** Strings that some YAML parsers read as another type. */
-const TYPED_TEXTS = [
+const AMBIGUOUS_STRINGS = [
   ...['yes', 'No', 'on', 'OFF', 'y', 'true', 'null', '~', '', '=', '<<', '---', '...', '-', '?'],
   ...['0644', '0o17', '0x1F', '0b1', '1_000', '1:30', '1:30.5', '1e5', '1.', '.5', '.inf', '.nan'],
   ...['2024-01-01', '2024-01-01T00:00:00Z', '2024-1-1 1:00:00', '-1', '+1', '1.0', '- a', 'a: b', 'a #b'],
@@ -52,20 +52,20 @@ const TYPED_TEXTS = [
 const integers = fc.oneof(
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
   fc.bigInt({ min: -1000n, max: 1000n }),
-  fc.constantFrom(...INTEGER_BORDERS),
+  fc.constantFrom(...INTEGER_EDGE_CASES),
 );
 
 const floats = fc.oneof(
   fc.double({ noNaN: true, noDefaultInfinity: true }),
   fc.tuple(fc.integer({ min: -99999, max: 99999 }), fc.integer({ min: -330, max: 300 })).map(toFloat),
-  fc.constantFrom(...FLOAT_BORDERS),
+  fc.constantFrom(...FLOAT_EDGE_CASES),
 );
 
 const texts = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 20 }),
   fc.string({ maxLength: 20 }),
   fc.array(fc.constantFrom(...SPECIAL_CHARACTERS), { maxLength: 8 }).map((characters) => characters.join('')),
-  fc.constantFrom(...TYPED_TEXTS),
+  fc.constantFrom(...AMBIGUOUS_STRINGS),
 );
 
 /**

@@ -8,11 +8,11 @@ import type { AuditDecision } from '../policy/types.ts';
 import { createAuditor } from './auditor.ts';
 import { microTime } from './build-event.ts';
 
-const evaluatorOf = (decision: Partial<AuditDecision>): PolicyEvaluator => ({
+const createFixedPolicy = (decision: Partial<AuditDecision>): PolicyEvaluator => ({
   evaluate: () => ({ level: 'Metadata', omitStages: [], omitManagedFields: false, ...decision }),
 });
 
-function recorder(fail = false, policy = evaluatorOf({})) {
+function createTestAuditor(fail = false, policy = createFixedPolicy({})) {
   const sent: DurableMessage[] = [];
   const publishDurable = async (message: DurableMessage) => {
     if (fail) throw new ColonnadeError('bus_unavailable', 'not stored');
@@ -30,14 +30,14 @@ const request = {
 
 describe('an audit record', () => {
   test("is an audit.k8s.io/v1 Event published on its service's subject", async () => {
-    const { sent, auditor } = recorder();
+    const { sent, auditor } = createTestAuditor();
     const span = auditor.begin({
       ...request,
       objectRef: { resource: 'pillars', name: '1', subresource: 'reveal' },
     });
     await span.received();
     await span.complete({ code: 403, reason: 'forbidden' });
-    const [first, second] = sent.map((m) => decode(zAuditEvent, m.payload));
+    const [first, second] = sent.map((message) => decode(zAuditEvent, message.payload));
     assert.equal(sent[0]?.subject, 'colonnade.audit.v1.pillar-api');
     assert.deepEqual([first?.stage, second?.stage], ['RequestReceived', 'ResponseComplete']);
     assert.deepEqual(second?.responseStatus, { code: 403, status: 'Failure', reason: 'forbidden' });
@@ -62,16 +62,16 @@ describe('an audit record', () => {
   });
 
   test('never takes its message id from the client', async () => {
-    const { sent, auditor } = recorder();
+    const { sent, auditor } = createTestAuditor();
     for (let i = 0; i < 3; i++)
       await auditor.begin({ ...request, auditID: 'repeated' }).complete({ code: 200 });
-    assert.equal(new Set(sent.map((m) => m.msgId)).size, 3);
-    assert.ok(sent.every((m) => !m.msgId.includes('repeated')));
-    assert.ok(sent.every((m) => decode(zAuditEvent, m.payload).auditID === 'repeated'));
+    assert.equal(new Set(sent.map((message) => message.msgId)).size, 3);
+    assert.ok(sent.every((message) => !message.msgId.includes('repeated')));
+    assert.ok(sent.every((message) => decode(zAuditEvent, message.payload).auditID === 'repeated'));
   });
 
   test('limits the size of client input and keeps it encodable', async () => {
-    const { sent, auditor } = recorder();
+    const { sent, auditor } = createTestAuditor();
     await auditor
       .begin({ ...request, userAgent: `${'x'.repeat(10_000_000)}\ud800`, requestURI: '/\udfff\u2028\n' })
       .complete({ code: 200 });
@@ -80,22 +80,22 @@ describe('an audit record', () => {
   });
 
   test('throws to the caller if it cannot be stored', async () => {
-    const { auditor } = recorder(true);
+    const { auditor } = createTestAuditor(true);
     await assert.rejects(auditor.begin(request).complete({ code: 200 }), { code: 'bus_unavailable' });
   });
 });
 
 describe('the records of concurrent requests', () => {
-  const stagesOf = ({ payload }: DurableMessage) => decodeAuditMessage(payload).map(({ stage }) => stage);
+  const decodeStages = ({ payload }: DurableMessage) => decodeAuditMessage(payload).map(({ stage }) => stage);
 
   test('share one message for RequestReceived and another for ResponseComplete', async () => {
-    const { sent, auditor } = recorder();
+    const { sent, auditor } = createTestAuditor();
     const stages = [1, 2].flatMap(() => [
       auditor.begin(request).received(),
       auditor.begin(request).complete({ code: 200 }),
     ]);
     await Promise.all(stages);
-    assert.deepEqual(sent.map(stagesOf), [
+    assert.deepEqual(sent.map(decodeStages), [
       ['RequestReceived', 'RequestReceived'],
       ['ResponseComplete', 'ResponseComplete'],
     ]);
@@ -111,12 +111,12 @@ describe('the records of concurrent requests', () => {
       service: 'pillar-api',
       policy: { evaluate: () => ({ level: 'Request', omitStages: [], omitManagedFields: false }) },
     });
-    const ends = ['small', 'x'.repeat(200_000), 'small'].map((requestObject) =>
+    const completions = ['small', 'x'.repeat(200_000), 'small'].map((requestObject) =>
       auditor
         .begin({ ...request, objectRef: { resource: 'pillars' } })
         .complete({ code: 200, requestObject }),
     );
-    const settled = (await Promise.allSettled(ends)).map(({ status }) => status);
+    const settled = (await Promise.allSettled(completions)).map(({ status }) => status);
     assert.deepEqual(settled, ['fulfilled', 'rejected', 'fulfilled']);
   });
 
@@ -130,7 +130,7 @@ describe('the records of concurrent requests', () => {
   });
 
   test('all fail when their message fails, and expose that message for the retry', async () => {
-    const { auditor } = recorder(true);
+    const { auditor } = createTestAuditor(true);
     const spans = [1, 2].map(() => auditor.begin(request));
     await Promise.all(spans.map((span) => assert.rejects(span.complete({ code: 200 }))));
     const [first, second] = spans.map((span) => span.triedIn('ResponseComplete'));
@@ -141,47 +141,49 @@ describe('the records of concurrent requests', () => {
 
 describe('the policy', () => {
   test('decides the level and stages of a request without a floor', async () => {
-    const { sent, auditor } = recorder(
+    const { sent, auditor } = createTestAuditor(
       false,
-      evaluatorOf({ level: 'Request', omitStages: ['RequestReceived'] }),
+      createFixedPolicy({ level: 'Request', omitStages: ['RequestReceived'] }),
     );
     const span = auditor.begin({ ...request, floor: false });
     await span.received();
     await span.complete({ code: 200 });
     assert.deepEqual(
-      sent.flatMap((m) => decodeAuditMessage(m.payload)).map(({ stage, level }) => [stage, level]),
+      sent
+        .flatMap((message) => decodeAuditMessage(message.payload))
+        .map(({ stage, level }) => [stage, level]),
       [['ResponseComplete', 'Request']],
     );
   });
 
   test('can raise the level above the floor, but not lower it', async () => {
-    const low = recorder(
+    const low = createTestAuditor(
       false,
-      evaluatorOf({ level: 'None', omitStages: ['RequestReceived', 'ResponseComplete'] }),
+      createFixedPolicy({ level: 'None', omitStages: ['RequestReceived', 'ResponseComplete'] }),
     );
     const span = low.auditor.begin(request);
     await span.received();
     await span.complete({ code: 200 });
     await span.completeBatched({ code: 200 });
     assert.equal(low.sent.length, 3);
-    const high = recorder(false, evaluatorOf({ level: 'Request' }));
+    const high = createTestAuditor(false, createFixedPolicy({ level: 'Request' }));
     assert.equal(high.auditor.begin(request).level, 'Request');
   });
 });
 
 describe('batched records', () => {
   test('are stored before their callers continue, many to a message', async () => {
-    const { sent, auditor } = recorder();
+    const { sent, auditor } = createTestAuditor();
     await Promise.all(
       Array.from({ length: 300 }, () => auditor.begin(request).completeBatched({ code: 200 })),
     );
-    assert.equal(sent.flatMap((m) => decodeAuditMessage(m.payload)).length, 300);
+    assert.equal(sent.flatMap((message) => decodeAuditMessage(message.payload)).length, 300);
     assert.ok(sent.length < 10, `${sent.length} messages`);
-    assert.equal(new Set(sent.map((m) => m.msgId)).size, sent.length);
+    assert.equal(new Set(sent.map((message) => message.msgId)).size, sent.length);
   });
 
   test('throw to every caller in the batch if they cannot be stored', async () => {
-    const { auditor } = recorder(true);
+    const { auditor } = createTestAuditor(true);
     const results = await Promise.allSettled(
       [1, 2, 3].map(() => auditor.begin(request).completeBatched({ code: 200 })),
     );
@@ -189,7 +191,7 @@ describe('batched records', () => {
   });
 
   test('are omitted if the policy says so', async () => {
-    const { sent, auditor } = recorder(false, evaluatorOf({ level: 'None' }));
+    const { sent, auditor } = createTestAuditor(false, createFixedPolicy({ level: 'None' }));
     await auditor.begin({ ...request, floor: false }).completeBatched({ code: 200 });
     assert.equal(sent.length, 0);
   });

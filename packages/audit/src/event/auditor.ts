@@ -97,14 +97,14 @@ const STAGE_WAIT_MS = 100;
 const STAGE_BYTES = 128 * 1024;
 const UNTIL_STORED_LINGER_MS = 25;
 /** Matches the concurrency of crypto-kms's record queue, so that no record has to wait for the timer. */
-const UNTIL_STORED_ENOUGH = 32;
-const EVERYTHING: PolicyEvaluator = {
+const UNTIL_STORED_FLUSH_COUNT = 32;
+const DEFAULT_POLICY: PolicyEvaluator = {
   evaluate: () => ({ level: 'Metadata', omitStages: [], omitManagedFields: false }),
 };
 
 /** Builds audit.k8s.io/v1 events and stores them in the AUDIT stream, on one service's subject. */
 export function createAuditor(options: AuditorOptions): AuditRecorder {
-  const { service, policy = EVERYTHING, watch = silentWatch } = options;
+  const { service, policy = DEFAULT_POLICY, watch = silentWatch } = options;
   const subject = auditSubject(service);
   const publish = async (
     msgId: string,
@@ -134,18 +134,18 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1, gathers: true });
   // These records can wait for a fuller batch because no caller is blocked on them. Each message costs one disk write
   // on the server and another in the log.
-  const untilStored = createBatcher({
+  const retryingBatcher = createBatcher({
     send: (batch) => sendUntilStored({ publishBatch }, batch),
     lingerMs: UNTIL_STORED_LINGER_MS,
-    enough: UNTIL_STORED_ENOUGH,
+    enough: UNTIL_STORED_FLUSH_COUNT,
   });
-  const sentIn = new WeakMap<Uint8Array, Batch>();
+  const batchByRecord = new WeakMap<Uint8Array, Batch>();
   const createStageBatcher = (): Batcher =>
     createBatcher({
       send: (batch, events) =>
         publish(batch.msgId, batch.payload, {
           onSend() {
-            for (const event of events) sentIn.set(event, batch);
+            for (const event of events) batchByRecord.set(event, batch);
           },
         }),
       maxInFlight: 1,
@@ -155,10 +155,17 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     });
   // Batch requests and responses separately. A failed batch of responses is resent, and that must not store a
   // RequestReceived record for a request that was refused.
-  const [beginnings, answers] = [createStageBatcher(), createStageBatcher()];
-  const ways = { beginnings, answers, sentIn, batcher, untilStored, watch };
+  const [requestBatcher, responseBatcher] = [createStageBatcher(), createStageBatcher()];
+  const deps = {
+    beginnings: requestBatcher,
+    answers: responseBatcher,
+    sentIn: batchByRecord,
+    batcher,
+    untilStored: retryingBatcher,
+    watch,
+  };
   return {
-    begin: (request) => createSpan(withTraceId(request), decide(policy, request), ways),
+    begin: (request) => createSpan(withTraceId(request), evaluateWithFloor(policy, request), deps),
     dropsPublish: (request) =>
       policy.evaluate({ ...attributesOf(request), subresource: 'publish' }).dropsPublishes === true,
     publishBatch,
@@ -171,7 +178,7 @@ function withTraceId(request: AuditRequest): AuditRequest {
   return { ...request, annotations: { [AUDIT_TRACE_ID]: traceId, ...request.annotations } };
 }
 
-function inAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>): Promise<void> {
+function withAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>): Promise<void> {
   const attributes = { 'colonnade.audit.id': auditID, 'colonnade.audit.stage': stage };
   return inSpan('audit record', { kind: 'producer', attributes }, store);
 }
@@ -186,12 +193,12 @@ type SpanDeps = {
   watch: AuditWatch;
 };
 
-function createSpan(request: AuditRequest, decision: AuditDecision, ways: SpanDeps): RequestSpan {
-  const { beginnings, answers, sentIn, batcher, untilStored, watch } = ways;
+function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDeps): RequestSpan {
+  const { beginnings, answers, sentIn, batcher, untilStored, watch } = deps;
   const auditID = request.auditID ?? randomUUID();
   const receivedAt = microTime(request.receivedAtMs);
   const { level } = decision;
-  const tried = new Map<AuditStage, Batch | undefined>();
+  const attemptedBatches = new Map<AuditStage, Batch | undefined>();
   const build = (stage: AuditStage, outcome: AuditOutcome | undefined): AuditEvent | undefined => {
     if (level === 'None' || decision.omitStages.includes(stage)) return undefined;
     return buildEvent(request, { level, auditID, stage, receivedAt, outcome });
@@ -202,20 +209,20 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: SpanDe
     const startMs = performance.now();
     let bytes: Uint8Array | undefined;
     try {
-      await inAuditSpan(event, () => {
+      await withAuditSpan(event, () => {
         bytes = encodeEvent(event);
         return (stage === 'RequestReceived' ? beginnings : answers).add(bytes);
       });
     } catch (error) {
-      tried.set(stage, bytes && sentIn.get(bytes));
+      attemptedBatches.set(stage, bytes && sentIn.get(bytes));
       watch.failed({ stage, error });
       throw error;
     }
     watch.stored({ stage, level, ms: performance.now() - startMs });
   };
-  const storeWithOthers = async (others: Batcher, outcome: AuditOutcome) => {
+  const storeBatched = async (targetBatcher: Batcher, outcome: AuditOutcome) => {
     const event = build('ResponseComplete', outcome);
-    if (event !== undefined) await inAuditSpan(event, () => others.add(encodeEvent(event)));
+    if (event !== undefined) await withAuditSpan(event, () => targetBatcher.add(encodeEvent(event)));
   };
   return {
     auditID,
@@ -223,19 +230,19 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: SpanDe
     received: () => store('RequestReceived'),
     started: (outcome) => store('ResponseStarted', outcome),
     complete: (outcome) => store('ResponseComplete', outcome),
-    completeBatched: (outcome) => storeWithOthers(batcher, outcome),
-    completeUntilStored: (outcome) => storeWithOthers(untilStored, outcome),
+    completeBatched: (outcome) => storeBatched(batcher, outcome),
+    completeUntilStored: (outcome) => storeBatched(untilStored, outcome),
     panicked: (outcome) => store('Panic', outcome),
     encode(stage, outcome) {
       const event = build(stage, outcome);
       return event === undefined ? undefined : encodeEvent(event);
     },
-    triedIn: (stage) => tried.get(stage),
+    triedIn: (stage) => attemptedBatches.get(stage),
   };
 }
 
 /** Returns the policy's decision, raised to the floor if the request has one. */
-function decide(policy: PolicyEvaluator, request: AuditRequest): AuditDecision {
+function evaluateWithFloor(policy: PolicyEvaluator, request: AuditRequest): AuditDecision {
   const decision = policy.evaluate(attributesOf(request));
   if (request.floor === false) return decision;
   return { ...decision, level: decision.level === 'None' ? 'Metadata' : decision.level, omitStages: [] };

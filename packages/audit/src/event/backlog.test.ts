@@ -6,31 +6,31 @@ import { recordingWatch } from '../../test/support.ts';
 import { createBacklog } from './backlog.ts';
 import type { Batch } from './batcher.ts';
 
-const event = (n: number) => Buffer.from(`{"n":${n}}`);
+const buildEvent = (n: number) => Buffer.from(`{"n":${n}}`);
 
-function countOf(told: ReturnType<typeof recordingWatch>['told']): number {
-  return told
+function countDropped(calls: ReturnType<typeof recordingWatch>['told']): number {
+  return calls
     .filter(({ what }) => what === 'dropped')
     .reduce((sum, { fields }) => sum + (fields as { count: number }).count, 0);
 }
 
 test('retries records with the same message ID until they are stored', async () => {
-  const tries: { msgId: string; isRetry: boolean }[] = [];
+  const attempts: { msgId: string; isRetry: boolean }[] = [];
   const publishBatch = async ({ msgId }: Batch, options = { isRetry: false }) => {
-    tries.push({ msgId, ...options });
-    if (tries.length < 3) throw new Error('not stored');
+    attempts.push({ msgId, ...options });
+    if (attempts.length < 3) throw new Error('not stored');
   };
   const { watch, told } = recordingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch });
-  backlog.add(event(1));
-  await waitFor('the third try', () => tries.length === 3);
+  backlog.add(buildEvent(1));
+  await waitFor('the third try', () => attempts.length === 3);
   assert.deepEqual(
-    tries.map(({ isRetry }) => isRetry),
+    attempts.map(({ isRetry }) => isRetry),
     [false, true, true],
   );
-  assert.equal(new Set(tries.map(({ msgId }) => msgId)).size, 1);
+  assert.equal(new Set(attempts.map(({ msgId }) => msgId)).size, 1);
   await backlog[Symbol.asyncDispose]();
-  assert.equal(countOf(told), 0);
+  assert.equal(countDropped(told), 0);
 });
 
 test('resends a previously sent message unchanged, once for all its records', async () => {
@@ -41,9 +41,9 @@ test('resends a previously sent message unchanged, once for all its records', as
   const { watch } = recordingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch });
   const shared: Batch = { msgId: 'a', payload: Buffer.from('both'), count: 2 };
-  backlog.add(event(1), shared);
-  backlog.add(event(2), { msgId: 'b', payload: event(2), count: 1 });
-  backlog.add(event(3), shared);
+  backlog.add(buildEvent(1), shared);
+  backlog.add(buildEvent(2), { msgId: 'b', payload: buildEvent(2), count: 1 });
+  backlog.add(buildEvent(3), shared);
   await backlog[Symbol.asyncDispose]();
   assert.deepEqual(sent, [
     { msgId: 'a', count: 2, isRetry: true },
@@ -57,11 +57,11 @@ test('drops and counts records that do not fit or are still waiting at shutdown'
   };
   const { watch, told } = recordingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch, maxRecords: 5, flushMs: 50 });
-  for (let n = 0; n < 8; n += 1) backlog.add(event(n));
-  assert.equal(countOf(told), 3);
+  for (let n = 0; n < 8; n += 1) backlog.add(buildEvent(n));
+  assert.equal(countDropped(told), 3);
   await backlog[Symbol.asyncDispose]();
-  backlog.add(event(9));
-  await waitFor('all to be counted', () => countOf(told) === 9);
+  backlog.add(buildEvent(9));
+  await waitFor('all to be counted', () => countDropped(told) === 9);
 });
 
 test('shutdown finishes as soon as the last record is stored, and no sooner', async (t) => {
@@ -69,7 +69,7 @@ test('shutdown finishes as soon as the last record is stored, and no sooner', as
   const acknowledge: (() => void)[] = [];
   const publishBatch = () => new Promise<void>((resolve) => acknowledge.push(resolve));
   const backlog = createBacklog({ auditor: { publishBatch }, watch: recordingWatch().watch });
-  for (const n of [1, 2]) backlog.add(event(n), { msgId: `${n}`, payload: event(n), count: 1 });
+  for (const n of [1, 2]) backlog.add(buildEvent(n), { msgId: `${n}`, payload: buildEvent(n), count: 1 });
   const onStopped = t.mock.fn();
   void backlog[Symbol.asyncDispose]().then(onStopped);
   acknowledge[0]?.();

@@ -8,10 +8,10 @@ import type { AuditWatch } from './watch.ts';
 export type Backlog = AsyncDisposable & {
   /**
    * Queues a record. If the backlog is full, the record is dropped and counted.
-   * @param triedIn the message that already carried the record. The stream may have stored it, so the same message is
+   * @param attemptedBatch the message that already carried the record. The stream may have stored it, so the same message is
    * resent, once for all its records.
    */
-  add(event: Uint8Array, triedIn?: Batch): void;
+  add(event: Uint8Array, attemptedBatch?: Batch): void;
 };
 
 export type BacklogOptions = {
@@ -29,23 +29,23 @@ export function createBacklog(options: BacklogOptions): Backlog {
   const { auditor, watch, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;
   const stopped = new AbortController();
   const batcher = createBatcher({ send: (batch) => sendUntilStored(auditor, batch, stopped.signal) });
-  const repeated = new WeakMap<Batch, Promise<void>>();
-  const repeat = (batch: Batch): Promise<void> => {
-    const sending = repeated.get(batch) ?? sendUntilStored(auditor, batch, stopped.signal, 1);
-    repeated.set(batch, sending);
+  const resends = new WeakMap<Batch, Promise<void>>();
+  const resend = (batch: Batch): Promise<void> => {
+    const sending = resends.get(batch) ?? sendUntilStored(auditor, batch, stopped.signal, 1);
+    resends.set(batch, sending);
     return sending;
   };
   let records = 0;
   let bytes = 0;
   let onEmpty: (() => void) | undefined;
-  const left = (event: Uint8Array) => {
+  const release = (event: Uint8Array) => {
     records -= 1;
     bytes -= event.length;
     watch.waiting({ count: records });
     if (records === 0) onEmpty?.();
   };
   return {
-    add(event, triedIn) {
+    add(event, attemptedBatch) {
       if (stopped.signal.aborted || records >= maxRecords || bytes + event.length > maxBytes) {
         watch.dropped({ count: 1 });
         return;
@@ -53,9 +53,9 @@ export function createBacklog(options: BacklogOptions): Backlog {
       records += 1;
       bytes += event.length;
       watch.waiting({ count: records });
-      void (triedIn === undefined ? batcher.add(event) : repeat(triedIn))
+      void (attemptedBatch === undefined ? batcher.add(event) : resend(attemptedBatch))
         .catch(() => watch.dropped({ count: 1 }))
-        .finally(() => left(event));
+        .finally(() => release(event));
     },
     async [Symbol.asyncDispose]() {
       onEmpty = () => stopped.abort();
@@ -73,15 +73,15 @@ export async function sendUntilStored(
   auditor: BatchPublisher,
   batch: Batch,
   stop?: AbortSignal,
-  triesBefore = 0,
+  previousAttempts = 0,
 ): Promise<void> {
-  for (let tries = triesBefore; ; tries += 1) {
+  for (let attempts = previousAttempts; ; attempts += 1) {
     try {
       // If only the acknowledgement was lost, the batch is already stored and the stream recognizes its message ID.
-      return await auditor.publishBatch(batch, { isRetry: tries > 0 });
-    } catch (thrown) {
-      if (stop?.aborted || (thrown instanceof ColonnadeError && !thrown.retryable)) throw thrown;
-      await pause(backoffMs(tries + 1, BACKOFF), stop, { ref: stop !== undefined });
+      return await auditor.publishBatch(batch, { isRetry: attempts > 0 });
+    } catch (error) {
+      if (stop?.aborted || (error instanceof ColonnadeError && !error.retryable)) throw error;
+      await pause(backoffMs(attempts + 1, BACKOFF), stop, { ref: stop !== undefined });
     }
   }
 }

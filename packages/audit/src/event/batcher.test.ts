@@ -4,7 +4,7 @@ import { decodeAuditMessage, encode, zAuditEvent } from '@colonnade/contracts';
 import { fc } from '../../../../test/support/property.ts';
 import { type Batch, createBatcher } from './batcher.ts';
 
-function eventOf(auditID: string): Uint8Array {
+function buildEncodedEvent(auditID: string): Uint8Array {
   return encode(zAuditEvent, {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
@@ -20,52 +20,52 @@ function eventOf(auditID: string): Uint8Array {
 }
 
 /** Returns a `send` function whose batches stay in flight until the test settles them. */
-function holding() {
+function createManualSender() {
   const sent: { batch: Batch; done: PromiseWithResolvers<void> }[] = [];
   const send = (batch: Batch) => {
     const done = Promise.withResolvers<void>();
     sent.push({ batch, done });
     return done.promise;
   };
-  const idsOf = (index: number) =>
-    decodeAuditMessage(sent[index]?.batch.payload ?? Buffer.of()).map((e) => e.auditID);
-  return { sent, send, idsOf };
+  const getBatchIds = (index: number) =>
+    decodeAuditMessage(sent[index]?.batch.payload ?? Buffer.of()).map((event) => event.auditID);
+  return { sent, send, idsOf: getBatchIds };
 }
 
 describe('the batcher', () => {
   test('sends the first record immediately, and batches those that arrive in the meantime', async () => {
-    const { sent, send, idsOf } = holding();
+    const { sent, send, idsOf } = createManualSender();
     const batcher = createBatcher({ send, maxInFlight: 1 });
-    const all = ['a', 'b', 'c', 'd'].map((id) => batcher.add(eventOf(id)));
+    const additions = ['a', 'b', 'c', 'd'].map((id) => batcher.add(buildEncodedEvent(id)));
     assert.deepEqual([sent.length, idsOf(0)], [1, ['a']]);
     sent[0]?.done.resolve();
-    await all[0];
+    await additions[0];
     assert.deepEqual([sent.length, idsOf(1)], [2, ['b', 'c', 'd']]);
     sent[1]?.done.resolve();
-    await Promise.all(all);
+    await Promise.all(additions);
     assert.notEqual(sent[0]?.batch.msgId, sent[1]?.batch.msgId);
   });
 
   test('with lingerMs, holds records until there are enough or the time is up', async () => {
-    const { sent, send, idsOf } = holding();
+    const { sent, send, idsOf } = createManualSender();
     const batcher = createBatcher({ send, lingerMs: 60_000, enough: 3 });
-    const enough = ['a', 'b', 'c'].map((id) => batcher.add(eventOf(id)));
+    const fullBatch = ['a', 'b', 'c'].map((id) => batcher.add(buildEncodedEvent(id)));
     assert.deepEqual([sent.length, idsOf(0)], [1, ['a', 'b', 'c']]);
     sent[0]?.done.resolve();
-    await Promise.all(enough);
-    const short = createBatcher({ send, lingerMs: 1, enough: 3 });
-    const late = ['d', 'e'].map((id) => short.add(eventOf(id)));
+    await Promise.all(fullBatch);
+    const shortLingerBatcher = createBatcher({ send, lingerMs: 1, enough: 3 });
+    const partialBatch = ['d', 'e'].map((id) => shortLingerBatcher.add(buildEncodedEvent(id)));
     assert.equal(sent.length, 1);
     while (sent.length < 2) await new Promise((resolve) => setTimeout(resolve, 1));
     assert.deepEqual(idsOf(1), ['d', 'e']);
     sent[1]?.done.resolve();
-    await Promise.all(late);
+    await Promise.all(partialBatch);
   });
 
   test('rejects only the records of the batch that failed', async () => {
-    const { sent, send } = holding();
+    const { sent, send } = createManualSender();
     const batcher = createBatcher({ send, maxInFlight: 1 });
-    const results = Promise.allSettled(['a', 'b', 'c'].map((id) => batcher.add(eventOf(id))));
+    const results = Promise.allSettled(['a', 'b', 'c'].map((id) => batcher.add(buildEncodedEvent(id))));
     sent[0]?.done.resolve();
     while (sent.length < 2) await Promise.resolve();
     sent[1]?.done.reject(new Error('not stored'));
@@ -88,15 +88,18 @@ describe('the batcher', () => {
         const send = async (batch: Batch) => void batches.push(batch);
         const batcher = createBatcher({ send, ...options });
         const ids = Array.from({ length: count }, (_, i) => String(i));
-        await Promise.all(ids.map((id) => batcher.add(eventOf(id))));
+        await Promise.all(ids.map((id) => batcher.add(buildEncodedEvent(id))));
         const lists = batches.map(({ payload }) => decodeAuditMessage(payload));
         assert.deepEqual(
           lists.flat().map(({ auditID }) => auditID),
           ids,
         );
-        for (const [i, { payload, count: told }] of batches.entries()) {
-          assert.equal(lists[i]?.length, told);
-          assert.ok(told <= options.maxRecords && (told === 1 || payload.length <= options.maxBytes));
+        for (const [i, { payload, count: reportedCount }] of batches.entries()) {
+          assert.equal(lists[i]?.length, reportedCount);
+          assert.ok(
+            reportedCount <= options.maxRecords &&
+              (reportedCount === 1 || payload.length <= options.maxBytes),
+          );
         }
       }),
     );

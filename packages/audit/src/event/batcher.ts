@@ -36,7 +36,7 @@ export type BatcherOptions = {
   enough?: number;
 };
 
-type Waiting = { event: Uint8Array; resolve: () => void; reject: (thrown: unknown) => void };
+type QueuedRecord = { event: Uint8Array; resolve: () => void; reject: (error: unknown) => void };
 
 const HEAD = Buffer.from('{"apiVersion":"audit.k8s.io/v1","items":[');
 const TAIL = Buffer.from('],"kind":"EventList","metadata":{}}');
@@ -50,25 +50,25 @@ const COMMA = Buffer.from(',');
 export function createBatcher(options: BatcherOptions): Batcher {
   const { send, maxRecords = 500, maxBytes = LIMITS.natsPayloadBytes, maxInFlight = 2 } = options;
   const { lingerMs = 0, enough = maxRecords, maxWaitMs } = options;
-  let queue: Waiting[] = [];
+  let queue: QueuedRecord[] = [];
   let inFlight = 0;
   let timer: NodeJS.Timeout | undefined;
-  let overdue: NodeJS.Timeout | undefined;
+  let maxWaitTimer: NodeJS.Timeout | undefined;
 
   const dispatch = async () => {
     const batch = takeBatch(queue, maxRecords, maxBytes - HEAD.length - TAIL.length);
     queue = queue.slice(batch.length);
     if (queue.length === 0) {
-      clearTimeout(overdue);
-      overdue = undefined;
+      clearTimeout(maxWaitTimer);
+      maxWaitTimer = undefined;
     }
     inFlight += 1;
     try {
       const events = batch.map(({ event }) => event);
       await send({ msgId: randomUUID(), payload: joinEvents(events), count: batch.length }, events);
       for (const { resolve } of batch) resolve();
-    } catch (thrown) {
-      for (const { reject } of batch) reject(thrown);
+    } catch (error) {
+      for (const { reject } of batch) reject(error);
     } finally {
       inFlight -= 1;
       dispatchIfReady();
@@ -80,7 +80,7 @@ export function createBatcher(options: BatcherOptions): Batcher {
   const dispatchIfReady = (): void => {
     if (queue.length === 0) return;
     if (inFlight >= maxInFlight) {
-      if (maxWaitMs !== undefined) overdue ??= setTimeout(dispatchAll, maxWaitMs);
+      if (maxWaitMs !== undefined) maxWaitTimer ??= setTimeout(dispatchAll, maxWaitMs);
       return;
     }
     if (lingerMs > 0 && queue.length < enough) {
@@ -106,13 +106,13 @@ export function createBatcher(options: BatcherOptions): Batcher {
   };
 }
 
-function takeBatch(queue: readonly Waiting[], maxRecords: number, maxBytes: number): Waiting[] {
-  const batch: Waiting[] = [];
+function takeBatch(queue: readonly QueuedRecord[], maxRecords: number, maxBytes: number): QueuedRecord[] {
+  const batch: QueuedRecord[] = [];
   let bytes = 0;
-  for (const one of queue) {
-    bytes += one.event.length + 1;
+  for (const record of queue) {
+    bytes += record.event.length + 1;
     if (batch.length > 0 && (batch.length === maxRecords || bytes > maxBytes)) break;
-    batch.push(one);
+    batch.push(record);
   }
   return batch;
 }
@@ -121,6 +121,6 @@ function takeBatch(queue: readonly Waiting[], maxRecords: number, maxBytes: numb
 function joinEvents(events: readonly Uint8Array[]): Uint8Array {
   const [first] = events;
   if (first !== undefined && events.length === 1) return first;
-  const parts = events.flatMap((event, index) => (index === 0 ? [event] : [COMMA, event]));
-  return Buffer.concat([HEAD, ...parts, TAIL]);
+  const chunks = events.flatMap((event, index) => (index === 0 ? [event] : [COMMA, event]));
+  return Buffer.concat([HEAD, ...chunks, TAIL]);
 }

@@ -14,7 +14,7 @@ const facts = {
 const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('\n', '\u2028', '\ud800', '\0', '"\\'));
 const longText = fc.oneof(
   text,
-  fc.integer({ min: 0, max: 3_000_000 }).map((n) => '\u2028'.repeat(n)),
+  fc.integer({ min: 0, max: 3_000_000 }).map((length) => '\u2028'.repeat(length)),
 );
 const texts = fc.array(text, { maxLength: 200 });
 
@@ -54,31 +54,31 @@ describe('an event', () => {
   test('hides tokens that a client put in the wrong place', () => {
     const secret = 'S'.repeat(43);
     const token = `col_0123456789abcdef_${secret}`;
-    const once = `cole_01234567-89ab-cdef_${secret}`;
+    const enrollmentToken = `cole_01234567-89ab-cdef_${secret}`;
     const jwt = `eyJ${'a'.repeat(20)}.${'b'.repeat(20)}.${secret}`;
-    for (const [shown, hidden] of [
+    for (const [input, masked] of [
       [token, 'col_0123456789abcdef_*******'],
-      [once, 'cole_01234567-89ab-cdef_*******'],
+      [enrollmentToken, 'cole_01234567-89ab-cdef_*******'],
       [jwt, '*******'],
     ] as const) {
       const request = {
         verb: 'delete',
-        requestURI: `/tokens/${shown}?token=${shown}`,
-        userAgent: `curl ${shown}`,
+        requestURI: `/tokens/${input}?token=${input}`,
+        userAgent: `curl ${input}`,
         user: { username: 'alice', groups: [] },
-        objectRef: { resource: 'tokens', name: shown, uid: shown },
+        objectRef: { resource: 'tokens', name: input, uid: input },
       };
-      const event = buildEvent(request, { ...facts, outcome: { code: 404, message: `no ${shown}` } });
+      const event = buildEvent(request, { ...facts, outcome: { code: 404, message: `no ${input}` } });
       assert.ok(!JSON.stringify(event).includes(secret));
-      assert.equal(event.requestURI, `/tokens/${hidden}?token=${hidden}`);
-      assert.equal(event.objectRef?.name, hidden);
+      assert.equal(event.requestURI, `/tokens/${masked}?token=${masked}`);
+      assert.equal(event.objectRef?.name, masked);
     }
     // A token stays hidden even where the string is truncated.
-    const long = buildEvent(
+    const longEvent = buildEvent(
       { verb: 'get', requestURI: `/${'x'.repeat(2000)}${token}`, user: { username: 'a', groups: [] } },
       { ...facts, outcome: undefined },
     );
-    assert.ok(!long.requestURI.includes('SS'));
+    assert.ok(!longEvent.requestURI.includes('SS'));
   });
 
   test('without bodies is encoded exactly as its schema would encode it', () => {
@@ -94,26 +94,26 @@ describe('an event', () => {
       ),
       { numRuns: 60 },
     );
-    const bare = buildEvent(
+    const minimalEvent = buildEvent(
       { verb: 'get', requestURI: '/', user: { username: 'a', groups: [] } },
       {
         ...facts,
         outcome: { code: 200, annotations: { 10: 'a', 9: 'b', ['__proto__']: 'c' } },
       },
     );
-    assert.deepEqual(Buffer.from(encodeEvent(bare)), Buffer.from(encode(zAuditEvent, bare)));
-    const [read] = decodeAuditMessage(encodeEvent(bare));
-    assert.ok(Object.hasOwn(read?.annotations ?? {}, '__proto__'), 'a name that every object has is kept');
+    assert.deepEqual(Buffer.from(encodeEvent(minimalEvent)), Buffer.from(encode(zAuditEvent, minimalEvent)));
+    const [decoded] = decodeAuditMessage(encodeEvent(minimalEvent));
+    assert.ok(Object.hasOwn(decoded?.annotations ?? {}, '__proto__'), 'a name that every object has is kept');
   });
 
   test('without bodies stays far below the message size limit', () => {
     const long = '\u2028'.repeat(10_000);
-    const many = Array(1000).fill(long);
+    const longStrings = Array(1000).fill(long);
     const request = {
       verb: long,
       requestURI: long,
-      user: { username: long, groups: many },
-      sourceIPs: many,
+      user: { username: long, groups: longStrings },
+      sourceIPs: longStrings,
       userAgent: long,
       objectRef: {
         resource: long,
@@ -124,7 +124,7 @@ describe('an event', () => {
         apiGroup: long,
       },
     };
-    const annotations = Object.fromEntries(many.map((value, i) => [`${i}${long}`, value]));
+    const annotations = Object.fromEntries(longStrings.map((value, i) => [`${i}${long}`, value]));
     const outcome = { code: 500, reason: long, message: long, annotations };
     const bytes = encodeEvent(buildEvent(request, { ...facts, outcome }));
     assert.ok(bytes.length < MAX_EVENT_BYTES / 2, `${bytes.length}`);

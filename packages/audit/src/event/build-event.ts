@@ -17,14 +17,15 @@ import { type AuditLevel, isAtLeast } from '../policy/types.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
 
 /** Caches the last formatted second, because each merge formats the time three times. */
-let last = { second: Number.NaN, text: '' };
+let cachedSecond = { second: Number.NaN, text: '' };
 
 /** Formats a time (by default, now) as RFC 3339 with microseconds, like Kubernetes' MicroTime. */
 export function microTime(epochMs: number = performance.timeOrigin + performance.now()): string {
   const micros = Math.floor(epochMs * 1000);
   const second = Math.floor(micros / 1_000_000);
-  if (second !== last.second) last = { second, text: new Date(second * 1000).toISOString().slice(0, 20) };
-  return `${last.text}${String(micros - second * 1_000_000).padStart(6, '0')}Z`;
+  if (second !== cachedSecond.second)
+    cachedSecond = { second, text: new Date(second * 1000).toISOString().slice(0, 20) };
+  return `${cachedSecond.text}${String(micros - second * 1_000_000).padStart(6, '0')}Z`;
 }
 
 type EventFacts = {
@@ -63,12 +64,12 @@ export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent
     sourceIPs: request.sourceIPs === undefined ? undefined : clipList(request.sourceIPs),
     userAgent: request.userAgent === undefined ? undefined : clipUserAgent(request.userAgent),
     objectRef: request.objectRef === undefined ? undefined : completeRef(request.objectRef),
-    responseStatus: outcome === undefined ? undefined : statusOf(outcome),
+    responseStatus: outcome === undefined ? undefined : buildResponseStatus(outcome),
     requestObject: isResource && isAtLeast(level, 'Request') ? outcome?.requestObject : undefined,
     responseObject: isResource && level === 'RequestResponse' ? outcome?.responseObject : undefined,
     requestReceivedTimestamp: facts.receivedAt,
     stageTimestamp: microTime(),
-    annotations: annotationsOf(request, outcome),
+    annotations: buildAnnotations(request, outcome),
   };
 }
 
@@ -77,8 +78,8 @@ export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent
  */
 export function encodeEvent(event: AuditEvent, maxBytes = MAX_EVENT_BYTES): Uint8Array {
   const hasBody = event.requestObject !== undefined || event.responseObject !== undefined;
-  const whole = hasBody ? encode(zAuditEvent, event) : Buffer.from(canonicalOf(event));
-  if (whole.length <= maxBytes) return whole;
+  const encoded = hasBody ? encode(zAuditEvent, event) : Buffer.from(stringifyBodilessEvent(event));
+  if (encoded.length <= maxBytes) return encoded;
   const { requestObject: _request, responseObject: _response, ...rest } = event;
   return encode(zAuditEvent, { ...rest, annotations: { ...event.annotations, [AUDIT_TRUNCATED]: 'true' } });
 }
@@ -88,16 +89,22 @@ export function encodeEvent(event: AuditEvent, maxBytes = MAX_EVENT_BYTES): Uint
  * JSON.stringify is canonical here, because all strings are well formed (see clipText) and the only number is an
  * integer.
  */
-function canonicalOf({ annotations, objectRef, responseStatus, user, ...event }: AuditEvent): string {
+function stringifyBodilessEvent({
+  annotations,
+  objectRef,
+  responseStatus,
+  user,
+  ...event
+}: AuditEvent): string {
   const rest = JSON.stringify({
     apiVersion: event.apiVersion,
     auditID: event.auditID,
     kind: event.kind,
     level: event.level,
-    objectRef: objectRef && inOrder(objectRef, REF_FIELDS),
+    objectRef: objectRef && pickInOrder(objectRef, REF_FIELDS),
     requestReceivedTimestamp: event.requestReceivedTimestamp,
     requestURI: event.requestURI,
-    responseStatus: responseStatus && inOrder(responseStatus, STATUS_FIELDS),
+    responseStatus: responseStatus && pickInOrder(responseStatus, STATUS_FIELDS),
     sourceIPs: event.sourceIPs,
     stage: event.stage,
     stageTimestamp: event.stageTimestamp,
@@ -111,13 +118,20 @@ function canonicalOf({ annotations, objectRef, responseStatus, user, ...event }:
 const REF_FIELDS = ['apiGroup', 'apiVersion', 'name', 'namespace', 'resource', 'subresource', 'uid'] as const;
 const STATUS_FIELDS = ['code', 'message', 'reason', 'status'] as const;
 
-function inOrder<K extends string>(from: { readonly [key in K]?: unknown }, keys: readonly K[]): object {
-  const to: { [key in K]?: unknown } = {};
-  for (const key of keys) to[key] = from[key];
-  return to;
+function pickInOrder<K extends string>(
+  source: { readonly [key in K]?: unknown },
+  keys: readonly K[],
+): object {
+  const picked: { [key in K]?: unknown } = {};
+  for (const key of keys) picked[key] = source[key];
+  return picked;
 }
 
-function statusOf({ code, reason, message }: AuditOutcome): NonNullable<AuditEvent['responseStatus']> {
+function buildResponseStatus({
+  code,
+  reason,
+  message,
+}: AuditOutcome): NonNullable<AuditEvent['responseStatus']> {
   return {
     code,
     status: code < 400 ? undefined : 'Failure',
@@ -142,8 +156,8 @@ function clip(text: string, max = MAX_TEXT): string {
 }
 
 /** Truncates the user agent the way kube-apiserver does. */
-function clipUserAgent(given: string): string {
-  const text = hideTokens(given);
+function clipUserAgent(userAgent: string): string {
+  const text = hideTokens(userAgent);
   return (
     text.length > MAX_USER_AGENT ? `${text.slice(0, MAX_USER_AGENT)}...TRUNCATED` : text
   ).toWellFormed();
@@ -153,12 +167,12 @@ function clipList(texts: readonly string[]): string[] {
   return texts.slice(0, MAX_LIST).map((text) => clip(text));
 }
 
-function annotationsOf(
+function buildAnnotations(
   { floor = true, annotations }: AuditRequest,
   outcome: AuditOutcome | undefined,
 ): Record<string, string> | undefined {
-  const given = Object.entries({ ...annotations, ...outcome?.annotations }).slice(0, MAX_LIST);
-  const clipped = given.map(([key, text]) => [clip(key, 256), clip(text)]);
-  const all = floor ? [[AUDIT_FLOOR, 'true'], ...clipped] : clipped;
-  return all.length === 0 ? undefined : Object.fromEntries(all);
+  const entries = Object.entries({ ...annotations, ...outcome?.annotations }).slice(0, MAX_LIST);
+  const clipped = entries.map(([key, text]) => [clip(key, 256), clip(text)]);
+  const allEntries = floor ? [[AUDIT_FLOOR, 'true'], ...clipped] : clipped;
+  return allEntries.length === 0 ? undefined : Object.fromEntries(allEntries);
 }

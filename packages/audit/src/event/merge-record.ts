@@ -24,7 +24,7 @@ export type MergeRecord = {
    * acknowledgement.
    * @throws ColonnadeError `bus_unavailable`: the record was not stored, so the pillar must be withheld
    */
-  store(given: { clock: number; secrets: number; generation?: string }): Promise<void>;
+  store(details: { clock: number; secrets: number; generation?: string }): Promise<void>;
 };
 
 /** Begins the record of a successful merge. */

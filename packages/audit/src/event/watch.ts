@@ -8,18 +8,18 @@ import type { AuditLevel } from '../policy/types.ts';
  */
 export type AuditWatch = {
   /** The stream acknowledged a record `ms` milliseconds after it was sent. */
-  stored(e: { stage: AuditStage; level: AuditLevel; ms: number }): void;
-  storedInBatch(e: { count: number; ms: number }): void;
-  failed(e: { stage: AuditStage | 'batch'; error: unknown }): void;
+  stored(fields: { stage: AuditStage; level: AuditLevel; ms: number }): void;
+  storedInBatch(fields: { count: number; ms: number }): void;
+  failed(fields: { stage: AuditStage | 'batch'; error: unknown }): void;
   /** Records were lost permanently, because the backlog was full or the process had to exit. */
-  dropped(e: { count: number }): void;
+  dropped(fields: { count: number }): void;
   /** Reports how many records are waiting to be sent in the background. */
-  waiting(e: { count: number }): void;
+  waiting(fields: { count: number }): void;
   /** A request was refused, or its response withheld, because its record could not be stored. */
-  rejected(e: { auditID: string; error: unknown }): void;
-  policyLoaded(e: { rules: number; warnings: readonly string[] }): void;
+  rejected(fields: { auditID: string; error: unknown }): void;
+  policyLoaded(fields: { rules: number; warnings: readonly string[] }): void;
   /** A policy was invalid, so the previous one stays in use. */
-  policyRefused(e: { error: unknown }): void;
+  policyRefused(fields: { error: unknown }): void;
 };
 
 export const silentWatch: AuditWatch = {
@@ -35,16 +35,16 @@ export const silentWatch: AuditWatch = {
 
 /** Updates the `colonnade_audit_*` metrics and logs every problem. */
 export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
-  const events = metrics.counter('audit_events_total', 'Audit records stored', ['stage', 'level']);
+  const storedRecords = metrics.counter('audit_events_total', 'Audit records stored', ['stage', 'level']);
   const seconds = metrics.histogram('audit_store_seconds', 'Time until a record is acknowledged', []);
   const batches = metrics.histogram(
     'audit_batch_records',
     'Records stored with one acknowledgement',
     [],
-    SIZES,
+    BATCH_SIZE_BUCKETS,
   );
   const failures = metrics.counter('audit_failures_total', 'Audit records not acknowledged', ['stage']);
-  const lost = metrics.counter('audit_dropped_total', 'Audit records dropped', []);
+  const droppedRecords = metrics.counter('audit_dropped_total', 'Audit records dropped', []);
   const waiting = metrics.gauge('audit_waiting', 'Audit records waiting to be sent', []);
   const refused = metrics.counter(
     'audit_rejected_total',
@@ -58,7 +58,7 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
   for (const outcome of ['loaded', 'refused']) reloads.inc({ outcome }, 0);
   return {
     stored({ stage, level, ms }) {
-      events.inc({ stage, level });
+      storedRecords.inc({ stage, level });
       seconds.observe(ms / 1000);
     },
     storedInBatch({ count, ms }) {
@@ -71,7 +71,7 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
       logger.warn({ stage, err: error }, 'audit record not acknowledged');
     },
     dropped({ count }) {
-      lost.inc(count);
+      droppedRecords.inc(count);
       flow.dropped(count, 'too many records were waiting, or NATS refused them');
       logger.error({ count }, 'audit records dropped');
     },
@@ -94,4 +94,4 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
   };
 }
 
-const SIZES = [1, 2, 5, 10, 20, 50, 100, 200, 500];
+const BATCH_SIZE_BUCKETS = [1, 2, 5, 10, 20, 50, 100, 200, 500];

@@ -6,8 +6,8 @@ import type { AuditRequest } from '../event/request.ts';
 /** One of the objects that a batch request changed. */
 export type Changed = { verb: string; objectRef: ObjectRef; annotations?: Readonly<Record<string, string>> };
 
-const AT_ONCE = 500;
-const DONE = { code: 200 };
+const CONCURRENCY = 500;
+const SUCCESS_OUTCOME = { code: 200 };
 
 /**
  * Stores a record for each change that a request made. Each gets its own audit ID, because receivers drop duplicate
@@ -17,20 +17,20 @@ export async function recordChanged(
   auditor: AuditRecorder,
   backlog: Backlog,
   { auditID, ...request }: AuditRequest & { auditID: string },
-  changed: readonly Changed[],
+  changes: readonly Changed[],
 ): Promise<void> {
-  let isTaken = true;
-  const store = async (one: Changed) => {
-    const annotations = { ...one.annotations, [AUDIT_PART_OF]: auditID };
-    const span = auditor.begin({ ...request, ...one, annotations });
+  let isStreamAccepting = true;
+  const store = async (change: Changed) => {
+    const annotations = { ...change.annotations, [AUDIT_PART_OF]: auditID };
+    const span = auditor.begin({ ...request, ...change, annotations });
     try {
-      if (isTaken) return await span.completeBatched(DONE);
+      if (isStreamAccepting) return await span.completeBatched(SUCCESS_OUTCOME);
     } catch {
-      isTaken = false;
+      isStreamAccepting = false;
     }
-    const event = span.encode('ResponseComplete', DONE);
+    const event = span.encode('ResponseComplete', SUCCESS_OUTCOME);
     if (event !== undefined) backlog.add(event);
   };
-  for (let at = 0; at < changed.length; at += AT_ONCE)
-    await Promise.all(changed.slice(at, at + AT_ONCE).map(store));
+  for (let start = 0; start < changes.length; start += CONCURRENCY)
+    await Promise.all(changes.slice(start, start + CONCURRENCY).map(store));
 }

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { attributesOf, mergeRef, pillarRef } from '../event/request.ts';
 import { describeRequest, explainRefOfBody, pillarRefOfBody } from './describe.ts';
 
-const TABLE: readonly (readonly [
+const CASES: readonly (readonly [
   request: string,
   route: string | undefined,
   verb: string,
@@ -84,33 +84,37 @@ const params = { pid: 'P', id: 'I', tpl_id: 'I', task_id: 'I', name: 'I', master
 const query = { master: 'M', minion_id: 'W' };
 
 describe('how API requests appear to a policy', () => {
-  for (const [method, route, verb, object] of TABLE) {
+  for (const [method, route, verb, object] of CASES) {
     test(`${method} ${route}: ${verb} ${JSON.stringify(object)}`, () => {
       const described = describeRequest({ method, route, params, query });
       assert.equal(described.verb, verb);
-      assert.deepEqual(defined(described.objectRef), object);
+      assert.deepEqual(omitUndefined(described.objectRef), object);
     });
   }
 
   test('a preview refers to the minion named in its body', () => {
     const ref = explainRefOfBody({ master: 'M', minion_id: 'W', changes: [] });
-    assert.deepEqual(defined(ref), {
+    assert.deepEqual(omitUndefined(ref), {
       resource: 'minions',
       subresource: 'explain',
       namespace: 'M',
       name: 'W',
     });
-    assert.deepEqual(defined(explainRefOfBody([7])), { resource: 'minions', subresource: 'explain' });
+    assert.deepEqual(omitUndefined(explainRefOfBody([7])), { resource: 'minions', subresource: 'explain' });
   });
 
   test("a pillar's namespace is its target type or its collection", () => {
     assert.equal(pillarRef({ tgtType: 'root', tgtId: 'root', name: 'a' }).namespace, 'root');
     assert.equal(pillarRef({ tgtType: 'minion', tgtId: 'web-1' }).namespace, 'minion');
     assert.equal(pillarRef({ tgtType: 'collection', tgtId: 'root' }).namespace, 'collection:root');
-    const made = pillarRefOfBody({ tgt_type: 'collection', collection_id: 'c1', name: 'x' });
-    assert.deepEqual(defined(made), { resource: 'pillars', namespace: 'collection:c1', name: 'x' });
+    const createdRef = pillarRefOfBody({ tgt_type: 'collection', collection_id: 'c1', name: 'x' });
+    assert.deepEqual(omitUndefined(createdRef), {
+      resource: 'pillars',
+      namespace: 'collection:c1',
+      name: 'x',
+    });
     for (const body of [null, undefined, 'x', [], { tgt_type: 1n, name: {} }]) {
-      assert.deepEqual(defined(pillarRefOfBody(body)), { resource: 'pillars' });
+      assert.deepEqual(omitUndefined(pillarRefOfBody(body)), { resource: 'pillars' });
     }
   });
 
@@ -134,7 +138,7 @@ describe('how API requests appear to a policy', () => {
 });
 
 /** Drops undefined fields, as encoding would. */
-function defined(ref: object | undefined): object | undefined {
+function omitUndefined(ref: object | undefined): object | undefined {
   return ref === undefined
     ? ref
     : Object.fromEntries(Object.entries(ref).filter(([, value]) => value !== undefined));

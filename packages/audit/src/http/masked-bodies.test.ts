@@ -24,7 +24,7 @@ import { z } from 'zod';
 import { fc } from '../../../../test/support/property.ts';
 import { maskBody } from './masked-bodies.ts';
 
-const shown = (schema: z.ZodType, body: object, accepted = true) => {
+const maskPlainBody = (schema: z.ZodType, body: object, accepted = true) => {
   const masked = maskBody(schema, fromPlain(body), accepted);
   return masked === undefined ? undefined : toPlain(masked);
 };
@@ -34,26 +34,29 @@ describe('masking secrets in API bodies', () => {
   const create = { tgt_type: 'root', name: 'password', value: 'x' };
 
   test('masks a pillar that is marked secret, and ignores its name', () => {
-    assert.deepEqual(shown(zPillarCreate, { ...create, is_secret: true }), {
+    assert.deepEqual(maskPlainBody(zPillarCreate, { ...create, is_secret: true }), {
       ...create,
       is_secret: true,
       value: MASK,
     });
-    assert.deepEqual(shown(zPillarCreate, create), create);
+    assert.deepEqual(maskPlainBody(zPillarCreate, create), create);
   });
 
   test('masks a refused update, which may have been meant for a secret', () => {
-    assert.deepEqual(shown(zPillarUpdate, { value: 1 }), { value: 1 });
-    assert.deepEqual(shown(zPillarUpdate, { value: 1 }, false), { value: MASK });
+    assert.deepEqual(maskPlainBody(zPillarUpdate, { value: 1 }), { value: 1 });
+    assert.deepEqual(maskPlainBody(zPillarUpdate, { value: 1 }, false), { value: MASK });
   });
 
   test('masks other refused writes, which may have been meant for an existing secret', () => {
-    assert.deepEqual(shown(zPillarCreate, create, false), { ...create, value: MASK });
+    assert.deepEqual(maskPlainBody(zPillarCreate, create, false), { ...create, value: MASK });
     const pillars = [{ name: 'n', value: 'x' }];
     const masked = [{ name: 'n', value: MASK }];
-    assert.deepEqual(shown(zDefaultsPut, { pillars }), { pillars });
-    assert.deepEqual(shown(zDefaultsPut, { pillars }, false), { pillars: masked });
-    assert.deepEqual(shown(zTaskCreate, { tpl_id: 't', pillars }, false), { tpl_id: 't', pillars: masked });
+    assert.deepEqual(maskPlainBody(zDefaultsPut, { pillars }), { pillars });
+    assert.deepEqual(maskPlainBody(zDefaultsPut, { pillars }, false), { pillars: masked });
+    assert.deepEqual(maskPlainBody(zTaskCreate, { tpl_id: 't', pillars }, false), {
+      tpl_id: 't',
+      pillars: masked,
+    });
   });
 
   test('masks a secret that is being made plain, because the record lasts as long as the log', () => {
@@ -73,11 +76,11 @@ describe('masking secrets in API bodies', () => {
       clock: 1,
       etag: 'e',
     };
-    assert.deepEqual(shown(zPillarUnsealed, view), { ...view, value: MASK });
+    assert.deepEqual(maskPlainBody(zPillarUnsealed, view), { ...view, value: MASK });
   });
 
   test('masks values that are shown only once: reveals, tokens and passwords', () => {
-    assert.deepEqual(shown(zPillarReveal, { pid: 'p', name: 'n', value: { a: 1 }, clock: 1 }), {
+    assert.deepEqual(maskPlainBody(zPillarReveal, { pid: 'p', name: 'n', value: { a: 1 }, clock: 1 }), {
       pid: 'p',
       name: 'n',
       value: MASK,
@@ -94,7 +97,7 @@ describe('masking secrets in API bodies', () => {
       last_used_at: null,
       token: 'col_i_SECRET',
     };
-    assert.deepEqual(shown(zTokenCreated, token), { ...token, token: MASK });
+    assert.deepEqual(maskPlainBody(zTokenCreated, token), { ...token, token: MASK });
     const master = {
       id: 'm',
       envs: [],
@@ -105,7 +108,7 @@ describe('masking secrets in API bodies', () => {
       token: { jti: 'j', token: 'SECRET', expires_at: time },
       bridge: { redis_user: 'u', redis_password: 'SECRET', redis_acl_rules: ['#SECRET'] },
     };
-    assert.deepEqual(shown(zMasterCreated, master), {
+    assert.deepEqual(maskPlainBody(zMasterCreated, master), {
       ...master,
       token: { ...master.token, token: MASK },
       bridge: { redis_user: 'u', redis_password: MASK, redis_acl_rules: MASK },
@@ -113,7 +116,7 @@ describe('masking secrets in API bodies', () => {
   });
 
   test('masks each row of a list or history according to its own flag', () => {
-    const row = (is_secret: boolean) => ({
+    const buildRow = (is_secret: boolean) => ({
       op: 'create',
       tgt_type: 'root',
       tgt_id: 'root',
@@ -126,44 +129,47 @@ describe('masking secrets in API bodies', () => {
       at: '2024-01-01T00:00:00.000Z',
       clock: 1,
     });
-    const versions = { items: [row(true), row(false)], next_cursor: null };
-    const masked = shown(zPillarVersions, versions);
+    const versions = { items: [buildRow(true), buildRow(false)], next_cursor: null };
+    const masked = maskPlainBody(zPillarVersions, versions);
     assert.deepEqual(
       (masked as typeof versions).items.map(({ value }) => value),
       [MASK, 'v'],
     );
-    assert.deepEqual(shown(zPillarPage, { items: [], next_cursor: null }), { items: [], next_cursor: null });
+    assert.deepEqual(maskPlainBody(zPillarPage, { items: [], next_cursor: null }), {
+      items: [],
+      next_cursor: null,
+    });
   });
 
   test('omits a body that does not match its schema', () => {
     for (const body of [{ ...create, is_secret: 'true' }, { ...create, more: 1 }, [create], null as never]) {
-      assert.equal(shown(zPillarCreate, body), undefined);
+      assert.equal(maskPlainBody(zPillarCreate, body), undefined);
     }
   });
 });
 
 test('masks secrets under arbitrary keys, behind defaults and in unknown schema types', () => {
   const zSecret = z.strictObject({ token: secretField(z.string()), note: z.string() });
-  const one = { token: 'hunter2', note: 'n' };
-  const hidden = { token: MASK, note: 'n' };
-  assert.deepEqual(shown(z.record(z.string(), zSecret), { free: one }), { free: hidden });
-  assert.deepEqual(shown(zSecret.default(one).nullable(), one), hidden);
+  const original = { token: 'hunter2', note: 'n' };
+  const masked = { token: MASK, note: 'n' };
+  assert.deepEqual(maskPlainBody(z.record(z.string(), zSecret), { free: original }), { free: masked });
+  assert.deepEqual(maskPlainBody(zSecret.default(original).nullable(), original), masked);
   const zToken = secretField(z.string());
   const wrapped = [z.lazy(() => zToken), zToken.readonly(), zToken.catch(''), zToken.prefault('x')];
   for (const token of [...wrapped, zToken.transform((text) => text), z.preprocess((text) => text, zToken)]) {
-    assert.deepEqual(shown(z.strictObject({ token }), { token: 'hunter2' }), { token: MASK });
+    assert.deepEqual(maskPlainBody(z.strictObject({ token }), { token: 'hunter2' }), { token: MASK });
   }
-  assert.deepEqual(shown(z.object({ known: z.string() }), { known: 'k', other: 'hunter2' }), {
+  assert.deepEqual(maskPlainBody(z.object({ known: z.string() }), { known: 'k', other: 'hunter2' }), {
     known: 'k',
     other: MASK,
   });
   const zUnknown = z.strictObject({ pair: z.tuple([zSecret]), both: z.intersection(zSecret, zSecret) });
-  assert.deepEqual(shown(zUnknown, { pair: [one], both: one }), { pair: MASK, both: MASK });
+  assert.deepEqual(maskPlainBody(zUnknown, { pair: [original], both: original }), { pair: MASK, both: MASK });
 });
 
 test('masks hook output, search terms and previewed values', () => {
   const result = { hook: 'h', status: 'ok', reason: 'exit code 0', duration_ms: 1, message: 'hunter2' };
-  const tried = {
+  const hookRun = {
     event: 'e',
     run: 'r',
     status: 'ok',
@@ -171,24 +177,27 @@ test('masks hook output, search terms and previewed values', () => {
     folder: '/f',
     not_run: [],
   };
-  assert.deepEqual(shown(zManualRunResult, { ...tried, results: [result] }), {
-    ...tried,
+  assert.deepEqual(maskPlainBody(zManualRunResult, { ...hookRun, results: [result] }), {
+    ...hookRun,
     results: [{ ...result, message: MASK }],
   });
   const problem = { type: 't', title: 't', status: 409, detail: 'd', code: 'conflict', instance: 'i' };
-  assert.deepEqual(shown(zProblem, { ...problem, said: 'hunter2' }, false), { ...problem, said: MASK });
-  assert.deepEqual(shown(zPillarSearch, { name: 'n', value: 'hunter2' }), { name: 'n', value: MASK });
-  const key = (change: object) => ({
+  assert.deepEqual(maskPlainBody(zProblem, { ...problem, said: 'hunter2' }, false), {
+    ...problem,
+    said: MASK,
+  });
+  assert.deepEqual(maskPlainBody(zPillarSearch, { name: 'n', value: 'hunter2' }), { name: 'n', value: MASK });
+  const buildKey = (change: object) => ({
     name: 'n',
     is_secret: false,
     value: 'v',
     overrode: [],
     winner: { pid: null, tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', ...change },
   });
-  const explained = { clock: 1, master: 'm', minion_id: 'i', pillarenv: 'base', scopes: ['base'] };
-  const keys = [key({}), key({ change: 0 })];
-  assert.deepEqual(shown(zExplained, { ...explained, keys }), {
-    ...explained,
+  const explanation = { clock: 1, master: 'm', minion_id: 'i', pillarenv: 'base', scopes: ['base'] };
+  const keys = [buildKey({}), buildKey({ change: 0 })];
+  assert.deepEqual(maskPlainBody(zExplained, { ...explanation, keys }), {
+    ...explanation,
     keys: [keys[0], { ...keys[1], value: MASK }],
   });
 });
@@ -208,7 +217,7 @@ test('never leaks a value marked secret, wherever it appears', () => {
   });
   fc.assert(
     fc.property(outer, (body) => {
-      const marked = mark(body as unknown as Value);
+      const marked = markSecrets(body as unknown as Value);
       const masked = maskBody(zOuter, marked, true);
       assert.ok(masked !== undefined);
       const text = canonicalText(masked);
@@ -221,12 +230,12 @@ test('never leaks a value marked secret, wherever it appears', () => {
 });
 
 /** Puts a sentinel string into every secret field. */
-function mark(node: Value): Value {
-  if (Array.isArray(node)) return node.map(mark);
+function markSecrets(node: Value): Value {
+  if (Array.isArray(node)) return node.map(markSecrets);
   if (typeof node !== 'object' || node === null) return node;
   const entries = Object.entries(node).map(([key, value]) => {
     if (key === 'closed' || key === 'other') return [key, ['top-secret', value]] as const;
-    return [key, key === 'open' ? value : mark(value)] as const;
+    return [key, key === 'open' ? value : markSecrets(value)] as const;
   });
   return Object.assign(Object.create(null), Object.fromEntries(entries));
 }

@@ -18,43 +18,46 @@ type Bodies = {
   responseSchema: z.ZodType | undefined;
 };
 
-type Part = Pick<AuditOutcome, 'requestObject' | 'responseObject' | 'annotations'>;
+type BodyFields = Pick<AuditOutcome, 'requestObject' | 'responseObject' | 'annotations'>;
 
 /** The annotations that explain why a body is missing from a record. */
-const OMITTED = { request: 'colonnade/request-body', response: 'colonnade/response-body' } as const;
+const OMISSION_ANNOTATIONS = {
+  request: 'colonnade/request-body',
+  response: 'colonnade/response-body',
+} as const;
 
 /** Returns the bodies that the level requires, with their secrets masked. */
-export function recordBodies(bodies: Bodies): Part {
+export function recordBodies(bodies: Bodies): BodyFields {
   const { level, status } = bodies;
   if (!isAtLeast(level, 'Request')) return {};
   const accepted = status < 400;
-  const request = recordRequest(bodies, accepted);
+  const request = maskRequestBody(bodies, accepted);
   if (level !== 'RequestResponse') return request;
-  const response = recordResponse(bodies, accepted);
+  const response = maskResponseBody(bodies, accepted);
   return { ...request, ...response, annotations: { ...request.annotations, ...response.annotations } };
 }
 
-function recordRequest({ request, hasRequest, requestSchema }: Bodies, accepted: boolean): Part {
+function maskRequestBody({ request, hasRequest, requestSchema }: Bodies, accepted: boolean): BodyFields {
   if (!hasRequest) return {};
   const masked =
     requestSchema === undefined || request === undefined
       ? undefined
       : maskBody(requestSchema, request, accepted);
-  if (masked === undefined) return omitted('request', requestSchema);
+  if (masked === undefined) return buildOmission('request', requestSchema);
   return { requestObject: masked };
 }
 
-function recordResponse({ response, responseSchema }: Bodies, accepted: boolean): Part {
+function maskResponseBody({ response, responseSchema }: Bodies, accepted: boolean): BodyFields {
   const isBytes = typeof response === 'string' || response instanceof Uint8Array;
   if (!isBytes || response.length === 0) return {};
   if (response.length > MAX_EVENT_BYTES) return { annotations: { [AUDIT_TRUNCATED]: 'true' } };
   const schema = accepted ? responseSchema : zProblem;
-  const value = schema === undefined ? undefined : parse(response);
+  const value = schema === undefined ? undefined : tryParse(response);
   const masked = schema === undefined || value === undefined ? undefined : maskBody(schema, value, accepted);
-  return masked === undefined ? omitted('response', schema) : { responseObject: masked };
+  return masked === undefined ? buildOmission('response', schema) : { responseObject: masked };
 }
 
-function parse(text: string | Uint8Array): Value | undefined {
+function tryParse(text: string | Uint8Array): Value | undefined {
   try {
     return parseValue(text);
   } catch {
@@ -62,9 +65,9 @@ function parse(text: string | Uint8Array): Value | undefined {
   }
 }
 
-function omitted(which: keyof typeof OMITTED, schema: z.ZodType | undefined): Part {
-  const why = schema === undefined ? 'omitted: no schema' : 'omitted: not of its schema';
-  return { annotations: { [OMITTED[which]]: why } };
+function buildOmission(side: keyof typeof OMISSION_ANNOTATIONS, schema: z.ZodType | undefined): BodyFields {
+  const reason = schema === undefined ? 'omitted: no schema' : 'omitted: not of its schema';
+  return { annotations: { [OMISSION_ANNOTATIONS[side]]: reason } };
 }
 
 type Parent = Readonly<Record<string, unknown>>;
@@ -85,16 +88,16 @@ function mask(schema: z.ZodType, node: Value, parent: Parent, accepted: boolean)
   const inner = unwrap(schema);
   if (inner !== undefined) return mask(inner, node, parent, accepted);
   if (schema instanceof z.ZodUnion) return maskUnion(schema, node, parent, accepted);
-  if (typeof node !== 'object' || node === null || isFree(schema)) return node;
+  if (typeof node !== 'object' || node === null || isFreeForm(schema)) return node;
   if (Array.isArray(node)) {
     if (!(schema instanceof z.ZodArray)) return SECRET_MASK;
     return node.map((item) => mask(schema.element as z.ZodType, item, {}, accepted));
   }
-  const fieldOf = fieldsOf(schema);
+  const getFieldSchema = createFieldLookup(schema);
   // An unknown schema type could hold a secret anywhere, so mask the whole value.
-  if (fieldOf === undefined) return SECRET_MASK;
+  if (getFieldSchema === undefined) return SECRET_MASK;
   const entries = Object.entries(node).map(([key, value]) => {
-    const field = fieldOf(key);
+    const field = getFieldSchema(key);
     return [key, field === undefined ? SECRET_MASK : mask(field, value, node, accepted)] as const;
   });
   return Object.assign(Object.create(null), Object.fromEntries(entries)) as Value;
@@ -110,12 +113,12 @@ function unwrap(schema: z.ZodType): z.ZodType | undefined {
 }
 
 /** Whether a schema accepts free-form values, which are shown or masked as a whole. */
-function isFree(schema: z.ZodType): boolean {
+function isFreeForm(schema: z.ZodType): boolean {
   return schema instanceof z.ZodCustom;
 }
 
 /** Returns a lookup from key to schema, or undefined if the schema is not an object or a record. */
-function fieldsOf(schema: z.ZodType): ((key: string) => z.ZodType | undefined) | undefined {
+function createFieldLookup(schema: z.ZodType): ((key: string) => z.ZodType | undefined) | undefined {
   if (schema instanceof z.ZodRecord) return () => schema.valueType as z.ZodType;
   if (schema instanceof z.ZodObject) return (key) => schema.shape[key] as z.ZodType | undefined;
   return undefined;
@@ -124,6 +127,6 @@ function fieldsOf(schema: z.ZodType): ((key: string) => z.ZodType | undefined) |
 /** Masks a value according to the first alternative that it matches. */
 function maskUnion(schema: z.ZodUnion, node: Value, parent: Parent, accepted: boolean): Value {
   const options = schema.options as readonly z.ZodType[];
-  const found = options.find((option) => z.safeDecode(option, node as never).success);
-  return found === undefined ? SECRET_MASK : mask(found, node, parent, accepted);
+  const matchingOption = options.find((option) => z.safeDecode(option, node as never).success);
+  return matchingOption === undefined ? SECRET_MASK : mask(matchingOption, node, parent, accepted);
 }

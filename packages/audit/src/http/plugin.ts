@@ -72,7 +72,7 @@ export type AuditPluginOptions = {
    * Looks up details of the object that the URL lacks, or returns undefined. Called before the handler runs, or on a
    * 403 that prevents it from running.
    */
-  locate?: (request: FastifyRequest, described: Described) => Promise<ObjectRef | undefined>;
+  locate?: (request: FastifyRequest, description: Described) => Promise<ObjectRef | undefined>;
   /** Returns the service's additions to the final record. */
   outcomeOf?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
   /** Selects requests that leave no record at all, such as those from an anonymous caller over the denial limit. */
@@ -103,25 +103,25 @@ type ErrorHandler = (
 /** Records every request, like kube-apiserver's WithAudit, so that handlers don't have to. */
 export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
   const backlog = createBacklog({ auditor: options.auditor, watch: options.watch });
-  const begin = (request: FastifyRequest, described: Described, denied: boolean) => {
+  const begin = (request: FastifyRequest, description: Described, denied: boolean) => {
     const floor = request.routeOptions.config.audit?.floor === true;
-    const { verb } = described;
+    const { verb } = description;
     const mode = modeOf({ asked: options.mode, verb, floor, denied });
-    const span = options.auditor.begin(auditRequest(options, request, described, floor));
+    const span = options.auditor.begin(toAuditRequest(options, request, description, floor));
     // Hold the response until it is recorded, so that a caller cannot see a denial without leaving a record.
     const hold = floor || (denied && mode === 'blocking-strict');
     return createRequestRecord({ span, backlog, watch: options.watch, mode, hold });
   };
   const beginOnce = async (request: FastifyRequest, reply: FastifyReply) => {
-    const state = stateOf(request);
+    const state = getAuditState(request);
     if (state.record !== undefined) return;
-    const described = await locate(options, request);
+    const description = await locate(options, request);
     const isPublish = request.routeOptions.config.audit?.isPublish === true;
-    if (isPublish && options.auditor.dropsPublish(auditRequest(options, request, described, true))) {
-      state.dropped = described;
+    if (isPublish && options.auditor.dropsPublish(toAuditRequest(options, request, description, true))) {
+      state.dropped = description;
       return;
     }
-    state.record = begin(request, described, false);
+    state.record = begin(request, description, false);
     finishOnClose(state, state.record, reply);
     await state.record.received();
   };
@@ -130,32 +130,32 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
     register(app) {
       app.decorateRequest('audit', undefined);
       app.addHook('onRequest', async (request) => {
-        stateOf(request);
+        getAuditState(request);
       });
       app.addHook('preHandler', beginOnce);
       app.addHook('onSend', async (request, reply, payload) => {
-        const state = stateOf(request);
+        const state = getAuditState(request);
         reply.header('audit-id', state.auditID);
         if (state.record === undefined) {
           if (isUnrecorded(options, request, reply)) return payload;
           // Locate the object on a 403, so that a search by name shows who was denied. A caller without a token
           // triggers no lookup.
-          const described = reply.statusCode === 403 ? await locate(options, request) : describe(request);
-          state.record = begin(request, state.dropped ?? described, isDenied(reply));
+          const description = reply.statusCode === 403 ? await locate(options, request) : describe(request);
+          state.record = begin(request, state.dropped ?? description, isDenied(reply));
         }
-        const answer = await end(options, state.record, request, reply, payload);
-        if (state.changed.length === 0) return answer;
-        const batch = auditRequest(options, request, describe(request), true);
+        const finalPayload = await finishRecord(options, state.record, request, reply, payload);
+        if (state.changed.length === 0) return finalPayload;
+        const batch = toAuditRequest(options, request, describe(request), true);
         await recordChanged(options.auditor, backlog, batch, state.changed.splice(0));
-        return answer;
+        return finalPayload;
       });
     },
-    errorHandler: (handler) => guard(handler),
+    errorHandler: (handler) => wrapErrorHandler(handler),
     [Symbol.asyncDispose]: () => backlog[Symbol.asyncDispose](),
   };
 }
 
-function stateOf(request: FastifyRequest): RequestState {
+function getAuditState(request: FastifyRequest): RequestState {
   request.audit ??= {
     auditID: auditIdOf(request) ?? request.id,
     record: undefined,
@@ -176,13 +176,13 @@ function describe(request: FastifyRequest): Described {
 }
 
 async function locate(options: AuditPluginOptions, request: FastifyRequest): Promise<Described> {
-  const described = describe(request);
-  if (options.locate === undefined || described.objectRef === undefined) return described;
-  const objectRef = await options.locate(request, described);
-  return { ...described, objectRef: objectRef ?? described.objectRef };
+  const description = describe(request);
+  if (options.locate === undefined || description.objectRef === undefined) return description;
+  const objectRef = await options.locate(request, description);
+  return { ...description, objectRef: objectRef ?? description.objectRef };
 }
 
-function auditRequest(
+function toAuditRequest(
   options: AuditPluginOptions,
   request: FastifyRequest,
   { verb, objectRef }: Described,
@@ -195,7 +195,7 @@ function auditRequest(
     requestURI: request.originalUrl,
     user: options.userOf(request),
     sourceIPs: sourceIPsOf(request),
-    auditID: stateOf(request).auditID,
+    auditID: getAuditState(request).auditID,
     floor,
     ...(objectRef === undefined ? {} : { objectRef }),
     ...(userAgent === undefined ? {} : { userAgent }),
@@ -203,7 +203,7 @@ function auditRequest(
 }
 
 function isUnrecorded(options: AuditPluginOptions, request: FastifyRequest, reply: FastifyReply): boolean {
-  if (stateOf(request).dropped !== undefined && reply.statusCode < 400) return true;
+  if (getAuditState(request).dropped !== undefined && reply.statusCode < 400) return true;
   return options.isUnrecorded?.(request, reply) === true;
 }
 
@@ -212,7 +212,7 @@ function isDenied(reply: FastifyReply): boolean {
 }
 
 /** Finishes the record before the response is sent or, for a streamed response, when the stream ends. */
-async function end(
+async function finishRecord(
   options: AuditPluginOptions,
   record: RequestRecord,
   request: FastifyRequest,
@@ -220,7 +220,7 @@ async function end(
   payload: unknown,
 ): Promise<unknown> {
   const { longRunning = false, floor = false } = request.routeOptions.config.audit ?? {};
-  const state = stateOf(request);
+  const state = getAuditState(request);
   const outcome = { code: reply.statusCode, ...options.outcomeOf?.(request, reply) };
   if (longRunning) await record.started(outcome);
   if (longRunning || (isStream(payload) && !floor)) {
@@ -228,15 +228,15 @@ async function end(
     if (reply.raw.destroyed) finishClosed(state, record, reply);
     return payload;
   }
-  const bodies = bodiesOf(options, record, request, reply, payload);
+  const bodies = getMaskedBodies(options, record, request, reply, payload);
   const annotations = { ...outcome.annotations, ...bodies.annotations };
   try {
     await record.finish({ ...outcome, ...bodies, annotations }, { panicked: state.panicked });
     return payload;
-  } catch (thrown) {
+  } catch (error) {
     // Destroy the stream, because nothing will read it now and its producer is waiting for it to end.
     if (isStream(payload)) (payload as { destroy?: () => void }).destroy?.();
-    return options.writeError(reply, thrown as ColonnadeError, request);
+    return options.writeError(reply, error as ColonnadeError, request);
   }
 }
 
@@ -262,7 +262,7 @@ function isStream(payload: unknown): boolean {
   return typeof pipe === 'function' || typeof getReader === 'function';
 }
 
-function bodiesOf(
+function getMaskedBodies(
   options: AuditPluginOptions,
   { level }: RequestRecord,
   request: FastifyRequest,
@@ -282,17 +282,17 @@ function bodiesOf(
   });
 }
 
-function guard<H extends ErrorHandler>(handler: H): H {
-  const marked = (request: FastifyRequest, thrown: unknown): never => {
-    stateOf(request).panicked = true;
-    throw thrown;
+function wrapErrorHandler<H extends ErrorHandler>(handler: H): H {
+  const markPanicAndThrow = (request: FastifyRequest, error: unknown): never => {
+    getAuditState(request).panicked = true;
+    throw error;
   };
   return function guarded(this: FastifyInstance, error, request, reply) {
     try {
       const result = handler.call(this, error, request, reply);
-      return result instanceof Promise ? result.catch((thrown) => marked(request, thrown)) : result;
-    } catch (thrown) {
-      return marked(request, thrown);
+      return result instanceof Promise ? result.catch((error) => markPanicAndThrow(request, error)) : result;
+    } catch (error) {
+      return markPanicAndThrow(request, error);
     }
   } as H;
 }

@@ -11,9 +11,9 @@ import type { AuditWatch } from '../event/watch.ts';
 export const AUDIT_MODES = ['blocking-strict', 'blocking', 'batch'] as const;
 export type AuditMode = (typeof AUDIT_MODES)[number];
 
-const READS: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head', 'options']);
+const READ_VERBS: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head', 'options']);
 
-type ModeFacts = {
+type ModeInputs = {
   /** AUDIT_MODE, if it is set. */
   asked: AuditMode | undefined;
   verb: string;
@@ -25,16 +25,16 @@ type ModeFacts = {
 /**
  * By default, writes and denials use `blocking-strict` and reads use `batch`. A request with a floor is always strict.
  */
-export function modeOf({ asked, verb, floor, denied }: ModeFacts): AuditMode {
+export function modeOf({ asked, verb, floor, denied }: ModeInputs): AuditMode {
   if (floor) return 'blocking-strict';
   if (asked !== undefined) return asked;
-  return READS.has(verb) && !denied ? 'batch' : 'blocking-strict';
+  return READ_VERBS.has(verb) && !denied ? 'batch' : 'blocking-strict';
 }
 
 /** Returns the client's Audit-ID, or undefined if it is missing, malformed or contains a token. */
 export function auditIdOf(request: FastifyRequest): string | undefined {
-  const given = request.headers['audit-id'];
-  return isAuditId(given) && hideTokens(given) === given ? given : undefined;
+  const header = request.headers['audit-id'];
+  return isAuditId(header) && hideTokens(header) === header ? header : undefined;
 }
 
 /**
@@ -42,10 +42,10 @@ export function auditIdOf(request: FastifyRequest): string | undefined {
  * again.
  */
 export function userAgentOf({ headers }: FastifyRequest): string | undefined {
-  const given = headers['user-agent'];
-  if (given === undefined || !/[^\x00-\x7f]/u.test(given)) return given;
-  const bytes = Buffer.from(given, 'latin1');
-  return isUtf8(bytes) ? bytes.toString() : given;
+  const header = headers['user-agent'];
+  if (header === undefined || !/[^\x00-\x7f]/u.test(header)) return header;
+  const bytes = Buffer.from(header, 'latin1');
+  return isUtf8(bytes) ? bytes.toString() : header;
 }
 
 /**
@@ -93,9 +93,9 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
     if (mode === 'batch' || refused) return storeLater(stage, outcome);
     await publish();
   };
-  const unavailable = (what: string, cause: unknown) => {
+  const reportUnavailable = (message: string, cause: unknown) => {
     watch.rejected({ auditID: span.auditID, error: cause });
-    return new ColonnadeError('audit_unavailable', what, { cause });
+    return new ColonnadeError('audit_unavailable', message, { cause });
   };
 
   return {
@@ -103,10 +103,13 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
     async received() {
       try {
         await store('RequestReceived', () => span.received());
-      } catch (thrown) {
+      } catch (error) {
         if (mode === 'blocking') return storeLater('RequestReceived');
         refused = true;
-        throw unavailable('the request could not be recorded in the audit log, so nothing was done', thrown);
+        throw reportUnavailable(
+          'the request could not be recorded in the audit log, so nothing was done',
+          error,
+        );
       }
     },
     async started(outcome) {
@@ -120,15 +123,15 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
       const publish = () => (panicked ? span.panicked(outcome) : span.complete(outcome));
       try {
         await store(stage, publish, outcome);
-      } catch (thrown) {
+      } catch (error) {
         storeLater(stage, outcome);
-        if (hold) throw unavailable(withheld(outcome), thrown);
+        if (hold) throw reportUnavailable(describeWithheldResponse(outcome), error);
       }
     },
   };
 }
 
-function withheld({ code }: AuditOutcome): string {
-  const done = code < 400 ? 'the request was carried out, but its result' : 'the result of the request';
-  return `${done} could not be recorded in the audit log, so the response is withheld`;
+function describeWithheldResponse({ code }: AuditOutcome): string {
+  const subject = code < 400 ? 'the request was carried out, but its result' : 'the result of the request';
+  return `${subject} could not be recorded in the audit log, so the response is withheld`;
 }

@@ -1,12 +1,12 @@
 import { type Node, policyError, quote } from './read-document.ts';
 
 /** The path being decoded, and the warnings collected so far. */
-type Place = { faults: Set<string>; path: string };
+type DecodeContext = { faults: Set<string>; path: string };
 
 /** Decodes into an existing value, as Go does. For most types, `null` leaves that value unchanged. */
-export type Decoder<T> = { zero: () => T; decode: (at: Place, node: Node, into: T) => T };
+export type Decoder<T> = { zero: () => T; decode: (context: DecodeContext, node: Node, into: T) => T };
 
-const MAX_FAULTS = 100;
+const MAX_WARNINGS = 100;
 
 /**
  * Decodes like the Kubernetes JSON decoder: names are case-sensitive, missing fields are empty, and a duplicate field
@@ -15,16 +15,16 @@ const MAX_FAULTS = 100;
  * "rules[0].levle"`
  * @throws ColonnadeError `misconfigured`, naming the field that has the wrong type
  */
-export function decodeAll<T>(type: Decoder<T>, node: Node): { value: T; faults: readonly string[] } {
-  const faults = new Set<string>();
-  const value = type.decode({ faults, path: '' }, node, type.zero());
-  return { value, faults: [...faults] };
+export function decodeAll<T>(decoder: Decoder<T>, node: Node): { value: T; faults: readonly string[] } {
+  const warnings = new Set<string>();
+  const value = decoder.decode({ faults: warnings, path: '' }, node, decoder.zero());
+  return { value, faults: [...warnings] };
 }
 
-function scalar<T>(zero: T, wanted: string, read: (node: Node) => T | undefined): Decoder<T> {
-  const decode: Decoder<T>['decode'] = (at, node, into) => {
+function scalar<T>(zero: T, expected: string, read: (node: Node) => T | undefined): Decoder<T> {
+  const decode: Decoder<T>['decode'] = (context, node, into) => {
     if (node.kind === 'null') return into;
-    return read(node) ?? wrongType(at, wanted);
+    return read(node) ?? throwWrongType(context, expected);
   };
   return { zero: () => zero, decode };
 }
@@ -42,10 +42,11 @@ export const time = scalar('', 'an RFC 3339 time', (node) =>
 export const anything = scalar<unknown>(undefined, '', (node) => node);
 
 /** Behaves like a Go pointer: `null` resets it to undefined. */
-export function optional<T>(of: Decoder<T>): Decoder<T | undefined> {
+export function optional<T>(decoder: Decoder<T>): Decoder<T | undefined> {
   return {
     zero: () => undefined,
-    decode: (at, node, into) => (node.kind === 'null' ? undefined : of.decode(at, node, into ?? of.zero())),
+    decode: (context, node, into) =>
+      node.kind === 'null' ? undefined : decoder.decode(context, node, into ?? decoder.zero()),
   };
 }
 
@@ -53,51 +54,53 @@ export function optional<T>(of: Decoder<T>): Decoder<T | undefined> {
  * The backing array of each list, including items past its end. Go reuses those items when it decodes into the same
  * list again.
  */
-const arrays = new WeakMap<object, unknown[]>();
+const backingArrays = new WeakMap<object, unknown[]>();
 
-export function list<T>(of: Decoder<T>): Decoder<readonly T[]> {
+export function list<T>(itemDecoder: Decoder<T>): Decoder<readonly T[]> {
   return {
     zero: () => [],
-    decode(at, node, into) {
+    decode(context, node, into) {
       if (node.kind === 'null') return [];
-      if (node.kind !== 'list') return wrongType(at, 'a list');
+      if (node.kind !== 'list') return throwWrongType(context, 'a list');
       if (node.items.length === 0) return [];
-      const array = (arrays.get(into) ?? []) as T[];
+      const array = (backingArrays.get(into) ?? []) as T[];
       for (const [i, item] of node.items.entries())
-        array[i] = of.decode(
-          { ...at, path: `${at.path}[${i}]` },
+        array[i] = itemDecoder.decode(
+          { ...context, path: `${context.path}[${i}]` },
           item,
-          i in array ? (array[i] as T) : of.zero(),
+          i in array ? (array[i] as T) : itemDecoder.zero(),
         );
       const value = array.slice(0, node.items.length);
-      arrays.set(value, array);
+      backingArrays.set(value, array);
       return value;
     },
   };
 }
 
-export function mapOf<T>(of: Decoder<T>): Decoder<ReadonlyMap<string, T>> {
+export function mapOf<T>(valueDecoder: Decoder<T>): Decoder<ReadonlyMap<string, T>> {
   return {
     zero: () => new Map(),
-    decode(at, node, into) {
+    decode(context, node, into) {
       if (node.kind === 'null') return new Map();
-      const found = new Map(into);
-      for (const [key, value, inner] of fieldsOf(at, node))
-        found.set(key, of.decode(inner, value, of.zero()));
-      return found;
+      const entries = new Map(into);
+      for (const [key, value, fieldContext] of iterateFields(context, node))
+        entries.set(key, valueDecoder.decode(fieldContext, value, valueDecoder.zero()));
+      return entries;
     },
   };
 }
 
 export function struct<T extends object>(fields: { readonly [K in keyof T]: Decoder<T[K]> }): Decoder<T> {
-  const known = Object.entries(fields) as [string, Decoder<unknown>][];
+  const fieldDecoders = Object.entries(fields) as [string, Decoder<unknown>][];
   return {
-    zero: () => Object.fromEntries(known.map(([key, field]) => [key, field.zero()])) as T,
-    decode(at, node, into) {
+    zero: () => Object.fromEntries(fieldDecoders.map(([key, field]) => [key, field.zero()])) as T,
+    decode(context, node, into) {
       if (node.kind === 'null') return into;
-      for (const [key, value, inner] of fieldsOf(at, node, (name) => Object.hasOwn(fields, name))) {
+      for (const [key, value, fieldContext] of iterateFields(context, node, (name) =>
+        Object.hasOwn(fields, name),
+      )) {
         const name = key as keyof T;
-        into[name] = fields[name].decode(inner, value, into[name]);
+        into[name] = fields[name].decode(fieldContext, value, into[name]);
       }
       return into;
     },
@@ -108,19 +111,20 @@ export function struct<T extends object>(fields: { readonly [K in keyof T]: Deco
  * Yields the fields of a map in order. Unknown fields are reported and skipped, and duplicates are reported but still
  * yielded.
  */
-function* fieldsOf(
-  at: Place,
+function* iterateFields(
+  context: DecodeContext,
   node: Node,
   isKnown = (_name: string) => true,
-): Generator<readonly [key: string, value: Node, inner: Place]> {
-  if (node.kind !== 'map') return wrongType(at, 'a map');
+): Generator<readonly [key: string, value: Node, inner: DecodeContext]> {
+  if (node.kind !== 'map') return throwWrongType(context, 'a map');
   const seen = new Set<string>();
   for (const [key, value] of node.entries) {
-    const path = at.path === '' ? key : `${at.path}.${key}`;
-    const fault = isKnown(key) ? (seen.has(key) ? 'duplicate' : undefined) : 'unknown';
-    if (fault !== undefined && at.faults.size < MAX_FAULTS) at.faults.add(`${fault} field ${quote(path)}`);
+    const path = context.path === '' ? key : `${context.path}.${key}`;
+    const problem = isKnown(key) ? (seen.has(key) ? 'duplicate' : undefined) : 'unknown';
+    if (problem !== undefined && context.faults.size < MAX_WARNINGS)
+      context.faults.add(`${problem} field ${quote(path)}`);
     seen.add(key);
-    if (fault !== 'unknown') yield [key, value, { ...at, path }];
+    if (problem !== 'unknown') yield [key, value, { ...context, path }];
   }
 }
 
@@ -134,6 +138,6 @@ function isRfc3339(text: string): boolean {
   return Number(month) >= 1 && Number(month) <= 12 && Number(day) >= 1 && Number(day) <= days;
 }
 
-function wrongType(at: Place, wanted: string): never {
-  throw policyError(`must be ${wanted}`, at.path === '' ? 'the policy' : at.path);
+function throwWrongType(context: DecodeContext, expected: string): never {
+  throw policyError(`must be ${expected}`, context.path === '' ? 'the policy' : context.path);
 }

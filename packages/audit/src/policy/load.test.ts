@@ -6,19 +6,19 @@ import { loadPolicy } from './load.ts';
 const head = 'apiVersion: audit.k8s.io/v1\nkind: Policy\n';
 const load = (text: string, strict = false) => loadPolicy(text, { strict });
 
-function refused(text: string): string {
+function getLoadError(text: string): string {
   try {
     load(text);
-  } catch (thrown) {
-    assert.ok(thrown instanceof ColonnadeError && thrown.code === 'misconfigured', String(thrown));
-    return thrown.message;
+  } catch (error) {
+    assert.ok(error instanceof ColonnadeError && error.code === 'misconfigured', String(error));
+    return error.message;
   }
   throw new Error(`accepted: ${text}`);
 }
 
 describe('an invalid policy is rejected with the location of the error', () => {
-  const rule = (fields: string) => `${head}rules:\n- level: Metadata\n  ${fields}\n`;
-  const table: readonly (readonly [what: string, text: string, place: RegExp])[] = [
+  const buildRuleYaml = (fields: string) => `${head}rules:\n- level: Metadata\n  ${fields}\n`;
+  const cases: readonly (readonly [what: string, text: string, place: RegExp])[] = [
     ['no rules', `${head}rules: []`, /^rules: /u],
     ['no rules at all', head, /^rules: /u],
     ['an empty file', '', /^the policy: /u],
@@ -28,46 +28,56 @@ describe('an invalid policy is rejected with the location of the error', () => {
     ['the wrong kind', 'apiVersion: audit.k8s.io/v1\nkind: Event\nrules: [{level: None}]', /^kind: /u],
     ['a rule without a level', `${head}rules: [{users: [a]}]`, /^rules\[0\]\.level: /u],
     ['an invalid level', `${head}rules: [{level: None}, {level: none}]`, /^rules\[1\]\.level: /u],
-    ['an invalid stage in a rule', rule('omitStages: [Panic, Begin]'), /^rules\[0\]\.omitStages\[1\]: /u],
+    [
+      'an invalid stage in a rule',
+      buildRuleYaml('omitStages: [Panic, Begin]'),
+      /^rules\[0\]\.omitStages\[1\]: /u,
+    ],
     ['an invalid policy-wide stage', `${head}omitStages: [x]\nrules: [{level: None}]`, /^omitStages\[0\]: /u],
     [
       'a group with a version',
-      rule('resources: [{}, {group: apps/v1}]'),
+      buildRuleYaml('resources: [{}, {group: apps/v1}]'),
       /^rules\[0\]\.resources\[1\]\.group: /u,
     ],
     [
       'names without resources',
-      rule('resources: [{resourceNames: [a]}]'),
+      buildRuleYaml('resources: [{resourceNames: [a]}]'),
       /^rules\[0\]\.resources\[0\]\.resourceNames: /u,
     ],
-    ['a relative URL', rule('nonResourceURLs: [api]'), /^rules\[0\]\.nonResourceURLs\[0\]: /u],
+    ['a relative URL', buildRuleYaml('nonResourceURLs: [api]'), /^rules\[0\]\.nonResourceURLs\[0\]: /u],
     [
       'a wildcard in the middle of a URL',
-      rule('nonResourceURLs: ["/a*b"]'),
+      buildRuleYaml('nonResourceURLs: ["/a*b"]'),
       /^rules\[0\]\.nonResourceURLs\[0\]: /u,
     ],
     [
       'URLs and namespaces',
-      rule('namespaces: [a]\n  nonResourceURLs: ["/a"]'),
+      buildRuleYaml('namespaces: [a]\n  nonResourceURLs: ["/a"]'),
       /^rules\[0\]\.nonResourceURLs: /u,
     ],
-    ['a number as a user', rule('users: [1]'), /^rules\[0\]\.users\[0\]: /u],
-    ['yes as a user, which YAML reads as true', rule('users: [yes]'), /^rules\[0\]\.users\[0\]: /u],
-    ['a string instead of a list', rule('verbs: get'), /^rules\[0\]\.verbs: /u],
+    ['a number as a user', buildRuleYaml('users: [1]'), /^rules\[0\]\.users\[0\]: /u],
+    ['yes as a user, which YAML reads as true', buildRuleYaml('users: [yes]'), /^rules\[0\]\.users\[0\]: /u],
+    ['a string instead of a list', buildRuleYaml('verbs: get'), /^rules\[0\]\.verbs: /u],
     ['broken YAML', `${head}rules: [`, /^line 3 column \d+: /u],
     ['broken JSON', '{"apiVersion": }', /^line 1 column 16: /u],
     ['a tab as indentation', `${head}rules:\n\t- level: None`, /^line 4 column \d+: /u],
-    ['a Markdown fence', `\`\`\`yaml\n${rule('')}\`\`\`\n`, /^line 1 .*a Markdown fence/u],
-    ['a no-break space', rule('verbs:\u00a0[get]\n  users: [a]'), /^line 5 column 9: .*a no-break space/u],
+    ['a Markdown fence', `\`\`\`yaml\n${buildRuleYaml('')}\`\`\`\n`, /^line 1 .*a Markdown fence/u],
+    [
+      'a no-break space',
+      buildRuleYaml('verbs:\u00a0[get]\n  users: [a]'),
+      /^line 5 column 9: .*a no-break space/u,
+    ],
     ['an unclosed quote', `${head}rules:\n- level: "None\n\n    x\n`, /^line 4 column 10: .*not closed/u],
     ['a control character', `${head}rules: [{level: "\u0000"}]`, /^line 3: /u],
   ];
-  for (const [what, text, place] of table) test(what, () => assert.match(refused(text), place));
+  for (const [title, text, location] of cases) test(title, () => assert.match(getLoadError(text), location));
 
   test('reports all errors at once', () => {
-    const message = refused(`${head}rules:\n- level: x\n  omitStages: [begin]\n- nonResourceURLs: [z]\n`);
-    const places = message.split('; ').map((fault) => fault.split(': ')[0]);
-    assert.deepEqual(places, [
+    const message = getLoadError(
+      `${head}rules:\n- level: x\n  omitStages: [begin]\n- nonResourceURLs: [z]\n`,
+    );
+    const locations = message.split('; ').map((problem) => problem.split(': ')[0]);
+    assert.deepEqual(locations, [
       'rules[0].level',
       'rules[0].omitStages[0]',
       'rules[1].level',
@@ -87,13 +97,13 @@ describe('an invalid policy is rejected with the location of the error', () => {
       { length: 12 },
       (_, i) => `a${i}: &a${i} [${Array(9).fill(i ? `*a${i - 1}` : 'x')}]`,
     );
-    assert.match(refused(`${levels.join('\n')}\n${head}rules: [{level: None}]`), /aliases/u);
-    assert.match(refused(`${head}rules: &r [*r]`), /contains itself|unknown anchor/u);
+    assert.match(getLoadError(`${levels.join('\n')}\n${head}rules: [{level: None}]`), /aliases/u);
+    assert.match(getLoadError(`${head}rules: &r [*r]`), /contains itself|unknown anchor/u);
   });
 });
 
 describe('a questionable policy is accepted with a warning, but rejected in strict mode', () => {
-  const table: readonly (readonly [what: string, text: string, warnings: readonly string[]])[] = [
+  const cases: readonly (readonly [what: string, text: string, warnings: readonly string[]])[] = [
     [
       'unknown fields',
       `${head}x: 1\nrules: [{level: None, levle: None}]`,
@@ -125,8 +135,8 @@ describe('a questionable policy is accepted with a warning, but rejected in stri
       ['only the first YAML document is read'],
     ],
   ];
-  for (const [what, text, warnings] of table) {
-    test(what, () => {
+  for (const [title, text, warnings] of cases) {
+    test(title, () => {
       assert.deepEqual(load(text).warnings, warnings);
       assert.throws(() => load(text, true), { code: 'misconfigured', message: /strict mode/u });
     });

@@ -6,58 +6,58 @@ import { type Node, policyError, quote, readJson, readYaml } from './read-docume
 import type { AuditPolicy } from './types.ts';
 
 /** An error in a policy and its location, such as `rules[3].resources[0].group`. */
-type PolicyFault = { place: string; why: string };
-type Report = (place: string, why: string) => void;
+type PolicyProblem = { place: string; why: string };
+type ReportProblem = (location: string, reason: string) => void;
 type RawRule = RawPolicy['rules'][number];
 
 /** Validates a decoded policy like k8s.io/apiserver/pkg/apis/audit/validation, and returns every error. */
-function faultsOf({ omitStages, rules }: RawPolicy): readonly PolicyFault[] {
-  const faults: PolicyFault[] = [];
-  const report: Report = (place, why) => void faults.push({ place, why });
+function findPolicyProblems({ omitStages, rules }: RawPolicy): readonly PolicyProblem[] {
+  const problems: PolicyProblem[] = [];
+  const report: ReportProblem = (location, reason) => void problems.push({ place: location, why: reason });
   checkStages(omitStages, 'omitStages', report);
   for (const [i, rule] of rules.entries()) checkRule(rule, `rules[${i}]`, report);
-  if (faults.length === 0 && rules.length === 0) report('rules', 'a policy needs at least one rule');
-  return faults;
+  if (problems.length === 0 && rules.length === 0) report('rules', 'a policy needs at least one rule');
+  return problems;
 }
 
-function checkRule(rule: RawRule, place: string, report: Report): void {
+function checkRule(rule: RawRule, location: string, report: ReportProblem): void {
   const { level, resources, namespaces, nonResourceURLs: urls } = rule;
   if (!(AUDIT_LEVELS as readonly string[]).includes(level))
     report(
-      `${place}.level`,
+      `${location}.level`,
       level === '' ? 'a rule needs a level' : `must be one of ${AUDIT_LEVELS.join(', ')}`,
     );
   for (const [i, url] of urls.entries()) {
     if (url !== '*' && !url.startsWith('/'))
-      report(`${place}.nonResourceURLs[${i}]`, 'must begin with "/", or be "*"');
+      report(`${location}.nonResourceURLs[${i}]`, 'must begin with "/", or be "*"');
     if (url.slice(0, -1).includes('*'))
-      report(`${place}.nonResourceURLs[${i}]`, '"*" may only be the last character');
+      report(`${location}.nonResourceURLs[${i}]`, '"*" may only be the last character');
   }
-  for (const [i, entry] of resources.entries()) checkResources(entry, `${place}.resources[${i}]`, report);
-  checkStages(rule.omitStages, `${place}.omitStages`, report);
+  for (const [i, entry] of resources.entries()) checkResources(entry, `${location}.resources[${i}]`, report);
+  checkStages(rule.omitStages, `${location}.omitStages`, report);
   if (resources.length + namespaces.length > 0 && urls.length > 0)
-    report(`${place}.nonResourceURLs`, 'a rule cannot apply to both resources and non-resource URLs');
+    report(`${location}.nonResourceURLs`, 'a rule cannot apply to both resources and non-resource URLs');
 }
 
 const SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 const SUBDOMAIN_MAX = 253;
 
-function checkResources(entry: RawRule['resources'][number], place: string, report: Report): void {
+function checkResources(entry: RawRule['resources'][number], location: string, report: ReportProblem): void {
   const { group, resources, resourceNames } = entry;
   const isGroup = group === '' || group === '*' || (group.length <= SUBDOMAIN_MAX && SUBDOMAIN.test(group));
   if (!isGroup)
     report(
-      `${place}.group`,
+      `${location}.group`,
       `${quote(group)} is not an API group: use a lowercase DNS name without a version`,
     );
   if (resourceNames.length > 0 && resources.length === 0)
-    report(`${place}.resourceNames`, 'resource names require at least one resource');
+    report(`${location}.resourceNames`, 'resource names require at least one resource');
 }
 
-function checkStages(stages: readonly string[], place: string, report: Report): void {
+function checkStages(stages: readonly string[], location: string, report: ReportProblem): void {
   for (const [i, stage] of stages.entries())
     if (!(AUDIT_STAGES as readonly string[]).includes(stage))
-      report(`${place}[${i}]`, `must be one of ${AUDIT_STAGES.join(', ')}`);
+      report(`${location}[${i}]`, `must be one of ${AUDIT_STAGES.join(', ')}`);
 }
 
 export type LoadedPolicy = {
@@ -78,13 +78,13 @@ const MAX_BYTES = LIMITS.natsPayloadBytes;
  * @throws ColonnadeError `misconfigured`, with the location of every error
  */
 export function loadPolicy(input: string | Uint8Array, options: { strict: boolean }): LoadedPolicy {
-  const { node, warnings } = read(input);
+  const { node, warnings } = parseInput(input);
   const version = checkKind(node);
   if (version !== VERSION) warnings.push(`apiVersion ${version} is outdated and is read as ${VERSION}`);
-  const { value, faults: suspicious } = decodeAll(policyType, node);
-  warnings.push(...suspicious);
-  const faults = faultsOf(value);
-  if (faults.length > 0) throw refusal(faults);
+  const { value, faults: decodeWarnings } = decodeAll(policyType, node);
+  warnings.push(...decodeWarnings);
+  const problems = findPolicyProblems(value);
+  if (problems.length > 0) throw toPolicyError(problems);
   if (options.strict && warnings.length > 0) {
     throw policyError(`rejected because strict mode treats warnings as errors: ${warnings.join('; ')}`);
   }
@@ -92,7 +92,7 @@ export function loadPolicy(input: string | Uint8Array, options: { strict: boolea
   return { policy: { rules, omitStages, omitManagedFields }, warnings };
 }
 
-function read(input: string | Uint8Array): { node: Node; warnings: string[] } {
+function parseInput(input: string | Uint8Array): { node: Node; warnings: string[] } {
   const bytes = typeof input === 'string' ? Buffer.from(input) : input;
   if (bytes.length > MAX_BYTES) throw policyError(`larger than ${MAX_BYTES} bytes`);
   const text = Buffer.from(bytes).toString('utf8');
@@ -117,8 +117,8 @@ function read(input: string | Uint8Array): { node: Node; warnings: string[] } {
  */
 function checkKind(node: Node): string {
   if (node.kind !== 'map') throw policyError('a policy must be a mapping', 'the policy');
-  const version = fieldOf(node, 'apiVersion') ?? '';
-  const kind = fieldOf(node, 'kind') ?? '';
+  const version = findStringField(node, 'apiVersion') ?? '';
+  const kind = findStringField(node, 'kind') ?? '';
   if (version !== VERSION && version !== OLD_VERSION) {
     throw policyError(version === '' ? `missing: ${VERSION}` : `must be ${VERSION}`, 'apiVersion');
   }
@@ -126,22 +126,25 @@ function checkKind(node: Node): string {
   return version;
 }
 
-function fieldOf(node: Node & { kind: 'map' }, name: string): string | undefined {
-  let found: string | undefined;
+function findStringField(node: Node & { kind: 'map' }, name: string): string | undefined {
+  let fieldValue: string | undefined;
   for (const [key, value] of node.entries) {
-    if (fold(key) !== fold(name)) continue;
-    if (value.kind === 'string') found = value.value;
+    if (foldCase(key) !== foldCase(name)) continue;
+    if (value.kind === 'string') fieldValue = value.value;
     else if (value.kind !== 'null') throw policyError('must be a string', key);
   }
-  return found;
+  return fieldValue;
 }
 
-function fold(name: string): string {
+function foldCase(name: string): string {
   return name.replaceAll('\u017f', 's').toLowerCase();
 }
 
-function refusal(faults: readonly PolicyFault[]): Error {
-  const [first, ...others] = faults.map(({ place, why }) => ({ place, text: `${place}: ${why}` }));
+function toPolicyError(problems: readonly PolicyProblem[]): Error {
+  const [first, ...others] = problems.map(({ place: location, why }) => ({
+    place: location,
+    text: `${location}: ${why}`,
+  }));
   const texts = [first?.text, ...others.map(({ text }) => text)];
   return policyError(texts.join('; ').slice((first?.place.length ?? 0) + 2), first?.place);
 }

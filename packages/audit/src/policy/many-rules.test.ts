@@ -5,7 +5,7 @@ import { loadPolicy } from './load.ts';
 import type { AuditAttributes } from './types.ts';
 
 /** Builds a policy with 99 specific rules of three kinds, and one catch-all rule. */
-function hundredRules(): string {
+function buildHundredRulePolicy(): string {
   const rules = Array.from({ length: 33 }, (_, i) => [
     { level: 'Request', users: [`user-${i}`], verbs: ['get', 'list'] },
     {
@@ -40,7 +40,7 @@ const requests: readonly AuditAttributes[] = [
 ];
 
 test('a policy of 100 rules gives each request the level of the first rule that matches', () => {
-  const { evaluate } = compilePolicy(loadPolicy(hundredRules(), { strict: true }).policy);
+  const { evaluate } = compilePolicy(loadPolicy(buildHundredRulePolicy(), { strict: true }).policy);
   const levels = requests.map((request) => evaluate(request).level);
   assert.deepEqual(levels, ['Metadata', 'Metadata', 'Metadata', 'Request', 'None', 'Metadata']);
 });

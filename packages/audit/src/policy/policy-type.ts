@@ -1,6 +1,6 @@
 import { anything, type Decoder, flag, int64, list, mapOf, optional, struct, text, time } from './decode.ts';
 
-const texts = list(text);
+const stringList = list(text);
 
 /** metav1.ObjectMeta. It is never used, but invalid metadata is rejected, as in Kubernetes. */
 const objectMeta = struct({
@@ -16,7 +16,7 @@ const objectMeta = struct({
   deletionGracePeriodSeconds: int64,
   labels: mapOf(text),
   annotations: mapOf(text),
-  finalizers: texts,
+  finalizers: stringList,
   ownerReferences: list(
     struct({
       apiVersion: text,
@@ -48,17 +48,17 @@ export const policyType = struct({
   rules: list(
     struct({
       level: text,
-      users: texts,
-      userGroups: texts,
-      verbs: texts,
-      resources: list(struct({ group: text, resources: texts, resourceNames: texts })),
-      namespaces: texts,
-      nonResourceURLs: texts,
-      omitStages: texts,
+      users: stringList,
+      userGroups: stringList,
+      verbs: stringList,
+      resources: list(struct({ group: text, resources: stringList, resourceNames: stringList })),
+      namespaces: stringList,
+      nonResourceURLs: stringList,
+      omitStages: stringList,
       omitManagedFields: optional(flag),
     }),
   ),
-  omitStages: texts,
+  omitStages: stringList,
   omitManagedFields: flag,
 });
 

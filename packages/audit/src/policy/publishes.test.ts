@@ -4,7 +4,7 @@ import { createAuditor } from '../event/auditor.ts';
 import { compilePolicy } from './evaluate.ts';
 import type { PolicyRule } from './types.ts';
 
-function ruleOf(level: PolicyRule['level'], resource: string, namespaces: string[] = []): PolicyRule {
+function buildRule(level: PolicyRule['level'], resource: string, namespaces: string[] = []): PolicyRule {
   const resources = [{ group: 'colonnade', resources: [resource], resourceNames: [] }];
   return {
     level,
@@ -19,7 +19,7 @@ function ruleOf(level: PolicyRule['level'], resource: string, namespaces: string
   };
 }
 
-function drops(...rules: PolicyRule[]): boolean {
+function dropsPublish(...rules: PolicyRule[]): boolean {
   const policy = compilePolicy({ rules, omitStages: [], omitManagedFields: false });
   return createAuditor({
     bus: { publishDurable: () => assert.fail() },
@@ -34,13 +34,13 @@ function drops(...rules: PolicyRule[]): boolean {
 }
 
 test('only a rule that names publishes drops them', () => {
-  assert.ok(drops(ruleOf('None', 'events/publish')));
+  assert.ok(dropsPublish(buildRule('None', 'events/publish')));
   for (const resource of ['events', 'events/*', '*', '*/publish', 'pillars'])
-    assert.ok(!drops(ruleOf('None', resource)), resource);
-  assert.ok(!drops(ruleOf('None', 'events/publish', ['mill'])));
+    assert.ok(!dropsPublish(buildRule('None', resource)), resource);
+  assert.ok(!dropsPublish(buildRule('None', 'events/publish', ['mill'])));
 });
 
 test('an earlier rule for events wins', () => {
-  assert.ok(!drops(ruleOf('Request', 'events', ['shop']), ruleOf('None', 'events/publish')));
-  assert.ok(drops(ruleOf('None', 'events/publish'), ruleOf('Request', 'events')));
+  assert.ok(!dropsPublish(buildRule('Request', 'events', ['shop']), buildRule('None', 'events/publish')));
+  assert.ok(dropsPublish(buildRule('None', 'events/publish'), buildRule('Request', 'events')));
 });

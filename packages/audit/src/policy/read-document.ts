@@ -31,11 +31,11 @@ const MAX_DEPTH = 500;
 
 /**
  * Builds the error for an invalid policy.
- * @param place a path such as `rules[0].level`, or a line and column
+ * @param location a path such as `rules[0].level`, or a line and column
  */
-export function policyError(why: string, place?: string, cause?: unknown): ColonnadeError {
-  return new ColonnadeError('misconfigured', place === undefined ? why : `${place}: ${why}`, {
-    ...(place === undefined ? {} : { field: place }),
+export function policyError(reason: string, location?: string, cause?: unknown): ColonnadeError {
+  return new ColonnadeError('misconfigured', location === undefined ? reason : `${location}: ${reason}`, {
+    ...(location === undefined ? {} : { field: location }),
     ...(cause === undefined ? {} : { cause }),
   });
 }
@@ -44,11 +44,11 @@ export function policyError(why: string, place?: string, cause?: unknown): Colon
 export function quote(text: string): string {
   return JSON.stringify(text.toWellFormed()).replace(
     /[\u007f-\u00a0\u00ad\u2028\u2029\ufeff]/gu,
-    (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
 
-type YamlReading = {
+type ParsedYaml = {
   node: Node;
   /** Duplicate keys, in go-yaml's wording: `line 7: key "level" already set in map`. */
   duplicates: readonly string[];
@@ -56,7 +56,7 @@ type YamlReading = {
   ignoredDocuments: number;
 };
 
-type Reading = {
+type ParseState = {
   document: YamlDocument;
   lines: LineCounter;
   duplicates: string[];
@@ -71,7 +71,7 @@ type Reading = {
  * keeps its last value, keys are sorted, `yes` is true, and merge keys apply where they appear.
  * @throws ColonnadeError `misconfigured`, with the line and column
  */
-export function readYaml(text: string): YamlReading {
+export function readYaml(text: string): ParsedYaml {
   const lines = new LineCounter();
   const documents = parseAllDocuments(text, {
     version: '1.1',
@@ -85,21 +85,21 @@ export function readYaml(text: string): YamlReading {
   const [document, ...others] = 'empty' in documents ? [] : documents;
   if (document === undefined) return { node: { kind: 'null' }, duplicates: [], ignoredDocuments: 0 };
   const directives = document.warnings.filter(({ code }) => code === 'BAD_DIRECTIVE');
-  const [fault] = [...document.errors, ...directives];
-  if (fault !== undefined) {
-    const slip = findYamlSlip(text, fault.pos[0]);
-    const { line, col } = lines.linePos(slip?.offset ?? fault.pos[0]);
+  const [error] = [...document.errors, ...directives];
+  if (error !== undefined) {
+    const mistake = findYamlSlip(text, error.pos[0]);
+    const { line, col } = lines.linePos(mistake?.offset ?? error.pos[0]);
     throw policyError(
-      `not valid YAML: ${slip?.what ?? fault.code.toLowerCase().replaceAll('_', ' ')}`,
+      `not valid YAML: ${mistake?.what ?? error.code.toLowerCase().replaceAll('_', ' ')}`,
       `line ${line} column ${col}`,
-      fault,
+      error,
     );
   }
   const counts = { nodes: 0, aliased: 0, aliasDepth: 0 };
-  const reading = { document: document as YamlDocument, lines, duplicates: [], open: new Set(), ...counts };
-  const node = readNode(reading, document.contents, 0);
+  const state = { document: document as YamlDocument, lines, duplicates: [], open: new Set(), ...counts };
+  const node = readNode(state, document.contents, 0);
   checkFinite(node);
-  return { node, duplicates: reading.duplicates, ignoredDocuments: others.length };
+  return { node, duplicates: state.duplicates, ignoredDocuments: others.length };
 }
 
 /**
@@ -111,23 +111,25 @@ export function readJson(text: string): Node {
   try {
     JSON.parse(text);
   } catch (cause) {
-    throw policyError('not valid JSON', placeOfFault(text), cause);
+    throw policyError('not valid JSON', locateSyntaxError(text), cause);
   }
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, logLevel: 'silent' } as const;
   const { contents, errors } = parseDocument(text, options);
   if (errors.some(({ code }) => code === 'RESOURCE_EXHAUSTION'))
     throw policyError(`nested more than ${MAX_DEPTH} levels deep`);
-  return jsonNode(contents, 0);
+  return toJsonNode(contents, 0);
 }
 
-function jsonNode(node: unknown, depth: number): Node {
+function toJsonNode(node: unknown, depth: number): Node {
   if (depth > MAX_DEPTH) throw policyError(`nested more than ${MAX_DEPTH} levels deep`);
-  if (isSeq(node)) return { kind: 'list', items: node.items.map((item) => jsonNode(item, depth + 1)) };
+  if (isSeq(node)) return { kind: 'list', items: node.items.map((item) => toJsonNode(item, depth + 1)) };
   if (isMap(node)) {
-    const entries = node.items.map(({ key, value }) => [textOf(key), jsonNode(value, depth + 1)] as const);
+    const entries = node.items.map(
+      ({ key, value }) => [getScalarText(key), toJsonNode(value, depth + 1)] as const,
+    );
     return { kind: 'map', entries };
   }
-  const text = textOf(node);
+  const text = getScalarText(node);
   if ((node as Scalar).type !== 'PLAIN') return { kind: 'string', value: text };
   if (text === 'null') return { kind: 'null' };
   return text === 'true' || text === 'false'
@@ -135,7 +137,7 @@ function jsonNode(node: unknown, depth: number): Node {
     : { kind: 'number', text };
 }
 
-function textOf(scalar: unknown): string {
+function getScalarText(scalar: unknown): string {
   return String((scalar as Scalar).value).toWellFormed();
 }
 
@@ -143,12 +145,12 @@ function textOf(scalar: unknown): string {
  * Locates a syntax error with our own parser, because JSON.parse does not always report a location. Returns undefined
  * if the parser stops earlier at a duplicate key.
  */
-function placeOfFault(text: string): string | undefined {
+function locateSyntaxError(text: string): string | undefined {
   try {
     parseValue(text, { maxDepth: MAX_DEPTH });
-  } catch (thrown) {
-    if (thrown instanceof ValueError && thrown.code === 'syntax')
-      return `line ${thrown.line} column ${thrown.column}`;
+  } catch (error) {
+    if (error instanceof ValueError && error.code === 'syntax')
+      return `line ${error.line} column ${error.column}`;
   }
   return undefined;
 }
@@ -163,70 +165,73 @@ function checkFinite(node: Node): void {
   if (node.kind === 'map') for (const [, value] of node.entries) checkFinite(value);
 }
 
-function readNode(reading: Reading, node: unknown, depth: number): Node {
-  countNode(reading);
+function readNode(state: ParseState, node: unknown, depth: number): Node {
+  countNode(state);
   const { anchor = 'a' } = (node ?? {}) as { anchor?: string };
   if (!/^[\w-]+$/u.test(anchor))
-    throw policyError('an anchor name has characters other than letters and digits', placeOf(reading, node));
+    throw policyError(
+      'an anchor name has characters other than letters and digits',
+      formatLocation(state, node),
+    );
   if (depth > MAX_DEPTH)
-    throw policyError(`nested more than ${MAX_DEPTH} levels deep`, placeOf(reading, node));
-  if (isAlias(node)) return readAlias(reading, node, depth);
+    throw policyError(`nested more than ${MAX_DEPTH} levels deep`, formatLocation(state, node));
+  if (isAlias(node)) return readAlias(state, node, depth);
   if (isSeq(node)) {
-    return within(reading, node, () => ({
+    return withCycleGuard(state, node, () => ({
       kind: 'list',
-      items: node.items.map((item) => readNode(reading, item, depth + 1)),
+      items: node.items.map((item) => readNode(state, item, depth + 1)),
     }));
   }
-  if (isMap(node)) return within(reading, node, () => readMap(reading, node, depth));
-  return isScalar(node) ? readScalar(reading, node) : { kind: 'null' };
+  if (isMap(node)) return withCycleGuard(state, node, () => readMap(state, node, depth));
+  return isScalar(node) ? readScalar(state, node) : { kind: 'null' };
 }
 
 /** Enforces go-yaml's alias limit: in a document with more than 1,000 nodes, at most 99% may come from aliases. */
-function countNode(reading: Reading): void {
-  reading.nodes += 1;
-  if (reading.aliasDepth > 0) reading.aliased += 1;
-  if (reading.aliased > 100 && reading.nodes > 1000 && reading.aliased / reading.nodes > 0.99) {
+function countNode(state: ParseState): void {
+  state.nodes += 1;
+  if (state.aliasDepth > 0) state.aliased += 1;
+  if (state.aliased > 100 && state.nodes > 1000 && state.aliased / state.nodes > 0.99) {
     throw policyError('aliases expand the document too much');
   }
-  if (reading.nodes > 400_000) throw policyError('the document has more than 400,000 nodes');
+  if (state.nodes > 400_000) throw policyError('the document has more than 400,000 nodes');
 }
 
-function within(reading: Reading, node: object, read: () => Node): Node {
-  if (reading.open.has(node)) throw policyError('an anchor contains itself', placeOf(reading, node));
-  reading.open.add(node);
+function withCycleGuard(state: ParseState, node: object, read: () => Node): Node {
+  if (state.open.has(node)) throw policyError('an anchor contains itself', formatLocation(state, node));
+  state.open.add(node);
   const result = read();
-  reading.open.delete(node);
+  state.open.delete(node);
   return result;
 }
 
-function readAlias(reading: Reading, alias: Alias, depth: number): Node {
-  const target = alias.resolve(reading.document);
+function readAlias(state: ParseState, alias: Alias, depth: number): Node {
+  const target = alias.resolve(state.document);
   if (target === undefined)
-    throw policyError('an alias refers to an unknown anchor', placeOf(reading, alias));
-  reading.aliasDepth += 1;
-  const node = readNode(reading, target, depth + 1);
-  reading.aliasDepth -= 1;
+    throw policyError('an alias refers to an unknown anchor', formatLocation(state, alias));
+  state.aliasDepth += 1;
+  const node = readNode(state, target, depth + 1);
+  state.aliasDepth -= 1;
   return node;
 }
 
-function readMap(reading: Reading, map: YAMLMap, depth: number): Node {
+function readMap(state: ParseState, map: YAMLMap, depth: number): Node {
   const values = new Map<string, Node>();
-  fillMap(reading, map, values, depth);
+  fillMap(state, map, values, depth);
   const entries = [...values].map(([key, value]) => [key.slice(key.indexOf(':') + 1), value] as const);
   entries.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   return { kind: 'map', entries };
 }
 
-function fillMap(reading: Reading, map: YAMLMap, values: Map<string, Node>, depth: number): void {
+function fillMap(state: ParseState, map: YAMLMap, values: Map<string, Node>, depth: number): void {
   for (const pair of map.items) {
     if (isMergeKey(pair.key)) {
-      mergeInto(reading, pair.value, values, depth);
+      mergeInto(state, pair.value, values, depth);
       continue;
     }
-    const key = readKey(reading, pair.key, depth);
-    const value = readNode(reading, pair.value, depth + 1);
+    const key = readKey(state, pair.key, depth);
+    const value = readNode(state, pair.value, depth + 1);
     if (values.has(key.id)) {
-      reading.duplicates.push(`line ${lineOf(reading, pair)}: key ${key.shown} already set in map`);
+      state.duplicates.push(`line ${getLineNumber(state, pair)}: key ${key.shown} already set in map`);
     }
     values.set(key.id, value);
   }
@@ -238,43 +243,44 @@ function isMergeKey(key: unknown): boolean {
   );
 }
 
-function mergeInto(reading: Reading, value: unknown, values: Map<string, Node>, depth: number): void {
+function mergeInto(state: ParseState, value: unknown, values: Map<string, Node>, depth: number): void {
   if (isSeq(value)) {
     // Merge in reverse, so that earlier items in the list win.
-    for (const item of value.items.toReversed())
-      mergeInto(reading, mapOnly(reading, item), values, depth + 1);
+    for (const item of value.items.toReversed()) mergeInto(state, requireMap(state, item), values, depth + 1);
     return;
   }
-  const target = isAlias(value) ? value.resolve(reading.document) : value;
-  countNode(reading);
-  if (!isMap(target)) throw policyError('<< needs a map or a list of maps', placeOf(reading, value));
-  within(reading, target, () => {
-    fillMap(reading, target, values, depth + 1);
+  const target = isAlias(value) ? value.resolve(state.document) : value;
+  countNode(state);
+  if (!isMap(target)) throw policyError('<< needs a map or a list of maps', formatLocation(state, value));
+  withCycleGuard(state, target, () => {
+    fillMap(state, target, values, depth + 1);
     return { kind: 'null' };
   });
 }
 
-function mapOnly(reading: Reading, item: unknown): unknown {
-  const target = isAlias(item) ? item.resolve(reading.document) : item;
+function requireMap(state: ParseState, item: unknown): unknown {
+  const target = isAlias(item) ? item.resolve(state.document) : item;
   if (isMap(target)) return item;
-  throw policyError('<< needs a map or a list of maps', placeOf(reading, item));
+  throw policyError('<< needs a map or a list of maps', formatLocation(state, item));
 }
 
 /**
  * Converts a key to a string, as it would be written in JSON. The ID keeps 1 and "1" apart, because go-yaml treats them
  * as different keys.
  */
-function readKey(reading: Reading, key: unknown, depth: number): { id: string; shown: string } {
-  const node = readNode(reading, key, depth + 1);
+function readKey(state: ParseState, key: unknown, depth: number): { id: string; shown: string } {
+  const node = readNode(state, key, depth + 1);
   if (node.kind === 'string') return { id: `string:${node.value}`, shown: quote(node.value) };
   if (node.kind === 'number') return { id: `number:${node.text}`, shown: node.text };
   if (node.kind === 'bool') return { id: `bool:${node.value}`, shown: String(node.value) };
-  throw policyError('a key is not a string', placeOf(reading, key));
+  throw policyError('a key is not a string', formatLocation(state, key));
 }
 
-const CORE_TAGS = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map((t) => `tag:yaml.org,2002:${t}`);
+const CORE_TAGS = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(
+  (name) => `tag:yaml.org,2002:${name}`,
+);
 
-function readScalar(reading: Reading, node: { value: unknown; type?: unknown; tag?: string }): Node {
+function readScalar(state: ParseState, node: { value: unknown; type?: unknown; tag?: string }): Node {
   const text = String(node.value ?? '');
   const { tag } = node;
   if (tag === 'tag:yaml.org,2002:binary') {
@@ -285,30 +291,33 @@ function readScalar(reading: Reading, node: { value: unknown; type?: unknown; ta
     return { kind: 'string', value: text };
   }
   const scalar = resolveScalar(text);
-  if (tag !== undefined) checkTag(reading, node, tag, scalar.kind);
+  if (tag !== undefined) checkTag(state, node, tag, scalar.kind);
   if (scalar.kind === 'string') return { kind: 'string', value: text };
   if (scalar.kind === 'int') return { kind: 'number', text: scalar.value.toString() };
   if (scalar.kind !== 'float') return scalar;
   return { kind: 'number', text: String(scalar.value) };
 }
 
-function checkTag(reading: Reading, node: unknown, tag: string, kind: string): void {
-  const wanted = tag.slice(tag.lastIndexOf(':') + 1);
-  if (wanted === kind || (wanted === 'float' && kind === 'int')) return;
-  if (wanted === 'timestamp' && kind === 'string') return;
-  throw policyError(`a value of type ${kind} cannot be tagged !!${wanted}`, placeOf(reading, node));
+function checkTag(state: ParseState, node: unknown, tag: string, kind: string): void {
+  const expectedKind = tag.slice(tag.lastIndexOf(':') + 1);
+  if (expectedKind === kind || (expectedKind === 'float' && kind === 'int')) return;
+  if (expectedKind === 'timestamp' && kind === 'string') return;
+  throw policyError(
+    `a value of type ${kind} cannot be tagged !!${expectedKind}`,
+    formatLocation(state, node),
+  );
 }
 
-function lineOf(reading: Reading, pair: Pair): number {
-  const at = offsetOf(pair.value) ?? offsetOf(pair.key) ?? 0;
-  return reading.lines.linePos(at).line;
+function getLineNumber(state: ParseState, pair: Pair): number {
+  const offset = getOffset(pair.value) ?? getOffset(pair.key) ?? 0;
+  return state.lines.linePos(offset).line;
 }
 
-function offsetOf(node: unknown): number | undefined {
+function getOffset(node: unknown): number | undefined {
   return (node as { range?: [number, number, number] } | null)?.range?.[0];
 }
 
-function placeOf(reading: Reading, node: unknown): string {
-  const { line, col } = reading.lines.linePos(offsetOf(node) ?? 0);
+function formatLocation(state: ParseState, node: unknown): string {
+  const { line, col } = state.lines.linePos(getOffset(node) ?? 0);
   return `line ${line} column ${col}`;
 }

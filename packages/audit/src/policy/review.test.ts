@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { loadPolicy } from './load.ts';
 import { reviewPolicy } from './review.ts';
 
-const review = (...rules: object[]) =>
+const lint = (...rules: object[]) =>
   reviewPolicy(
     loadPolicy(JSON.stringify({ apiVersion: 'audit.k8s.io/v1', rules }), { strict: true }).policy,
   ).join('\n');
@@ -11,15 +11,15 @@ const review = (...rules: object[]) =>
 test('warns about a rule that is shadowed by a broader one', () => {
   const wide = { level: 'None', verbs: ['get', 'list'] };
   const narrow = { level: 'Metadata', verbs: ['get'], namespaces: ['shop'] };
-  assert.match(review(wide, narrow), /^rules\[1\] never applies: rules\[0\]/u);
-  assert.equal(review(narrow, wide, { level: 'Metadata' }), '');
+  assert.match(lint(wide, narrow), /^rules\[1\] never applies: rules\[0\]/u);
+  assert.equal(lint(narrow, wide, { level: 'Metadata' }), '');
 });
 
 test('warns about a rule that records the bodies of Secrets', () => {
-  assert.match(review({ level: 'Request', namespaces: ['shop'] }), /^rules\[0\] .* contents of Secrets/u);
-  assert.equal(review({ level: 'Request', verbs: ['get'] }), '');
+  assert.match(lint({ level: 'Request', namespaces: ['shop'] }), /^rules\[0\] .* contents of Secrets/u);
+  assert.equal(lint({ level: 'Request', verbs: ['get'] }), '');
   assert.equal(
-    review({ level: 'Metadata', resources: [{ resources: ['secrets'] }] }, { level: 'RequestResponse' }),
+    lint({ level: 'Metadata', resources: [{ resources: ['secrets'] }] }, { level: 'RequestResponse' }),
     '',
   );
 });

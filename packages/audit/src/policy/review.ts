@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { compileRuleFinder } from './evaluate.ts';
 import { type AuditPolicy, isAtLeast, type PolicyRule } from './types.ts';
 
-const LISTS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 'nonResourceURLs'] as const;
+const LIST_FIELDS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 'nonResourceURLs'] as const;
 
 /**
  * Returns warnings about a valid policy: rules that a single earlier rule shadows, and rules that record Kubernetes
@@ -10,10 +10,11 @@ const LISTS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 'nonRe
  */
 export function reviewPolicy({ rules }: AuditPolicy): string[] {
   const findRule = compileRuleFinder(rules);
-  return rules.flatMap((rule, at) => {
-    const earlier = rules.slice(0, at).findIndex((other) => covers(other, rule));
-    if (earlier >= 0) return `rules[${at}] never applies: rules[${earlier}] matches all its requests first`;
-    const decidesSecret = (verb: string) =>
+  return rules.flatMap((rule, index) => {
+    const shadowingIndex = rules.slice(0, index).findIndex((other) => covers(other, rule));
+    if (shadowingIndex >= 0)
+      return `rules[${index}] never applies: rules[${shadowingIndex}] matches all its requests first`;
+    const appliesToSecrets = (verb: string) =>
       findRule({
         user: { name: rule.users[0] ?? '', groups: ['system:authenticated', ...rule.userGroups] },
         verb,
@@ -24,16 +25,16 @@ export function reviewPolicy({ rules }: AuditPolicy): string[] {
         namespace: rule.namespaces[0] ?? 'default',
         name: '',
         path: '',
-      }) === at;
+      }) === index;
     const verbs = ['create', 'update', 'patch', ...(rule.level === 'RequestResponse' ? ['get', 'list'] : [])];
-    if (!isAtLeast(rule.level, 'Request') || !verbs.some(decidesSecret)) return [];
-    return `rules[${at}] makes a kube-apiserver record the contents of Secrets: put a Metadata rule for secrets before it`;
+    if (!isAtLeast(rule.level, 'Request') || !verbs.some(appliesToSecrets)) return [];
+    return `rules[${index}] makes a kube-apiserver record the contents of Secrets: put a Metadata rule for secrets before it`;
   });
 }
 
 /** Whether `wide` matches every request that `narrow` matches. Patterns are compared literally. */
 function covers(wide: PolicyRule, narrow: PolicyRule): boolean {
-  return LISTS.every((name) => {
+  return LIST_FIELDS.every((name) => {
     const isInWide = (entry: unknown) => wide[name].some((other) => isDeepStrictEqual(other, entry));
     return wide[name].length === 0 || (narrow[name].length > 0 && narrow[name].every(isInWide));
   });

@@ -55,9 +55,13 @@ rules:
 
 type SampleRequest = Partial<Omit<AuditAttributes, 'user'>> & { user?: string; groups?: string[] };
 
-function ask({ user = 'alice', groups = ['system:authenticated'], ...rest }: SampleRequest): AuditAttributes {
+function buildAttributes({
+  user = 'alice',
+  groups = ['system:authenticated'],
+  ...rest
+}: SampleRequest): AuditAttributes {
   const isResource = rest.resource !== undefined;
-  const nothing = {
+  const defaults = {
     verb: 'get',
     apiGroup: '',
     resource: '',
@@ -66,10 +70,10 @@ function ask({ user = 'alice', groups = ['system:authenticated'], ...rest }: Sam
     name: '',
     path: '',
   };
-  return { ...nothing, isResource, ...rest, user: { name: user, groups } };
+  return { ...defaults, isResource, ...rest, user: { name: user, groups } };
 }
 
-const TABLE: readonly (readonly [what: string, asked: SampleRequest, level: string])[] = [
+const CASES: readonly (readonly [what: string, asked: SampleRequest, level: string])[] = [
   ['a pod', { resource: 'pods', namespace: 'x' }, 'RequestResponse'],
   ['the log of a pod', { resource: 'pods', subresource: 'log' }, 'Metadata'],
   ['the status of a pod', { resource: 'pods', subresource: 'status' }, 'Metadata'],
@@ -100,14 +104,16 @@ describe('a sample policy', () => {
   const { policy, warnings } = loadPolicy(POLICY, { strict: true });
   const evaluator = compilePolicy(policy);
 
-  for (const [what, asked, level] of TABLE) {
-    test(`${what}: ${level}`, () => assert.equal(evaluator.evaluate(ask(asked)).level, level));
+  for (const [title, request, level] of CASES) {
+    test(`${title}: ${level}`, () => assert.equal(evaluator.evaluate(buildAttributes(request)).level, level));
   }
 
   test('combines the omitStages of the policy and the rule', () => {
     assert.deepEqual(warnings, []);
-    assert.deepEqual(evaluator.evaluate(ask({ resource: 'pods' })).omitStages, ['RequestReceived']);
-    const last = evaluator.evaluate(ask({ path: '/metrics' }));
+    assert.deepEqual(evaluator.evaluate(buildAttributes({ resource: 'pods' })).omitStages, [
+      'RequestReceived',
+    ]);
+    const last = evaluator.evaluate(buildAttributes({ path: '/metrics' }));
     assert.deepEqual(last.omitStages, ['RequestReceived', 'ResponseStarted']);
   });
 });
@@ -116,12 +122,12 @@ test('records nothing if no rule matches, but keeps the policy-wide options', ()
   const text =
     'apiVersion: audit.k8s.io/v1\nomitManagedFields: true\nrules: [{level: Metadata, users: [bob]}]';
   const evaluator = compilePolicy(loadPolicy(text, { strict: true }).policy);
-  assert.deepEqual(evaluator.evaluate(ask({ path: '/' })), {
+  assert.deepEqual(evaluator.evaluate(buildAttributes({ path: '/' })), {
     level: 'None',
     omitStages: [],
     omitManagedFields: true,
   });
-  const unknown = { ...ask({ path: '/' }), user: undefined };
+  const unknown = { ...buildAttributes({ path: '/' }), user: undefined };
   assert.equal(evaluator.evaluate(unknown).level, 'None');
-  assert.equal(evaluator.evaluate(ask({ user: 'bob' })).level, 'Metadata');
+  assert.equal(evaluator.evaluate(buildAttributes({ user: 'bob' })).level, 'Metadata');
 });

@@ -25,24 +25,24 @@ export function resolveScalar(text: string): Scalar {
   if (FALSE.test(text)) return { kind: 'bool', value: false };
   if (NOT_FINITE.test(text)) return { kind: 'float', value: Number.NaN };
   if (!/^[-+.0-9]/u.test(text) || DATE.test(text)) return TEXT;
-  if (text.startsWith('.')) return FLOAT.test(text) ? floatOf(text) : TEXT;
+  if (text.startsWith('.')) return FLOAT.test(text) ? parseFloatScalar(text) : TEXT;
   const plain = text.replaceAll('_', '');
   const match = INTEGER.exec(plain);
   if (match !== null) {
-    const value = integerOf(match[1] ?? '', match[2] ?? '');
+    const value = parseInteger(match[1] ?? '', match[2] ?? '');
     if (value >= INT64_MIN && value <= UINT64_MAX) return { kind: 'int', value };
   }
-  return FLOAT.test(plain) ? floatOf(plain) : TEXT;
+  return FLOAT.test(plain) ? parseFloatScalar(plain) : TEXT;
 }
 
-function integerOf(sign: string, digits: string): bigint {
+function parseInteger(sign: string, digits: string): bigint {
   const octal = /^0[0-7]+$/u.test(digits) ? `0o${digits.slice(1)}` : digits;
   const value = BigInt(octal);
   return sign === '-' ? -value : value;
 }
 
 /** Go's ParseFloat fails on an out-of-range number, which then remains a string. */
-function floatOf(text: string): Scalar {
+function parseFloatScalar(text: string): Scalar {
   const value = Number(text);
   return Number.isFinite(value) ? { kind: 'float', value } : TEXT;
 }

@@ -55,40 +55,40 @@ export const DEFAULT_POLICY: AuditPolicy = {
  */
 export function openPolicySource(options: PolicySourceOptions): PolicySource {
   const { file, strict, watch, flows, pollMs = 1000 } = options;
-  if (file === undefined) return fixedSource();
-  let state = fingerprintOf(file);
+  if (file === undefined) return openDefaultSource();
+  let loadedFingerprint = readFingerprint(file);
   let text = read(file);
   let evaluator = load(text, strict, watch, file);
 
   const reload = (): boolean => {
     try {
-      state = fingerprintOf(file);
-      const now = read(file);
-      if (now.equals(text)) return false;
-      text = now;
-      evaluator = load(now, strict, watch, file);
+      loadedFingerprint = readFingerprint(file);
+      const currentText = read(file);
+      if (currentText.equals(text)) return false;
+      text = currentText;
+      evaluator = load(currentText, strict, watch, file);
       return true;
     } catch (error) {
       watch.policyRefused({ error });
       return false;
     }
   };
-  let seen = state;
-  const look = () => {
-    const now = fingerprintOf(file);
+  let previousFingerprint = loadedFingerprint;
+  const poll = () => {
+    const fingerprint = readFingerprint(file);
     // A half-written file can be a valid policy, so wait until the file has been unchanged for one polling interval.
-    if (now !== state && now === seen) reload();
-    seen = now;
+    if (fingerprint !== loadedFingerprint && fingerprint === previousFingerprint) reload();
+    previousFingerprint = fingerprint;
     // Unlike `everyMs`, this pause is never shortened.
     return { pauseMs: pollMs };
   };
-  const watching = startJob({
+  const pollJob = startJob({
     everyMs: pollMs,
     waitsFirst: true,
-    run: look,
+    run: poll,
     logFailure: (error) => watch.policyRefused({ error }),
   });
-  const checking = watchFiles(flows, [[file, () => load(read(file), strict, silentWatch, file)]]);
+  const fileWatcher = watchFiles(flows, [[file, () => load(read(file), strict, silentWatch, file)]]);
   const onSignal = () => void reload();
   process.on('SIGHUP', onSignal);
   return {
@@ -96,13 +96,13 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     reload,
     async [Symbol.asyncDispose]() {
       process.off('SIGHUP', onSignal);
-      await watching.stop();
-      await checking[Symbol.asyncDispose]();
+      await pollJob.stop();
+      await fileWatcher[Symbol.asyncDispose]();
     },
   };
 }
 
-function fixedSource(): PolicySource {
+function openDefaultSource(): PolicySource {
   const evaluator = compilePolicy(DEFAULT_POLICY);
   // SIGHUP means "reload", so it must not terminate a service that has no policy file.
   const onSignal = () => {};
@@ -116,10 +116,10 @@ function fixedSource(): PolicySource {
   };
 }
 
-function load(text: Buffer, strict: boolean, watch: PolicySourceOptions['watch'], file: string) {
+function load(text: Buffer, strict: boolean, telemetry: PolicySourceOptions['watch'], file: string) {
   try {
     const { policy, warnings } = loadPolicy(text, { strict });
-    watch.policyLoaded({ rules: policy.rules.length, warnings });
+    telemetry.policyLoaded({ rules: policy.rules.length, warnings });
     return compilePolicy(policy);
   } catch (cause) {
     throw policyError(`audit policy ${file}: ${(cause as Error).message}`, undefined, cause);
@@ -135,11 +135,11 @@ function read(file: string): Buffer {
 }
 
 /** Returns a string that changes when the file is written, replaced, removed or relinked, or becomes inaccessible. */
-function fingerprintOf(file: string): string {
+function readFingerprint(file: string): string {
   try {
     const { dev, ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });
     return `${dev}:${ino}:${size}:${mtimeNs}:${ctimeNs}`;
-  } catch (thrown) {
-    return String((thrown as NodeJS.ErrnoException).code);
+  } catch (error) {
+    return String((error as NodeJS.ErrnoException).code);
   }
 }

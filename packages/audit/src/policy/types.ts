@@ -52,7 +52,7 @@ export type AuditDecision = {
   dropsPublishes?: true;
 };
 
-/** Whether `level` records at least as much as `least`. */
-export function isAtLeast(level: AuditLevel, least: AuditLevel): boolean {
-  return AUDIT_LEVELS.indexOf(level) >= AUDIT_LEVELS.indexOf(least);
+/** Whether `level` records at least as much as `minimum`. */
+export function isAtLeast(level: AuditLevel, minimum: AuditLevel): boolean {
+  return AUDIT_LEVELS.indexOf(level) >= AUDIT_LEVELS.indexOf(minimum);
 }

@@ -16,7 +16,7 @@ export type Publication = {
   isPlain: boolean;
   accept(stored: { seq: number; duplicate: boolean; warnings?: string[] }): void;
   /** @param status an HTTP status code */
-  refuse(status: number, why: string): void;
+  refuse(status: number, reason: string): void;
 };
 
 /** Identifies a client by user name and password, or returns undefined to reject the login. Must not throw. */
@@ -39,19 +39,21 @@ const LOGIN_LIFETIME_S = 3600;
 const SUBSCRIPTIONS_PER_CLIENT = 64;
 
 /** Answers the server's auth callout for each login. */
-export function serveLogins(auth: NatsConnection, key: string, admit: Admit): Subscription {
+export function serveLogins(auth: NatsConnection, key: string, authenticate: Admit): Subscription {
   const { signJwt } = issuerOf(key);
-  const answer = async (message: Msg) => {
+  const handleLogin = async (message: Msg) => {
     const claims = Buffer.from(message.string().split('.')[1] ?? '', 'base64url').toString();
     const {
       user_nkey: sub,
       server_id: server,
-      client_info: from,
-      connect_opts: given,
+      client_info: clientInfo,
+      connect_opts: credentials,
     } = JSON.parse(claims).nats as Login;
-    const client = await admit(given.user ?? '', given.pass ?? '', from.host);
+    const client = await authenticate(credentials.user ?? '', credentials.pass ?? '', clientInfo.host);
     const verdict =
-      client === undefined ? { error: 'the key is refused' } : { jwt: signJwt({ sub, ...claimsOf(client) }) };
+      client === undefined
+        ? { error: 'the key is refused' }
+        : { jwt: signJwt({ sub, ...buildClaims(client) }) };
     if (auth.isClosed()) return;
     message.respond(
       signJwt({ sub, aud: server.id, nats: { type: 'authorization_response', version: 2, ...verdict } }),
@@ -59,11 +61,11 @@ export function serveLogins(auth: NatsConnection, key: string, admit: Admit): Su
   };
   return auth.subscribe(LOGIN_SUBJECT, {
     queue: QUEUE,
-    callback: (error, message) => void (error ?? answer(message)),
+    callback: (error, message) => void (error ?? handleLogin(message)),
   });
 }
 
-function claimsOf({ service, enrolment }: ExchangeClient) {
+function buildClaims({ service, enrolment }: ExchangeClient) {
   return {
     aud: OUTSIDE,
     name: `${service}/${enrolment}`,
@@ -80,29 +82,29 @@ function claimsOf({ service, enrolment }: ExchangeClient) {
   };
 }
 
-function clientNamed(name: string): ExchangeClient {
+function parseClientName(name: string): ExchangeClient {
   const [service = '', enrolment = ''] = name.split('/');
   return { service, enrolment };
 }
 
 /**
- * Passes each published event to `take`. Replies use JetStream's format, so any client library's `publish` understands
+ * Passes each published event to `onPublication`. Replies use JetStream's format, so any client library's `publish` understands
  * them.
  */
 export function servePublications(
   connection: NatsConnection,
-  take: (publication: Publication) => void,
+  onPublication: (publication: Publication) => void,
 ): Subscription {
-  const answerer = (reply: string | undefined) => (body: object) => {
+  const createResponder = (reply: string | undefined) => (body: object) => {
     if (reply && !connection.isClosed()) connection.publish(reply, JSON.stringify(body));
   };
   return connection.subscribe(subjectsOfService('*').publish, {
     queue: QUEUE,
     callback(error, message) {
-      const from = error === null ? senderOf(message) : undefined;
+      const from = error === null ? findSender(message) : undefined;
       if (from === undefined) return;
-      const answer = answerer(message.reply);
-      take({
+      const respond = createResponder(message.reply);
+      onPublication({
         from,
         headers: Object.fromEntries(
           Array.from(message.headers ?? [], ([name, values]) => [name.toLowerCase(), values.at(-1) ?? '']),
@@ -110,8 +112,8 @@ export function servePublications(
         // Copy the bytes, or a small event that waits would keep a whole network buffer in memory.
         payload: new Uint8Array(message.data),
         isPlain: !message.reply,
-        accept: (stored) => answer({ stream: SERVICE_EVENTS_STREAM, ...stored }),
-        refuse: (code, description) => answer({ error: { code, err_code: code, description } }),
+        accept: (stored) => respond({ stream: SERVICE_EVENTS_STREAM, ...stored }),
+        refuse: (code, description) => respond({ error: { code, err_code: code, description } }),
       });
     },
   });
@@ -121,11 +123,11 @@ export function servePublications(
  * Reads the sender from a header that the server sets. The subject alone proves nothing, because a client can direct
  * replies to it.
  */
-function senderOf({ headers, subject }: Msg): ExchangeClient | undefined {
+function findSender({ headers, subject }: Msg): ExchangeClient | undefined {
   try {
     const { acc, user } = JSON.parse(headers?.last('Nats-Request-Info') ?? '');
-    const from = clientNamed(user);
-    return acc === OUTSIDE && subject === subjectsOfService(from.service).publish ? from : undefined;
+    const sender = parseClientName(user);
+    return acc === OUTSIDE && subject === subjectsOfService(sender.service).publish ? sender : undefined;
   } catch {
     return undefined;
   }
@@ -140,17 +142,17 @@ export async function disconnectClients(
   isRevoked: (client: ExchangeClient) => Promise<boolean>,
 ): Promise<void> {
   const request = JSON.stringify({ auth: true, limit: 65_536 });
-  for await (const answer of await system.requestMany(CONNECTIONS_SUBJECT, request, {
+  for await (const reply of await system.requestMany(CONNECTIONS_SUBJECT, request, {
     strategy: 'stall',
     maxWait: 2000,
     stall: 200,
   })) {
-    const { server, data } = answer.json<Connections>();
+    const { server, data } = reply.json<Connections>();
     for (const [name, connections] of Map.groupBy(
       data?.connections ?? [],
-      (one) => one.authorized_user ?? '',
+      (connection) => connection.authorized_user ?? '',
     )) {
-      if (!name.includes('/') || !(await isRevoked(clientNamed(name)))) continue;
+      if (!name.includes('/') || !(await isRevoked(parseClientName(name)))) continue;
       for (const { cid } of connections) await kick(system, server.id, cid);
     }
   }
@@ -162,6 +164,6 @@ export async function disconnectClients(
  * @throws the NATS client's error
  */
 export async function kick(system: NatsConnection, server: string, cid: number): Promise<boolean> {
-  const answer = await system.request(`$SYS.REQ.SERVER.${server}.KICK`, JSON.stringify({ cid }));
-  return answer.json<{ error?: unknown }>().error === undefined;
+  const reply = await system.request(`$SYS.REQ.SERVER.${server}.KICK`, JSON.stringify({ cid }));
+  return reply.json<{ error?: unknown }>().error === undefined;
 }

@@ -16,7 +16,7 @@ export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
  * `$JS.ACK.stream.consumer.attempt.event.0.delivery.pending`.
  */
 export const MAPPED_ANSWERS = '$JS.ACK.*.*.*.*.0.*.*';
-const ANSWER_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((at) => at && `{{wildcard(${at})}}`).join('.')}"`;
+const ACK_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((position) => position && `{{wildcard(${position})}}`).join('.')}"`;
 
 /** The subjects that a service may publish to. Pass `*` to match all services. */
 export function subjectsOfService(service: string) {
@@ -55,7 +55,7 @@ accounts {
       # Without this detour the server answers too, and says that the account has no JetStream.
       "${info}": "${mappedInfo.replace('*.*', '{{wildcard(1)}}.{{wildcard(2)}}')}"
       # With this one, an event that gets a nak waits for the pause of its attempt.
-      ${ANSWER_MAPPING}
+      ${ACK_MAPPING}
     }
     imports: [
       { service: { account: EXCHANGE, subject: "${publish}" }, share: true }

@@ -44,7 +44,7 @@ type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'log
 export type Exchange = Awaited<ReturnType<typeof connectExchange>>;
 export type Inbox = ReturnType<Exchange['inboxOf']>;
 
-const LIMIT_MS = 5000;
+const TIMEOUT_MS = 5000;
 const DRAIN_MS = 1000;
 const NEW_INBOX_MS = 10_000;
 
@@ -53,30 +53,34 @@ const NEW_INBOX_MS = 10_000;
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function connectExchange(options: ExchangeOptions) {
-  await using opening = new AsyncDisposableStack();
+  await using stack = new AsyncDisposableStack();
   const open = async (account: OwnAccount) => {
     const nkeySeed = Buffer.from(userOf(options.key, account).getSeed()).toString();
-    const own = { user: 'pillar-api', name: 'pillar-api', nkeySeed, limitMs: LIMIT_MS } as const;
-    const opened = await openConnection({ ...options, ...own, caSetting: 'EXCHANGE_CA_FILE' });
-    return opening.adopt(opened, (one) => one.close());
+    const loginOptions = { user: 'pillar-api', name: 'pillar-api', nkeySeed, limitMs: TIMEOUT_MS } as const;
+    const accountConnection = await openConnection({
+      ...options,
+      ...loginOptions,
+      caSetting: 'EXCHANGE_CA_FILE',
+    });
+    return stack.adopt(accountConnection, (resource) => resource.close());
   };
   const connection = await open('EXCHANGE');
   const watch = watchConnection(connection, options);
-  opening.defer(watch.expectEnd);
+  stack.defer(watch.expectEnd);
   await checkServer(connection, options.logger, EXCHANGE_PAYLOAD_BYTES);
   const system = await open('SYS');
   const auth = await open('AUTH');
-  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: LIMIT_MS });
-  const whileFit = (on: NatsConnection, subscribe: () => Subscription) =>
-    subscribeWhileFit(subscribe, options.fitness, () => !on.isClosed());
+  const manager = await jetstreamManager(connection, { checkAPI: false, timeout: TIMEOUT_MS });
+  const subscribeOn = (target: NatsConnection, subscribe: () => Subscription) =>
+    subscribeWhileFit(subscribe, options.fitness, () => !target.isClosed());
   const { take } = options;
-  const publications = take && whileFit(connection, () => servePublications(connection, take));
+  const publications = take && subscribeOn(connection, () => servePublications(connection, take));
   passOnDelayedNaks(connection);
-  whileFit(auth, () => serveLogins(auth, options.key, options.admit));
+  subscribeOn(auth, () => serveLogins(auth, options.key, options.admit));
   const watchInbox = watchInboxes(connection);
   const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection, auth].map(confirmSubscriptions));
-  const opened = opening.move();
+  const resources = stack.move();
   return {
     isConnected: watch.isConnected,
     /**
@@ -97,14 +101,14 @@ export async function connectExchange(options: ExchangeOptions) {
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {
-      const place = placeOfInbox(connection, manager, service);
+      const context = placeOfInbox(connection, manager, service);
       return {
-        ...inboxWriter(place),
-        ...inboxReader(place),
-        ...inboxLetters(place, options),
+        ...inboxWriter(context),
+        ...inboxReader(context),
+        ...inboxLetters(context, options),
         watch: watchInbox.bind(undefined, service),
-        prepare: (subscription: string) => prepareInbox(place, subscription, options),
-        delete: () => deleteInbox(place),
+        prepare: (subscription: string) => prepareInbox(context, subscription, options),
+        delete: () => deleteInbox(context),
       };
     },
     /** The services that have an inbox. */
@@ -122,6 +126,6 @@ export async function connectExchange(options: ExchangeOptions) {
     },
     disconnect: (isRevoked: (client: ExchangeClient) => Promise<boolean>) =>
       disconnectClients(system, isRevoked),
-    [Symbol.asyncDispose]: () => opened.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

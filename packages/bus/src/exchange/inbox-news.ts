@@ -5,10 +5,10 @@ import { INBOX_PREFIX } from './config.ts';
  * `exhausted` means that an event has run out of attempts. After `reset`, the inbox may have been replaced or may have
  * forgotten its waiting pulls.
  */
-type InboxNews = 'exhausted' | 'reset';
-type Listener = (news: InboxNews) => void;
+type InboxAdvisory = 'exhausted' | 'reset';
+type Listener = (advisory: InboxAdvisory) => void;
 
-const ADVISORIES: Readonly<Record<string, InboxNews>> = {
+const ADVISORIES: Readonly<Record<string, InboxAdvisory>> = {
   'CONSUMER.MAX_DELIVERIES.*.*': 'exhausted',
   'CONSUMER.LEADER_ELECTED.*.*': 'reset',
   'CONSUMER.DELETED.*.*': 'reset',
@@ -20,22 +20,25 @@ const ADVISORIES: Readonly<Record<string, InboxNews>> = {
  * still check now and then.
  * @returns a function that adds a listener for one service's inbox
  */
-export function watchInboxes(connection: NatsConnection): (service: string, hear: Listener) => Disposable {
+export function watchInboxes(
+  connection: NatsConnection,
+): (service: string, onAdvisory: Listener) => Disposable {
   const listeners = new Set<{ stream: string; hear: Listener }>();
-  for (const [advisory, news] of Object.entries(ADVISORIES))
-    connection.subscribe(`$JS.EVENT.ADVISORY.${advisory}`, {
+  for (const [subject, advisory] of Object.entries(ADVISORIES))
+    connection.subscribe(`$JS.EVENT.ADVISORY.${subject}`, {
       callback(error, message) {
         if (error !== null) return;
-        const about = message.subject.split('.')[5];
-        for (const { stream, hear } of listeners) if (stream === about) hear(news);
+        const streamName = message.subject.split('.')[5];
+        for (const { stream, hear: onAdvisory } of listeners) if (stream === streamName) onAdvisory(advisory);
       },
     });
   void (async () => {
     for await (const { type } of connection.status())
-      if (type === 'disconnect' || type === 'reconnect') for (const { hear } of listeners) hear('reset');
+      if (type === 'disconnect' || type === 'reconnect')
+        for (const { hear: onAdvisory } of listeners) onAdvisory('reset');
   })();
-  return (service, hear) => {
-    const listener = { stream: `${INBOX_PREFIX}${service}`, hear };
+  return (service, onAdvisory) => {
+    const listener = { stream: `${INBOX_PREFIX}${service}`, hear: onAdvisory };
     listeners.add(listener);
     return { [Symbol.dispose]: () => void listeners.delete(listener) };
   };

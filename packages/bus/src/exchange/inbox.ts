@@ -21,7 +21,7 @@ export type InboxEvent = { receipt: string; attempt: number; payload: Uint8Array
 /** The connection, stream name and subjects of one service's inbox. */
 export type InboxPlace = ReturnType<typeof placeOfInbox>;
 
-const ANSWER_MS = 3000;
+const REPLY_TIMEOUT_MS = 3000;
 const DRAIN_MS = 1000;
 /** The server's error code when another process has just created the stream. */
 const NAME_IN_USE = 10058;
@@ -51,9 +51,9 @@ export function isOwnInbox({ config: { name, subjects = [] } }: StreamInfo): boo
 
 /** @throws ColonnadeError `conflict` if another application's stream has the inbox's name */
 async function findInbox(manager: JetStreamManager, stream: string): Promise<StreamInfo | undefined> {
-  const found = await manager.streams.info(stream).catch(undefinedIfNotFound);
-  if (found === undefined || isOwnInbox(found)) return found;
-  throw new ColonnadeError('conflict', `on the exchange, ${describeForeign(found.config)}`);
+  const info = await manager.streams.info(stream).catch(undefinedIfNotFound);
+  if (info === undefined || isOwnInbox(info)) return info;
+  throw new ColonnadeError('conflict', `on the exchange, ${describeForeign(info.config)}`);
 }
 
 export async function deleteInbox({ manager, stream }: InboxPlace): Promise<void> {
@@ -66,14 +66,14 @@ export async function prepareInbox(
   subscription: string,
   { replicas, attemptsS }: InboxSettings,
 ): Promise<void> {
-  const found = await findInbox(manager, stream);
-  const growing = {
+  const existing = await findInbox(manager, stream);
+  const updatableConfig = {
     subjects: Object.values(subjects),
-    num_replicas: Math.max(replicas, found?.config.num_replicas ?? 1),
+    num_replicas: Math.max(replicas, existing?.config.num_replicas ?? 1),
     ...(supportsBatches(connection) ? { allow_atomic: true } : {}),
   };
-  if (found?.config.description !== subscription) {
-    if (found !== undefined) await manager.streams.delete(stream);
+  if (existing?.config.description !== subscription) {
+    if (existing !== undefined) await manager.streams.delete(stream);
     await manager.streams
       .add({
         name: stream,
@@ -81,18 +81,18 @@ export async function prepareInbox(
         retention: RetentionPolicy.Workqueue,
         allow_direct: true,
         allow_rollup_hdrs: true,
-        ...growing,
+        ...updatableConfig,
         metadata: { incarnation: crypto.randomUUID() },
       })
-      .catch((thrown) => {
-        if (thrown.code !== NAME_IN_USE) throw thrown;
+      .catch((error) => {
+        if (error.code !== NAME_IN_USE) throw error;
       });
   } else if (
-    found.config.num_replicas < replicas ||
-    (growing.allow_atomic && !found.config.allow_atomic) ||
-    !found.config.subjects.includes(subjects.webhook)
+    existing.config.num_replicas < replicas ||
+    (updatableConfig.allow_atomic && !existing.config.allow_atomic) ||
+    !existing.config.subjects.includes(subjects.webhook)
   )
-    await manager.streams.update(stream, growing);
+    await manager.streams.update(stream, updatableConfig);
   const backoff = attemptsS.map((seconds) => nanos(seconds * 1000));
   const attempts = { backoff, max_deliver: backoff.length, max_ack_pending: LIMITS.unacknowledgedEvents };
   if (await manager.consumers.info(stream, service).catch(undefinedIfNotFound)) {
@@ -109,13 +109,14 @@ export async function prepareInbox(
 
 /** The operations that pillar-api uses to fill an inbox. */
 export function inboxWriter({ connection, manager, client, stream, service, subjects }: InboxPlace) {
-  const findNote = (subject: string) => manager.streams.getMessage(stream, { last_by_subj: subject });
-  const readNote = async (subject: string) => (await findNote(subject))?.string();
-  const writeNote = async (subject: string, text: string, replacedSeq?: number) => {
-    const replacing = headers();
-    replacing.set('Nats-Rollup', 'sub');
-    if (replacedSeq !== undefined) replacing.set('Nats-Expected-Last-Subject-Sequence', String(replacedSeq));
-    return (await client.publish(subject, text, { headers: replacing })).seq;
+  const findLastMessage = (subject: string) => manager.streams.getMessage(stream, { last_by_subj: subject });
+  const readState = async (subject: string) => (await findLastMessage(subject))?.string();
+  const writeState = async (subject: string, text: string, replacedSeq?: number) => {
+    const rollupHeaders = headers();
+    rollupHeaders.set('Nats-Rollup', 'sub');
+    if (replacedSeq !== undefined)
+      rollupHeaders.set('Nats-Expected-Last-Subject-Sequence', String(replacedSeq));
+    return (await client.publish(subject, text, { headers: rollupHeaders })).seq;
   };
   return {
     /**
@@ -135,34 +136,34 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
     },
     /** Returns the time at which the oldest waiting event entered the inbox. */
     async readOldestAtMs(): Promise<number | undefined> {
-      const first = { from: { afterSeq: 0 }, limit: 1, subject: subjects.event };
-      return (await readStream(connection, stream, first))[0]?.storedAtMs;
+      const range = { from: { afterSeq: 0 }, limit: 1, subject: subjects.event };
+      return (await readStream(connection, stream, range))[0]?.storedAtMs;
     },
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in order. An ID that repeats within two minutes is stored only once. */
     put: (events: readonly Identified[]) => publishAll({ connection, client }, subjects.event, events),
-    readPosition: () => readNote(subjects.position),
+    readPosition: () => readState(subjects.position),
     /** Reads the position in order to move it. The server refuses `write` once anyone else has written one. */
     async openPosition() {
-      const found = await findNote(subjects.position);
-      let seq = found?.seq ?? 0;
+      const message = await findLastMessage(subjects.position);
+      let seq = message?.seq ?? 0;
       return {
-        text: found?.string(),
+        text: message?.string(),
         async write(text: string): Promise<void> {
-          seq = await writeNote(subjects.position, text, seq);
+          seq = await writeState(subjects.position, text, seq);
         },
       };
     },
-    readWebhookState: () => readNote(subjects.webhook),
-    writeWebhookState: async (text: string) => void (await writeNote(subjects.webhook, text)),
+    readWebhookState: () => readState(subjects.webhook),
+    writeWebhookState: async (text: string) => void (await writeState(subjects.webhook, text)),
   };
 }
 
-const seqOf = (receipt: string): number => Number(receipt.split('.')[1]);
+const parseReceiptSeq = (receipt: string): number => Number(receipt.split('.')[1]);
 
 /** Draining needs an answer from the server. Without one, the subscription is simply closed. */
-function drainBriefly(answers: Subscription): Promise<void> {
-  return within(answers.drain(), DRAIN_MS, () => new Error('no answer')).catch(() => answers.unsubscribe());
+function drainBriefly(replies: Subscription): Promise<void> {
+  return within(replies.drain(), DRAIN_MS, () => new Error('no answer')).catch(() => replies.unsubscribe());
 }
 
 /** The operations for subscribers that receive events over HTTP. */
@@ -170,7 +171,7 @@ export function inboxReader({ connection, manager, stream, service, subjects }: 
   const { next, ack } = subjectsOfService(service);
   /** The inbox is known to have delivered its events up to this one. */
   let deliveredSeq = 0;
-  const giveBack = (events: readonly InboxEvent[]): void => {
+  const requeue = (events: readonly InboxEvent[]): void => {
     for (const { receipt } of events) connection.publish(ack.replace('>', receipt), '-NAK');
   };
   const fetch = async (batch: number, waitMs: number, signal?: AbortSignal): Promise<InboxEvent[]> => {
@@ -179,25 +180,25 @@ export function inboxReader({ connection, manager, stream, service, subjects }: 
       waitMs === 0 ? { batch, no_wait: true } : { batch, expires: nanos(waitMs) },
     );
     const reply = `_INBOX.pillar-api.${crypto.randomUUID()}`;
-    const answers = connection.subscribe(reply, { max: batch });
-    let isLate = false;
+    const replies = connection.subscribe(reply, { max: batch });
+    let hasTimedOut = false;
     using _timer = setTimeout(() => {
-      isLate = true;
-      answers.unsubscribe();
-    }, waitMs + ANSWER_MS).unref();
+      hasTimedOut = true;
+      replies.unsubscribe();
+    }, waitMs + REPLY_TIMEOUT_MS).unref();
     // The server drops a pull that nobody listens to. Draining still receives an event that is already on its way.
-    using _canceling = signal && addAbortListener(signal, () => void drainBriefly(answers));
+    using _canceling = signal && addAbortListener(signal, () => void drainBriefly(replies));
     connection.publish(next, request, { reply });
     const events: InboxEvent[] = [];
-    for await (const message of answers) {
+    for await (const message of replies) {
       if (message.headers?.code === 503) throw new Error('the inbox is missing');
       if (!message.reply) break;
       const numbers = message.reply.split('.').slice(-5);
       events.push({ receipt: numbers.join('.'), attempt: Number(numbers[0]), payload: message.data });
     }
-    if (isLate && waitMs === 0 && events.length === 0) throw new Error('the inbox does not answer');
-    deliveredSeq = Math.max(deliveredSeq, ...events.map(({ receipt }) => seqOf(receipt)));
-    if (signal?.aborted) giveBack(events.splice(0));
+    if (hasTimedOut && waitMs === 0 && events.length === 0) throw new Error('the inbox does not answer');
+    deliveredSeq = Math.max(deliveredSeq, ...events.map(({ receipt }) => parseReceiptSeq(receipt)));
+    if (signal?.aborted) requeue(events.splice(0));
     return events;
   };
   return {
@@ -207,7 +208,7 @@ export function inboxReader({ connection, manager, stream, service, subjects }: 
       return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs, signal);
     },
     /** Makes events that never reached the subscriber due again at once. The server still counts the attempt. */
-    giveBack,
+    giveBack: requeue,
     /** Reads the first event after `afterSeq` that was delivered but not acknowledged, without using up an attempt. */
     async peekUnacknowledged(afterSeq: number) {
       const { delivered } = await manager.consumers.info(stream, service);
@@ -227,13 +228,17 @@ export function inboxReader({ connection, manager, stream, service, subjects }: 
      * never confirm them.
      */
     async acknowledge(receipts: readonly string[]) {
-      if (receipts.some((receipt) => seqOf(receipt) > deliveredSeq)) {
+      if (receipts.some((receipt) => parseReceiptSeq(receipt) > deliveredSeq)) {
         const { delivered } = await manager.consumers.info(stream, service);
         deliveredSeq = Math.max(deliveredSeq, delivered.stream_seq);
       }
-      const known = receipts.filter((receipt) => seqOf(receipt) >= 1 && seqOf(receipt) <= deliveredSeq);
+      const deliveredReceipts = receipts.filter(
+        (receipt) => parseReceiptSeq(receipt) >= 1 && parseReceiptSeq(receipt) <= deliveredSeq,
+      );
       await Promise.all(
-        known.map((receipt) => connection.request(ack.replace('>', receipt), '+ACK', { timeout: ANSWER_MS })),
+        deliveredReceipts.map((receipt) =>
+          connection.request(ack.replace('>', receipt), '+ACK', { timeout: REPLY_TIMEOUT_MS }),
+        ),
       );
     },
   };

@@ -10,10 +10,10 @@ export function passOnDelayedNaks(connection: NatsConnection): void {
     queue: 'pillar-api',
     callback(error, message) {
       if (error !== null || connection.isClosed() || !/^-NAK\s.*[1-9]/u.test(message.string())) return;
-      const words = message.subject.split('.');
-      const delivery = words[7] ?? '';
+      const tokens = message.subject.split('.');
+      const delivery = tokens[7] ?? '';
       // With a delivery number of 0, the message would loop back here forever.
-      if (/^[1-9]/u.test(delivery)) connection.publish(words.with(6, delivery).join('.'), message.data);
+      if (/^[1-9]/u.test(delivery)) connection.publish(tokens.with(6, delivery).join('.'), message.data);
     },
   });
 }

@@ -29,7 +29,7 @@ type Peers = {
    * Counts this instance among those that deliver events, until the result is disposed of. Turns are numbered from zero
    * and dealt out evenly. Instances can briefly disagree about them, so a turn does not replace a lease.
    */
-  joinDeliverers(): Disposable & { isOurTurn(turn: number): boolean };
+  joinDeliverers(): Disposable & { isOurTurn(slot: number): boolean };
 };
 
 export function watchPeers({ connection, auth, system }: Connections, logger: BusLogger): Peers {
@@ -38,18 +38,18 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
   /** The other instances that deliver events, with the number of heartbeats that each has missed. */
   const deliverers = new Map<string, number>();
   let isDelivering = false;
-  let heardSelf = false;
+  let hasReceivedOwnHeartbeat = false;
   connection.subscribe(SUBJECT, {
     callback(error, message) {
       if (error !== null) return;
       const { from, connections, delivers } = message.json<Heartbeat>();
       if (delivers && from !== self) deliverers.set(from, 0);
       else deliverers.delete(from);
-      if (from === self) heardSelf = true;
-      else for (const one of connections) peers.set(`${one.server} ${one.cid}`, { ...one, missed: 0 });
+      if (from === self) hasReceivedOwnHeartbeat = true;
+      else for (const peer of connections) peers.set(`${peer.server} ${peer.cid}`, { ...peer, missed: 0 });
     },
   });
-  const dropSilent = (): void => {
+  const dropSilentPeers = (): void => {
     for (const [from, missed] of deliverers) {
       if (missed < MAX_MISSED) deliverers.set(from, missed + 1);
       else deliverers.delete(from);
@@ -78,14 +78,14 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
     heartbeat() {
       // Drop silent peers only while this instance receives its own heartbeats. Otherwise it may be the one that is cut
       // off.
-      if (heardSelf) dropSilent();
-      heardSelf = false;
+      if (hasReceivedOwnHeartbeat) dropSilentPeers();
+      hasReceivedOwnHeartbeat = false;
       announce(isDelivering);
     },
     joinDeliverers() {
       announce(true);
       return {
-        isOurTurn: (turn) => [self, ...deliverers.keys()].sort()[turn % (deliverers.size + 1)] === self,
+        isOurTurn: (slot) => [self, ...deliverers.keys()].sort()[slot % (deliverers.size + 1)] === self,
         [Symbol.dispose]: () => announce(false),
       };
     },

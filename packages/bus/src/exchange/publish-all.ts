@@ -5,17 +5,17 @@ import { publishBatch } from '../publish-batch.ts';
 
 export type Identified = { id: string; payload: string | Uint8Array };
 
-const ANSWER_MS = 5000;
+const REPLY_TIMEOUT_MS = 5000;
 
-function headersFor(payload: Identified['payload']): Record<string, string> {
+function buildHeaderFields(payload: Identified['payload']): Record<string, string> {
   // In the NATS binding of CloudEvents, a message without this content type is treated as binary mode.
   return { 'Content-Type': 'application/cloudevents+json', ...traceOfEvent(payload) };
 }
 
 export function eventHeaders(payload: Identified['payload']): MsgHdrs {
-  const head = headers();
-  for (const [name, value] of Object.entries(headersFor(payload))) head.set(name, value);
-  return head;
+  const messageHeaders = headers();
+  for (const [name, value] of Object.entries(buildHeaderFields(payload))) messageHeaders.set(name, value);
+  return messageHeaders;
 }
 
 /**
@@ -31,9 +31,9 @@ export async function publishAll(
     subject,
     msgId: id,
     payload,
-    headers: headersFor(payload),
+    headers: buildHeaderFields(payload),
   });
-  if (await publishBatch(connection, messages.map(toBatched), ANSWER_MS)) return;
+  if (await publishBatch(connection, messages.map(toBatched), REPLY_TIMEOUT_MS)) return;
   await Promise.all(
     messages.map(({ id, payload }) =>
       client.publish(subject, payload, { msgID: id, headers: eventHeaders(payload) }),

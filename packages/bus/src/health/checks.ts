@@ -12,7 +12,7 @@ import type { Check } from './run-checks.ts';
 export { type Check, runChecks } from './run-checks.ts';
 export type { Survey };
 
-type Seen = Survey & {
+type BusEvidence = Survey & {
   missing: readonly Evidence[];
   pinged: readonly string[];
   silent: readonly string[];
@@ -20,20 +20,29 @@ type Seen = Survey & {
   lostHosts?: readonly string[];
 };
 
-export const PROCESS_CHECKS: readonly Check<Seen>[] = [
+export const PROCESS_CHECKS: readonly Check<BusEvidence>[] = [
   // This comes first, because the advice for other problems may be to restart.
   { name: 'restart', run: ({ vitals }) => judgeLostFiles(vitals) },
   {
     name: 'service',
-    run: (seen) => judgeServices(seen.silent, seen.vitals, seen.notes.placement, seen.pinged),
+    run: (evidence) =>
+      judgeServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
   },
   { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => judgeLeaders(vitals) },
-  { name: 'instances', run: (seen) => judgeMinimums(seen, seen.notes.minimums) },
+  { name: 'instances', run: (evidence) => judgeMinimums(evidence, evidence.notes.minimums) },
   { name: 'unknown', run: judgeUnreported },
   { name: 'ready', run: ({ vitals }) => judgeReadiness(vitals) },
   { name: 'clock', run: ({ vitals, vitalsWindowMs }) => judgeClocks(vitals, vitalsWindowMs) },
-  { name: 'member', part: 'store', run: (seen) => judgeMembers(reportsOf(seen, 'pillar-api')) },
-  { name: 'member', part: 'redis', run: (seen) => judgeMembers(reportsOf(seen, 'pillar-merger')) },
+  {
+    name: 'member',
+    part: 'store',
+    run: (evidence) => judgeMembers(listServiceVitals(evidence, 'pillar-api')),
+  },
+  {
+    name: 'member',
+    part: 'redis',
+    run: (evidence) => judgeMembers(listServiceVitals(evidence, 'pillar-merger')),
+  },
 ];
 
 export const STREAM_CHECKS = {
@@ -48,8 +57,9 @@ export const STREAM_CHECKS = {
   copies: {
     name: 'copies',
     part: 'nats',
-    run: (seen) => judgeCopies('NATS server', seen.streams, seen.lostHosts),
+    run: (evidence) => judgeCopies('NATS server', evidence.streams, evidence.lostHosts),
   },
-} satisfies Record<string, Check<Seen>>;
+} satisfies Record<string, Check<BusEvidence>>;
 
-const reportsOf = ({ vitals }: Seen, service: string) => vitals.filter((one) => one.service === service);
+const listServiceVitals = ({ vitals }: BusEvidence, service: string) =>
+  vitals.filter((report) => report.service === service);

@@ -12,7 +12,7 @@ import type { LastBackup } from '../deploy-notes.ts';
 
 const DAY_MS = 86_400_000;
 
-const ENDS = {
+const EXPIRY_ADVICE = {
   ingress_certificate: 'Put a newer certificate into its source Secret.',
   own_certificate:
     'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued. In Kubernetes, run "colonnade deploy files" and apply its output.',
@@ -21,24 +21,24 @@ const ENDS = {
   master_token:
     'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
 };
-const NEW_CA = 'It is a CA. Replace it, and every certificate that it issued.';
-const CA_OF_DEPLOY = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
+const REPLACE_CA_ADVICE = 'It is a CA. Replace it, and every certificate that it issued.';
+const DEPLOY_CA_NAME = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
 
 /** Reports a certificate or token that is close to its end. It is urgent once it has expired, or from `urgentAtMs`. */
 export function judgeEnd(
-  check: keyof typeof ENDS,
+  check: keyof typeof EXPIRY_ADVICE,
   about: string,
   endsAtMs: number,
   {
-    detail = ENDS[check],
+    detail = EXPIRY_ADVICE[check],
     warnAtMs = endsAtMs - HEALTH_CHECKS[check].limits.leftMs,
     urgentAtMs = endsAtMs,
   }: Partial<ExpiryStages> & { detail?: string } = {},
 ): Finding {
   if (Date.now() < warnAtMs) return { check, about, endsAtMs };
   const days = Math.ceil((endsAtMs - Date.now()) / DAY_MS);
-  const when = days <= 0 ? 'has expired' : `expires within ${plural(days, 'a day', `${days} days`)}`;
-  const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${when}`;
+  const expiryPhrase = days <= 0 ? 'has expired' : `expires within ${plural(days, 'a day', `${days} days`)}`;
+  const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${expiryPhrase}`;
   return {
     check,
     about,
@@ -51,7 +51,10 @@ export function judgeEnd(
 export function judgeOwnEnd(
   about: string,
   endsAtMs: number,
-  { detail = ENDS.own_certificate, lifetimeMs }: { detail?: string; lifetimeMs?: number | undefined },
+  {
+    detail = EXPIRY_ADVICE.own_certificate,
+    lifetimeMs,
+  }: { detail?: string; lifetimeMs?: number | undefined },
 ): Finding {
   const { limits } = HEALTH_CHECKS.own_certificate;
   return judgeEnd('own_certificate', about, endsAtMs, {
@@ -62,23 +65,25 @@ export function judgeOwnEnd(
 }
 
 /** Checks the installation's own certificates. If several share a name, the first to expire is used. */
-export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
-  const all = seen.flatMap((one) => one.certificates).sort((a, b) => b.ends_at_ms - a.ends_at_ms);
+export function judgeOwnCertificates(reports: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
+  const certificates = reports
+    .flatMap((report) => report.certificates)
+    .sort((a, b) => b.ends_at_ms - a.ends_at_ms);
   return Array.from(
-    new Map(all.map((one) => [one.name, one])).values(),
+    new Map(certificates.map((certificate) => [certificate.name, certificate])).values(),
     ({ name, is_ca, ends_at_ms, lifetime_ms }) =>
-      is_ca && CA_OF_DEPLOY.test(name)
-        ? judgeCaOfDeploy(name, ends_at_ms)
+      is_ca && DEPLOY_CA_NAME.test(name)
+        ? checkDeployCaExpiry(name, ends_at_ms)
         : judgeOwnEnd(`of ${name}`, ends_at_ms, {
-            ...(is_ca && { detail: NEW_CA }),
+            ...(is_ca && { detail: REPLACE_CA_ADVICE }),
             lifetimeMs: lifetime_ms,
           }),
   );
 }
 
 /** Replacing this CA involves every master, so a warning comes long before the problem. */
-function judgeCaOfDeploy(name: string, endsAtMs: number): Finding {
-  const detail = `${NEW_CA} See ${REPLACE_CA_PAGE}.`;
+function checkDeployCaExpiry(name: string, endsAtMs: number): Finding {
+  const detail = `${REPLACE_CA_ADVICE} See ${REPLACE_CA_PAGE}.`;
   const finding = judgeOwnEnd(`of ${name}`, endsAtMs, { detail });
   if (finding.problem || endsAtMs - Date.now() > HEALTH_CHECKS.own_certificate.limits.noticeMs)
     return finding;
@@ -87,11 +92,11 @@ function judgeCaOfDeploy(name: string, endsAtMs: number): Finding {
 }
 
 /** Reports a backup that is too old, unless the installation does not expect backups. */
-export function judgeBackup(last: LastBackup | undefined): Finding[] {
-  if (last === undefined) return [];
-  const endsAtMs = last.sinceMs + HEALTH_CHECKS.backup.limits.ageMs;
-  const age = quantity(Math.floor((Date.now() - last.sinceMs) / DAY_MS), 'day');
-  const title = last.exists ? `The last backup is ${age} old` : `There is no backup after ${age}`;
+export function judgeBackup(lastBackup: LastBackup | undefined): Finding[] {
+  if (lastBackup === undefined) return [];
+  const endsAtMs = lastBackup.sinceMs + HEALTH_CHECKS.backup.limits.ageMs;
+  const age = quantity(Math.floor((Date.now() - lastBackup.sinceMs) / DAY_MS), 'day');
+  const title = lastBackup.exists ? `The last backup is ${age} old` : `There is no backup after ${age}`;
   const problem = { urgency: 'soon', title, detail: 'Run "colonnade backup create".' } as const;
   const isOld = endsAtMs <= Date.now();
   return [{ check: 'backup', about: 'installation', endsAtMs, problem: isOld ? problem : undefined }];

@@ -4,9 +4,9 @@ import type { Finding, FlowState } from '@colonnade/contracts';
 import { dateBacklogs, judgeFlows, judgeStates } from './judge-flows.ts';
 
 const MINUTE_MS = 60_000;
-const linesOf = (findings: readonly Finding[]) =>
+const formatFindings = (findings: readonly Finding[]) =>
   findings.map(({ check, about, problem }) => `${check} (${about}) ${problem?.urgency}: ${problem?.title}`);
-const from = (service: string, host: string, ...flows: FlowState[]) => ({ service, host, flows });
+const buildVitals = (service: string, host: string, ...flows: FlowState[]) => ({ service, host, flows });
 const failures = { count: 3, span_ms: 20_000, error: 'it is down' };
 
 test('ordinary life is not a problem, and neither is a service that sends no flows', () => {
@@ -26,11 +26,13 @@ test('ordinary life is not a problem, and neither is a service that sends no flo
 test('a failing flow names its last error and only the hosts on which it fails', () => {
   const merges = { name: 'merges', about: 'salt' };
   const findings = judgeFlows([
-    from('pillar-merger', 'b', { ...merges, failures }),
-    from('pillar-merger', 'a', { ...merges, failures }),
-    from('pillar-merger', 'c', { ...merges, failures: { ...failures, count: 1 } }),
+    buildVitals('pillar-merger', 'b', { ...merges, failures }),
+    buildVitals('pillar-merger', 'a', { ...merges, failures }),
+    buildVitals('pillar-merger', 'c', { ...merges, failures: { ...failures, count: 1 } }),
   ]);
-  assert.deepEqual(linesOf(findings), ['failing (merges salt) now: Merges for the master salt keep failing']);
+  assert.deepEqual(formatFindings(findings), [
+    'failing (merges salt) now: Merges for the master salt keep failing',
+  ]);
   assert.match(
     String(findings[0]?.problem?.detail),
     /^Last error: it is down\. Reported by pillar-merger on a, b\./u,
@@ -39,22 +41,32 @@ test('a failing flow names its last error and only the hosts on which it fails',
 
 test("a service's failing jobs are one problem", () => {
   const jobs = ['relayOutbox', 'makeRoom'].map((about) => ({ name: 'job', about, failures }));
-  const findings = judgeFlows([from('pillar-api', 'a', ...jobs)]);
-  assert.deepEqual(linesOf(findings), ['failing (job pillar-api) soon: Background jobs keep failing']);
+  const findings = judgeFlows([buildVitals('pillar-api', 'a', ...jobs)]);
+  assert.deepEqual(formatFindings(findings), ['failing (job pillar-api) soon: Background jobs keep failing']);
   assert.match(String(findings[0]?.problem?.detail), /on a for makeRoom, relayOutbox\./u);
 });
 
 test('drops add up across processes, and are urgent only for audit records', () => {
-  const dropped = (name: string, about: string, count: number) => ({
+  const buildDroppingFlow = (name: string, about: string, count: number) => ({
     name,
     about,
     drops: { count, cause: 'why' },
   });
   const findings = judgeFlows([
-    from('pillar-api', 'a', dropped('publish', 'shop', 70), dropped('audit', '', 1)),
-    from('pillar-api', 'b', dropped('publish', 'shop', 8), dropped('from_the_future', '', 2)),
+    buildVitals(
+      'pillar-api',
+      'a',
+      buildDroppingFlow('publish', 'shop', 70),
+      buildDroppingFlow('audit', '', 1),
+    ),
+    buildVitals(
+      'pillar-api',
+      'b',
+      buildDroppingFlow('publish', 'shop', 8),
+      buildDroppingFlow('from_the_future', '', 2),
+    ),
   ]);
-  assert.deepEqual(linesOf(findings), [
+  assert.deepEqual(formatFindings(findings), [
     'dropping (publish shop) soon: Plain NATS publishes from shop: 78 events dropped',
     'dropping (audit pillar-api) now: Audit records on their way to NATS: 1 audit record dropped',
     'dropping (from_the_future pillar-api) soon: Items of the flow from_the_future: 2 items dropped',
@@ -66,7 +78,7 @@ test('a queue is judged by its oldest item', () => {
     { name: 'inbox', about: 'gone', waiting_ms: 73 * 60 * MINUTE_MS },
     { name: 'audit_queue', about: '', service: 'tls-rotator', waiting_ms: 6 * MINUTE_MS },
   ];
-  assert.deepEqual(linesOf(judgeStates(states)), [
+  assert.deepEqual(formatFindings(judgeStates(states)), [
     'waiting (inbox gone) soon: Events for the subscriber gone have waited for 73 hours',
     'waiting (audit_queue tls-rotator) now: Queued audit records have waited for 6 minutes',
   ]);
@@ -74,18 +86,18 @@ test('a queue is judged by its oldest item', () => {
 
 test('an old audit record is blamed on the reader that lacks it, with the last error of its backend', () => {
   const seenAtMs = 100 * MINUTE_MS;
-  const ends = { firstSeq: 11, firstAtMs: seenAtMs - 7 * MINUTE_MS, lastSeq: 20, lastAtMs: seenAtMs - 5 };
+  const bounds = { firstSeq: 11, firstAtMs: seenAtMs - 7 * MINUTE_MS, lastSeq: 20, lastAtMs: seenAtMs - 5 };
   const reader = { stream: 'AUDIT', pending: 0, unacknowledged: 1, readers: 0, redelivered: 0 };
   const backlogs = dateBacklogs(
-    [{ name: 'AUDIT', messages: 10, ...ends, seenAtMs }],
+    [{ name: 'AUDIT', messages: 10, ...bounds, seenAtMs }],
     [
       { ...reader, name: 'file', handledSeq: 19 },
       { ...reader, name: 'webhook', handledSeq: 10 },
     ],
   );
   const backend = { name: 'audit_backend', about: 'webhook', failures: { ...failures, count: 1 } };
-  const findings = judgeFlows([from('audit-sink', 'a', backend)], backlogs);
-  assert.deepEqual(linesOf(findings), [
+  const findings = judgeFlows([buildVitals('audit-sink', 'a', backend)], backlogs);
+  assert.deepEqual(formatFindings(findings), [
     'reader (AUDIT/webhook) soon: Messages for AUDIT/webhook have waited for 7 minutes',
   ]);
   assert.match(String(findings[0]?.problem?.detail), /^Last error: it is down\./u);
@@ -93,8 +105,8 @@ test('an old audit record is blamed on the reader that lacks it, with the last e
 
 test('a revoked token gets its own advice, but only where it belongs to a master', () => {
   const revoked = { ...failures, error: 'the token was revoked (unauthorized)' };
-  const adviceOf = (name: string) =>
+  const getAdvice = (name: string) =>
     String(judgeStates([{ name, about: 'salt', failures: revoked }])[0]?.problem?.detail);
-  assert.match(adviceOf('merges'), /colonnade master token create/u);
-  assert.doesNotMatch(adviceOf('inbox'), /colonnade master token create/u);
+  assert.match(getAdvice('merges'), /colonnade master token create/u);
+  assert.doesNotMatch(getAdvice('inbox'), /colonnade master token create/u);
 });

@@ -11,32 +11,34 @@ const ADVICE: Readonly<Record<string, string>> = {
 };
 
 /** One member, with the hosts that see it working and those that see its `fault`. Releases up to 0.5.0 send no `role`. */
-type Views = Member & { role: string | undefined; working: string[]; failing: string[] };
+type MemberViews = Member & { role: string | undefined; working: string[]; failing: string[] };
 
-function collectViews(vitals: readonly Observer[]): Views[] {
-  const all = vitals.flatMap(({ host, members = [] }) => members.map((member) => ({ host, member })));
-  const byMember = Map.groupBy(all, ({ member }) => `${member.kind} ${member.address}`);
+function collectViews(vitals: readonly Observer[]): MemberViews[] {
+  const observations = vitals.flatMap(({ host, members = [] }) =>
+    members.map((member) => ({ host, member })),
+  );
+  const byMember = Map.groupBy(observations, ({ member }) => `${member.kind} ${member.address}`);
   return Array.from(byMember.values(), (views) => {
-    const faults = views.filter(({ member }) => member.fault !== null);
-    const hostsOf = (some: typeof views) => [...new Set(some.map(({ host }) => host))].sort();
+    const failingViews = views.filter(({ member }) => member.fault !== null);
+    const listHosts = (subset: typeof views) => [...new Set(subset.map(({ host }) => host))].sort();
     return {
-      ...((faults[0] ?? views[0])?.member as Member),
+      ...((failingViews[0] ?? views[0])?.member as Member),
       role: views.find(({ member }) => member.role !== undefined)?.member.role,
-      working: hostsOf(views.filter(({ member }) => member.fault === null)),
-      failing: hostsOf(faults),
+      working: listHosts(views.filter(({ member }) => member.fault === null)),
+      failing: listHosts(failingViews),
     };
   }).sort((a, b) => a.kind.localeCompare(b.kind) || a.address.localeCompare(b.address));
 }
 
 /** If most hosts see a member working, then the fault is in a path, and the member still counts toward a majority. */
-const works = ({ working, failing }: Views): boolean => working.length > failing.length;
+const isWorking = ({ working, failing }: MemberViews): boolean => working.length > failing.length;
 
 /** Lists each member once, with its fault unless it works for most hosts. */
 export function listMembers(vitals: readonly Observer[]): Member[] {
-  return collectViews(vitals).map((one) => ({
-    kind: one.kind,
-    address: one.address,
-    fault: works(one) ? null : one.fault,
+  return collectViews(vitals).map((member) => ({
+    kind: member.kind,
+    address: member.address,
+    fault: isWorking(member) ? null : member.fault,
   }));
 }
 
@@ -48,26 +50,27 @@ export function judgeMembers(vitals: readonly Observer[]): Finding[] {
   const members = collectViews(vitals);
   return members.flatMap((member): Finding[] => {
     const { kind, address, fault } = member;
-    const peers = members.filter((one) => one.kind === kind);
+    const peers = members.filter((other) => other.kind === kind);
     if (fault === null || (kind === 'MongoDB' && peers.length === 1)) return [];
     // An arbiter raises the majority that a write needs, but cannot confirm one.
-    const holders = peers.filter(({ role }) => role !== 'arbiter');
-    const working = holders.filter(works).length;
+    const dataMembers = peers.filter(({ role }) => role !== 'arbiter');
+    const working = dataMembers.filter(isWorking).length;
     const isRouter = member.role === 'router';
     // Routers and Redis need no majority, and Redis's list can include replicas that were removed long ago.
-    const tooFew = kind === 'Redis' || isRouter ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
+    const urgentThreshold =
+      kind === 'Redis' || isRouter ? 0 : peers.length * HEALTH_CHECKS.member.limits.workingShare;
     const remedy =
       member.working.length === 0
         ? 'Check its log and its disk, then start it, or restart it if it is frozen.'
         : `It works from ${member.working.join(', ')} but not from ${member.failing.join(', ')}, so check the network between those hosts.`;
     const problem = {
-      urgency: working > tooFew ? 'soon' : 'now',
+      urgency: working > urgentThreshold ? 'soon' : 'now',
       title: `The ${kind} member ${address} ${fault}`,
       detail: [
         `Working members: ${working} of ${peers.length}.`,
-        holders.length < peers.length && 'An arbiter does not count, because it holds no data.',
+        dataMembers.length < peers.length && 'An arbiter does not count, because it holds no data.',
         remedy,
-        !works(member) && ADVICE[isRouter ? 'router' : kind],
+        !isWorking(member) && ADVICE[isRouter ? 'router' : kind],
       ]
         .filter(Boolean)
         .join(' '),

@@ -4,25 +4,29 @@ import { type Finding, listProblems, unanswering, type Vitals, withUnknowns } fr
 import { judgeMembers, listMembers } from './judge-members.ts';
 import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
 
-const told = (findings: readonly Finding<string>[]) =>
-  listProblems(findings).map((one) => `${one.urgency}: ${one.title}`);
-const processes = (service: string, pinged: number, reported: number) => ({
+const formatProblems = (findings: readonly Finding<string>[]) =>
+  listProblems(findings).map((problem) => `${problem.urgency}: ${problem.title}`);
+const buildProcesses = (service: string, pinged: number, reported: number) => ({
   services: Array.from({ length: pinged }, () => ({ name: service })),
   vitals: Array.from({ length: reported }, () => ({ service }) as Vitals),
 });
 
 test('the majority decides which clock is wrong, and a slow survey is not a difference', () => {
-  const judge = (offsets: Record<string, number>, windowMs = 1000) =>
-    told(
+  const checkOffsets = (offsets: Record<string, number>, windowMs = 1000) =>
+    formatProblems(
       judgeClocks(
         Object.entries(offsets).map(([host, ms]) => ({ host, clock_ms: 1e12 + ms })),
         windowMs,
       ),
     );
-  assert.deepEqual(judge({ a: 0, b: 500, c: 2900 }), []);
-  assert.deepEqual(judge({ a: 0, b: 0, c: 9000 }, 8000), []);
-  assert.deepEqual(judge({ a: 0, b: 0, c: 9000 }), ['soon: The clock of c is 9 s ahead of the other hosts']);
-  assert.deepEqual(judge({ a: -60_000, b: 0, c: 0 }), ['now: The clock of a is 60 s behind the other hosts']);
+  assert.deepEqual(checkOffsets({ a: 0, b: 500, c: 2900 }), []);
+  assert.deepEqual(checkOffsets({ a: 0, b: 0, c: 9000 }, 8000), []);
+  assert.deepEqual(checkOffsets({ a: 0, b: 0, c: 9000 }), [
+    'soon: The clock of c is 9 s ahead of the other hosts',
+  ]);
+  assert.deepEqual(checkOffsets({ a: -60_000, b: 0, c: 0 }), [
+    'now: The clock of a is 60 s behind the other hosts',
+  ]);
 });
 
 test('of two hosts, only the one whose clock is far from ours is wrong, even in an older survey', () => {
@@ -37,48 +41,61 @@ test('of two hosts, only the one whose clock is far from ours is wrong, even in 
 });
 
 test('a standby counts toward a minimum, and a service that is gone is left to its own check', () => {
-  const judge = (pinged: number, reported: number) =>
-    told(judgeMinimums(processes('hook-runner', pinged, reported), { 'hook-runner': 2 }));
-  assert.deepEqual([judge(1, 2), judge(3, 3), judge(0, 0)], [[], [], []]);
-  assert.deepEqual(judge(1, 1), ['soon: hook-runner has 1 of its 2 processes']);
+  const checkCounts = (pinged: number, reported: number) =>
+    formatProblems(judgeMinimums(buildProcesses('hook-runner', pinged, reported), { 'hook-runner': 2 }));
+  assert.deepEqual([checkCounts(1, 2), checkCounts(3, 3), checkCounts(0, 0)], [[], [], []]);
+  assert.deepEqual(checkCounts(1, 1), ['soon: hook-runner has 1 of its 2 processes']);
 });
 
 test('a process that sends no vitals makes the checks that need them unknown', () => {
-  assert.deepEqual(judgeUnreported(processes('crypto-kms', 2, 2)), []);
-  const [problem] = listProblems(judgeUnreported(processes('crypto-kms', 2, 1)));
+  assert.deepEqual(judgeUnreported(buildProcesses('crypto-kms', 2, 2)), []);
+  const [problem] = listProblems(judgeUnreported(buildProcesses('crypto-kms', 2, 1)));
   assert.equal(problem?.title, 'Unknown: health cannot read the report of crypto-kms');
   assert.ok(problem.unknown?.includes('root_key') && !problem.unknown.includes('references'));
 });
 
 test("a standby's report does not stand in for the leader's", () => {
   const standby = { service: 'hook-runner', hook_runner: { role: 'standby' } } as Vitals;
-  assert.deepEqual(told(judgeUnreported({ services: [{ name: 'hook-runner' }], vitals: [standby] })), [
-    'soon: Unknown: health cannot read the report of hook-runner',
-  ]);
+  assert.deepEqual(
+    formatProblems(judgeUnreported({ services: [{ name: 'hook-runner' }], vitals: [standby] })),
+    ['soon: Unknown: health cannot read the report of hook-runner'],
+  );
 });
 
 test('missing evidence gets its own problem only if no other problem explains it', () => {
   const outage = unanswering('The store', 'The store is unreachable', '', ['store']);
-  assert.deepEqual(told(withUnknowns([outage], ['store', 'hook-runner'])), [
+  assert.deepEqual(formatProblems(withUnknowns([outage], ['store', 'hook-runner'])), [
     'now: The store is unreachable',
     'soon: Unknown: health cannot read hook-runner',
   ]);
 });
 
 test('a process that stays unready is a problem, which is urgent if no other is ready', () => {
-  const on = (host: string, check: string, for_ms: number) => ({
+  const buildUnreadyVitals = (host: string, check: string, for_ms: number) => ({
     service: 'pillar-merger',
     host,
     unready: [{ check, reason: 'no primary', for_ms }],
   });
-  assert.deepEqual(told(judgeReadiness([on('a', 'store', 5000), on('b', 'bridge', 60_000)])), []);
+  assert.deepEqual(
+    formatProblems(
+      judgeReadiness([buildUnreadyVitals('a', 'store', 5000), buildUnreadyVitals('b', 'bridge', 60_000)]),
+    ),
+    [],
+  );
   const title = 'pillar-merger on a is running but not ready';
-  assert.deepEqual(told(judgeReadiness([on('a', 'store', 60_000), on('b', 'store', 0)])), [`soon: ${title}`]);
-  assert.deepEqual(told(judgeReadiness([on('a', 'store', 60_000)])), [`now: ${title}`]);
+  assert.deepEqual(
+    formatProblems(
+      judgeReadiness([buildUnreadyVitals('a', 'store', 60_000), buildUnreadyVitals('b', 'store', 0)]),
+    ),
+    [`soon: ${title}`],
+  );
+  assert.deepEqual(formatProblems(judgeReadiness([buildUnreadyVitals('a', 'store', 60_000)])), [
+    `now: ${title}`,
+  ]);
 });
 
 test('a member that only one host cannot reach points to the network, and a lost majority is urgent', () => {
-  const view = (host: string, ...down: string[]) => ({
+  const buildView = (host: string, ...down: string[]) => ({
     host,
     members: ['a', 'b', 'c'].map((address) => ({
       kind: 'MongoDB',
@@ -86,27 +103,27 @@ test('a member that only one host cannot reach points to the network, and a lost
       fault: down.includes(address) ? 'does not answer' : null,
     })),
   });
-  const [cut, ...others] = listProblems(judgeMembers([view('a', 'b'), view('c')]));
-  assert.deepEqual([cut?.urgency, others], ['soon', []]);
-  assert.match(cut?.detail ?? '', /works from c but not from a/u);
-  const brokenPath = [view('a', 'c'), view('b'), view('c', 'a')];
-  assert.deepEqual(told(judgeMembers(brokenPath)), [
+  const [partitionProblem, ...others] = listProblems(judgeMembers([buildView('a', 'b'), buildView('c')]));
+  assert.deepEqual([partitionProblem?.urgency, others], ['soon', []]);
+  assert.match(partitionProblem?.detail ?? '', /works from c but not from a/u);
+  const brokenPath = [buildView('a', 'c'), buildView('b'), buildView('c', 'a')];
+  assert.deepEqual(formatProblems(judgeMembers(brokenPath)), [
     'soon: The MongoDB member a does not answer',
     'soon: The MongoDB member c does not answer',
   ]);
-  assert.deepEqual(listMembers(brokenPath), view('b').members);
-  assert.deepEqual(told(judgeMembers([view('a', 'b', 'c')])), [
+  assert.deepEqual(listMembers(brokenPath), buildView('b').members);
+  assert.deepEqual(formatProblems(judgeMembers([buildView('a', 'b', 'c')])), [
     'now: The MongoDB member b does not answer',
     'now: The MongoDB member c does not answer',
   ]);
 });
 
 test('Redis needs no majority, so dead or stale replicas are urgent only if no server works', () => {
-  const urgencyOf = (...faults: (string | null)[]) => {
-    const members = faults.map((fault, index) => ({ kind: 'Redis', address: `r${index}`, fault }));
+  const getUrgency = (...failures: (string | null)[]) => {
+    const members = failures.map((fault, index) => ({ kind: 'Redis', address: `r${index}`, fault }));
     return judgeMembers([{ host: 'a', members }])[0]?.problem?.urgency;
   };
   const dead = 'does not answer';
-  assert.deepEqual([urgencyOf(null, dead), urgencyOf(null, null, dead, dead, dead)], ['soon', 'soon']);
-  assert.equal(urgencyOf(dead, 'is not in sync with the primary'), 'now');
+  assert.deepEqual([getUrgency(null, dead), getUrgency(null, null, dead, dead, dead)], ['soon', 'soon']);
+  assert.equal(getUrgency(dead, 'is not in sync with the primary'), 'now');
 });

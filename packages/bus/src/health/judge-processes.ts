@@ -21,17 +21,20 @@ export function findSilent({ services }: Processes, optional: readonly string[])
 }
 
 /** A standby sends vitals but answers no ping, while a slow process may answer only the ping. */
-function count({ services, vitals }: Processes, service: string): { pinged: number; reported: number } {
+function countProcesses(
+  { services, vitals }: Processes,
+  service: string,
+): { pinged: number; reported: number } {
   return {
     pinged: services.filter(({ name }) => name === service).length,
-    reported: vitals.filter((one) => one.service === service).length,
+    reported: vitals.filter((report) => report.service === service).length,
   };
 }
 
 /** Reports the services that have some processes, but too few. */
 export function judgeMinimums(processes: Processes, minimums: Readonly<Record<string, number>>): Finding[] {
   return Object.entries(minimums).flatMap(([service, minimum]): Finding[] => {
-    const { pinged, reported } = count(processes, service);
+    const { pinged, reported } = countProcesses(processes, service);
     const running = Math.max(pinged, reported);
     if (pinged === 0 || running >= minimum) return [];
     const title = `${service} has ${running} of its ${minimum} processes`;
@@ -43,9 +46,9 @@ export function judgeMinimums(processes: Processes, minimums: Readonly<Record<st
 
 /** Reports the processes that answer a ping but send no vitals. */
 export function judgeUnreported({ services, vitals }: Processes): Finding[] {
-  const active = vitals.filter((one) => one.hook_runner?.role !== 'standby');
+  const active = vitals.filter((report) => report.hook_runner?.role !== 'standby');
   return [...new Set(services.map(({ name }) => name))].flatMap((service) => {
-    const { pinged, reported } = count({ services, vitals: active }, service);
+    const { pinged, reported } = countProcesses({ services, vitals: active }, service);
     if (reported >= pinged) return [];
     const detail = `${quantity(pinged - reported, 'process answers', 'processes answer')} pings but sent no report. Check its load, its disk and its log. After an upgrade, make sure that NATS has loaded the new configuration.`;
     return unknownState(`the report of ${service}`, detail, ['vitals']);
@@ -54,22 +57,26 @@ export function judgeUnreported({ services, vitals }: Processes): Finding[] {
 
 /** Returns one finding for each service with processes that say that they cannot work. */
 export function judgeReadiness(vitals: readonly Pick<Vitals, 'service' | 'host' | 'unready'>[]): Finding[] {
-  const lasting = ({ unready = [] }: Pick<Vitals, 'unready'>) =>
+  const listPersistentFailures = ({ unready = [] }: Pick<Vitals, 'unready'>) =>
     unready.filter(
       ({ check, for_ms }) => for_ms >= HEALTH_CHECKS.ready.limits.forMs && !REPORTED_ELSEWHERE.has(check),
     );
-  return Array.from(Map.groupBy(vitals, ({ service }) => service)).flatMap(([service, all]): Finding[] => {
-    const unready = all.filter((one) => lasting(one).length > 0);
-    if (unready.length === 0) return [];
-    const hosts = [...new Set(unready.map(({ host }) => host))].sort().join(', ');
-    const causes = new Set(unready.flatMap(lasting).map(({ check, reason }) => `${check}: ${reason}`));
-    const problem = {
-      urgency: unready.length === all.length ? 'now' : 'soon',
-      title: `${service} on ${hosts} is running but not ready`,
-      detail: `Check its log. Cause: ${[...causes].join('; ')}`,
-    } as const;
-    return [{ check: 'ready', part: service as PartName, about: service, problem }];
-  });
+  return Array.from(Map.groupBy(vitals, ({ service }) => service)).flatMap(
+    ([service, reports]): Finding[] => {
+      const unready = reports.filter((report) => listPersistentFailures(report).length > 0);
+      if (unready.length === 0) return [];
+      const hosts = [...new Set(unready.map(({ host }) => host))].sort().join(', ');
+      const causes = new Set(
+        unready.flatMap(listPersistentFailures).map(({ check, reason }) => `${check}: ${reason}`),
+      );
+      const problem = {
+        urgency: unready.length === reports.length ? 'now' : 'soon',
+        title: `${service} on ${hosts} is running but not ready`,
+        detail: `Check its log. Cause: ${[...causes].join('; ')}`,
+      } as const;
+      return [{ check: 'ready', part: service as PartName, about: service, problem }];
+    },
+  );
 }
 
 /**
@@ -88,11 +95,11 @@ export function judgeClocks(
   const median = Date.now() < (low + high) / 2 ? low : high;
   const { skewMs, urgentMs } = HEALTH_CHECKS.clock.limits;
   return Array.from(clocks).flatMap(([host, clockMs]): Finding[] => {
-    const offMs = Math.abs(clockMs - median);
-    if (offMs - windowMs <= skewMs) return [];
+    const offsetMs = Math.abs(clockMs - median);
+    if (offsetMs - windowMs <= skewMs) return [];
     const problem = {
-      urgency: offMs - windowMs > urgentMs ? 'now' : 'soon',
-      title: `The clock of ${host} is ${Math.round(offMs / 1000)} s ${clockMs > median ? 'ahead of' : 'behind'} the other hosts`,
+      urgency: offsetMs - windowMs > urgentMs ? 'now' : 'soon',
+      title: `The clock of ${host} is ${Math.round(offsetMs / 1000)} s ${clockMs > median ? 'ahead of' : 'behind'} the other hosts`,
       detail:
         "Salt's requests, grants and tokens carry times, so a wrong clock makes them fail. Synchronize every host's clock with NTP.",
     } as const;

@@ -10,20 +10,20 @@ import type { Placement } from '../deploy-notes.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
-const START =
+const START_ADVICE =
   'If it has stopped, start it. Otherwise it is frozen or cannot reach NATS, so check its log and restart it.';
-const START_KMS =
+const START_KMS_ADVICE =
   'If it has stopped, start it. Otherwise it is frozen, lacks its root key or cannot reach NATS, so check its log and restart it.';
-const WITHOUT_HOOK_RUNNER = `Hooks, generations, refreshes and minion deletions have stopped. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but minions aren't refreshed.`;
-const WITHOUT_LOG = 'Records queue in the AUDIT stream. If it fills up, changes and merges fail.';
+const HOOK_RUNNER_OUTAGE_EFFECT = `Hooks, generations, refreshes and minion deletions have stopped. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but minions aren't refreshed.`;
+const LOG_OUTAGE_EFFECT = 'Records queue in the AUDIT stream. If it fills up, changes and merges fail.';
 
 /** The effect of losing every process of a service, where that isn't obvious from its name. */
-const STOPS: Readonly<Record<string, string>> = {
+const OUTAGE_EFFECTS: Readonly<Record<string, string>> = {
   'pillar-merger': 'Salt gets no pillars.',
-  'hook-runner': WITHOUT_HOOK_RUNNER,
+  'hook-runner': HOOK_RUNNER_OUTAGE_EFFECT,
   'tls-rotator':
     'No certificate is rotated. If you removed it on purpose, run "colonnade health --forget tls-rotator".',
-  'audit-sink': `No audit log is being written, and audit searches fail. ${WITHOUT_LOG}`,
+  'audit-sink': `No audit log is being written, and audit searches fail. ${LOG_OUTAGE_EFFECT}`,
 };
 
 /**
@@ -39,22 +39,26 @@ export function judgeServices(
   pinged: readonly string[],
 ): Finding[] {
   const hosts = Map.groupBy(findMissing(running, placement, pinged), ({ host }) => host);
-  const lost = findLostHosts(running, placement, pinged);
+  const lostHosts = findLostHosts(running, placement, pinged);
   return [
     ...Array.from(hosts, ([host, missing]) =>
-      judgeHost(host, missing, { silent, placement, isGone: lost.includes(host) }),
+      checkHost(host, missing, { silent, placement, isGone: lostHosts.includes(host) }),
     ).flat(),
     ...silent.map((service) => {
-      const start = service === 'crypto-kms' ? START_KMS : START;
-      const detail = [STOPS[service], (service === 'hook-runner' && describeStandbys(running)) || start];
-      const lacks: Evidence[] = service === 'hook-runner' || service === 'tls-rotator' ? [service] : [];
-      const found = unanswering(
+      const startAdvice = service === 'crypto-kms' ? START_KMS_ADVICE : START_ADVICE;
+      const detail = [
+        OUTAGE_EFFECTS[service],
+        (service === 'hook-runner' && describeStandbys(running)) || startAdvice,
+      ];
+      const missingEvidence: Evidence[] =
+        service === 'hook-runner' || service === 'tls-rotator' ? [service] : [];
+      const finding = unanswering(
         service,
         `${service} does not answer`,
         detail.filter(Boolean).join(' '),
-        lacks,
+        missingEvidence,
       );
-      return { ...found, part: service as PartName };
+      return { ...finding, part: service as PartName };
     }),
   ];
 }
@@ -66,9 +70,9 @@ export function findLostHosts(
   pinged: readonly string[],
 ): string[] {
   const missing = findMissing(running, placement, pinged);
-  const present = [...running, ...placement.filter((one) => !missing.includes(one))];
+  const present = [...running, ...placement.filter((instance) => !missing.includes(instance))];
   return [...new Set(missing.map(({ host }) => host))].filter(
-    (host) => !present.some((one) => one.host === host),
+    (host) => !present.some((instance) => instance.host === host),
   );
 }
 
@@ -81,42 +85,46 @@ function findMissing(
   // If no running process is on a listed host, the placement was restored from another installation's backup.
   if (!running.some(({ host }) => hosts.has(host))) return [];
   // Older releases report the system's host name, so such a process could be any instance of its service.
-  const unsure = new Set(running.filter(({ host }) => !hosts.has(host)).map(({ service }) => service));
+  const ambiguousServices = new Set(
+    running.filter(({ host }) => !hosts.has(host)).map(({ service }) => service),
+  );
   const unmatched = [...running];
   return placement.filter(({ service, host }) => {
-    const index = unmatched.findIndex((one) => one.service === service && one.host === host);
+    const index = unmatched.findIndex((instance) => instance.service === service && instance.host === host);
     if (index >= 0) unmatched.splice(index, 1);
-    return index < 0 && !unsure.has(service) && !isLate(service, running, pinged);
+    return index < 0 && !ambiguousServices.has(service) && !hasLateVitals(service, running, pinged);
   });
 }
 
 /**
  * Whether a process of the service answered the ping but did not send its vitals in time. Standbys don't answer pings.
  */
-function isLate(service: string, running: readonly Process[], pinged: readonly string[]): boolean {
-  const reported = running.filter((one) => one.service === service && one.hook_runner?.role !== 'standby');
+function hasLateVitals(service: string, running: readonly Process[], pinged: readonly string[]): boolean {
+  const reported = running.filter(
+    (instance) => instance.service === service && instance.hook_runner?.role !== 'standby',
+  );
   return pinged.filter((name) => name === service).length > reported.length;
 }
 
-function judgeHost(
+function checkHost(
   host: string,
   missing: Placement,
-  seen: { silent: readonly string[]; placement: Placement; isGone: boolean },
+  evidence: { silent: readonly string[]; placement: Placement; isGone: boolean },
 ): Finding[] {
-  const { silent, placement, isGone } = seen;
+  const { silent, placement, isGone } = evidence;
   const services = [...new Set(missing.map(({ service }) => service))];
   const stopped = services.filter((service) => silent.includes(service));
   // A service with no processes at all gets its own finding.
   if (!isGone && stopped.length === services.length) return [];
-  const effects = stopped.map((service) => STOPS[service] ?? `No other ${service} is running.`);
+  const effects = stopped.map((service) => OUTAGE_EFFECTS[service] ?? `No other ${service} is running.`);
   if (services.includes('audit-sink') && !stopped.includes('audit-sink')) {
     const isFirst = placement.find(({ service }) => service === 'audit-sink')?.host === host;
     const log = isFirst ? 'The first audit log and its anchors are' : 'The copy of the audit log is';
-    effects.push(`${log} not being written, and searches use the other log. ${WITHOUT_LOG}`);
+    effects.push(`${log} not being written, and searches use the other log. ${LOG_OUTAGE_EFFECT}`);
   }
   if (effects.length === 0) effects.push('Nothing has stopped, because other processes do the same work.');
   const names = services.join(', ');
-  const told = isGone
+  const description = isGone
     ? {
         title: `The host ${host} does not answer`,
         detail: `It ran ${names}. ${effects.join(' ')} If the host is up, "colonnade deploy apply" starts them again. Otherwise bring it back, or set up an empty host with the same name and run that command.`,
@@ -125,11 +133,13 @@ function judgeHost(
         title: `${plural(missing.length, 'A process is', `${missing.length} processes are`)} missing on ${host}: ${names}`,
         detail: `${effects.join(' ')} Run "colonnade doctor" to see why.`,
       };
-  return [{ check: 'host', about: host, problem: { urgency: stopped.length > 0 ? 'now' : 'soon', ...told } }];
+  return [
+    { check: 'host', about: host, problem: { urgency: stopped.length > 0 ? 'now' : 'soon', ...description } },
+  ];
 }
 
 function describeStandbys(running: readonly Process[]): string | undefined {
-  const standby = running.find(({ hook_runner: own }) => own?.role === 'standby' && own.can_lead);
+  const standby = running.find(({ hook_runner: runner }) => runner?.role === 'standby' && runner.can_lead);
   return (
     standby &&
     `The standby on ${standby.host} should take over within about 30 seconds. If it doesn't, check its log.`
@@ -142,7 +152,7 @@ function describeStandbys(running: readonly Process[]): string | undefined {
  */
 export function judgeLeaders(running: readonly Process[]): Finding[] {
   const leaders = running.filter(
-    (one) => one.service === 'hook-runner' && one.hook_runner?.role !== 'standby',
+    (instance) => instance.service === 'hook-runner' && instance.hook_runner?.role !== 'standby',
   );
   if (leaders.length < 2) return [];
   const hosts = [...new Set(leaders.map(({ host }) => host))].sort().join(' and ');

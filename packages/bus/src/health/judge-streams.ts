@@ -25,16 +25,16 @@ import type { ConsumerLag, StreamFill } from '../inspect.ts';
 import { findUnstored } from '../unanswered.ts';
 
 /** Above this fraction, the next message may not fit. */
-const FULL = 0.95;
+const FULL_SHARE = 0.95;
 /** AUDIT has a lower threshold, because it is normally almost empty and replacing a lost host can take days. */
-const { usedShare: FILLING, auditShare: AUDIT_FILLING } = HEALTH_CHECKS.stream.limits;
+const { usedShare: WARNING_SHARE, auditShare: AUDIT_WARNING_SHARE } = HEALTH_CHECKS.stream.limits;
 const HOUR_MS = 3_600_000;
 /** One service may use 80% of the service event stream. The margin allows for both byte counts being estimates. */
-const SHARE_OF_ONE = 0.79;
-const PROVISION = '"colonnade deploy apply" or "node lib/provision.cjs streams"';
+const MAX_SERVICE_SHARE = 0.79;
+const PROVISION_COMMANDS = '"colonnade deploy apply" or "node lib/provision.cjs streams"';
 
 /** The effect of each stream being full, and the remedy. Streams that are not listed drop their oldest messages. */
-const WHEN_FULL: Readonly<Record<string, string>> = {
+const FULL_STREAM_ADVICE: Readonly<Record<string, string>> = {
   [AUDIT_STREAM]:
     'When it is full, changes and merges are refused. It keeps each record until every audit-sink has it, so check that all of them run, and look in their logs.',
   [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${adviseMoreSpace('audit')}`,
@@ -53,24 +53,26 @@ const WHEN_FULL: Readonly<Record<string, string>> = {
 /** The slowest reader's backlog of service events, which is the only space that cannot be freed. */
 export type Unhandled = { reader: string; bytes: number };
 
-type Fill = Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
+type StreamUsage = Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
 
 /** Checks the usage of every stream that rejects messages when full. */
-export function judgeFill(streams: readonly Fill[], unhandled: Unhandled | undefined): Finding[] {
+export function judgeFill(streams: readonly StreamUsage[], backlog: Unhandled | undefined): Finding[] {
   return streams.flatMap((stream): Finding[] => {
     const { name, bytes, maxBytes } = stream;
-    const advice = WHEN_FULL[name];
+    const advice = FULL_STREAM_ADVICE[name];
     if (advice === undefined || maxBytes <= 0) return [];
     const isAudit = name === AUDIT_STREAM;
-    const isOfServices = name === SERVICE_EVENTS_STREAM;
-    const usedBytes = isOfServices ? unhandled?.bytes : bytes;
+    const isServiceEvents = name === SERVICE_EVENTS_STREAM;
+    const usedBytes = isServiceEvents ? backlog?.bytes : bytes;
     if (usedBytes === undefined) return [];
     const used = usedBytes / maxBytes;
-    const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events waiting for ${unhandled?.reader}` : ''}`;
-    const isFull = isOfServices ? used + LIMITS.serviceEventBytes / maxBytes >= SHARE_OF_ONE : used >= FULL;
+    const title = `The stream ${name} is ${describeFill(used)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
+    const isFull = isServiceEvents
+      ? used + LIMITS.serviceEventBytes / maxBytes >= MAX_SERVICE_SHARE
+      : used >= FULL_SHARE;
     const detail = isAudit && !isFull ? `${describeTimeLeft(stream)}${advice}` : advice;
     const problem = { urgency: isFull ? 'now' : 'soon', title, detail } as const;
-    const isFilling = used >= (isAudit ? AUDIT_FILLING : FILLING);
+    const isFilling = used >= (isAudit ? AUDIT_WARNING_SHARE : WARNING_SHARE);
     return [{ check: 'stream', about: name, used, problem: isFilling ? problem : undefined }];
   });
 }
@@ -79,24 +81,33 @@ export function judgeFill(streams: readonly Fill[], unhandled: Unhandled | undef
  * Estimates when a stream will be full, assuming that messages keep arriving at their average rate and none are
  * removed.
  */
-function describeTimeLeft({ bytes, maxBytes, firstAtMs }: Fill): string {
+function describeTimeLeft({ bytes, maxBytes, firstAtMs }: StreamUsage): string {
   if (firstAtMs === undefined || bytes === 0) return '';
   const hours = Math.floor(((Date.now() - firstAtMs) * (maxBytes / bytes - 1)) / HOUR_MS);
   if (hours < 1) return 'At this rate, it will be full within an hour. ';
-  const left = hours < 48 ? quantity(hours, 'hour') : quantity(Math.floor(hours / 24), 'day');
-  return `At this rate, it will be full in about ${left}. `;
+  const timeLeft = hours < 48 ? quantity(hours, 'hour') : quantity(Math.floor(hours / 24), 'day');
+  return `At this rate, it will be full in about ${timeLeft}. `;
 }
 
 /** Reports the required streams and readers that are missing from NATS. */
 export function judgeProvisioned(streams: readonly StreamFill[], readers: readonly ConsumerLag[]): Finding[] {
-  const there = new Set([...streams.map(({ name }) => name), ...readers.map(nameOf)]);
-  const needed = CONSUMERS.filter(({ stream, optional }) => !optional && there.has(stream));
-  return [...STREAMS, ...needed.map(({ stream, durable }) => nameOf({ stream, name: durable }))]
-    .filter((name) => !there.has(name))
+  const existingNames = new Set([...streams.map(({ name }) => name), ...readers.map(formatReaderName)]);
+  const requiredConsumers = CONSUMERS.filter(
+    ({ stream, optional }) => !optional && existingNames.has(stream),
+  );
+  return [
+    ...STREAMS,
+    ...requiredConsumers.map(({ stream, durable }) => formatReaderName({ stream, name: durable })),
+  ]
+    .filter((name) => !existingNames.has(name))
     .map((name) => ({
       check: 'provisioned',
       about: name,
-      problem: { urgency: 'now', title: `NATS lacks ${name}`, detail: `Create it with ${PROVISION}.` },
+      problem: {
+        urgency: 'now',
+        title: `NATS lacks ${name}`,
+        detail: `Create it with ${PROVISION_COMMANDS}.`,
+      },
     }));
 }
 
@@ -118,11 +129,11 @@ export function judgeCopies(
   streams: readonly Pick<StreamFill, 'behind'>[],
   lostHosts: readonly string[] = [],
 ): Finding[] {
-  const lost = Map.groupBy(
+  const missingByServer = Map.groupBy(
     streams.flatMap(({ behind }) => behind),
     (server) => server,
   );
-  return Array.from(lost, ([server, { length }]) => ({
+  return Array.from(missingByServer, ([server, { length }]) => ({
     check: 'copies',
     about: `${kind} ${server}`,
     problem: {
@@ -154,19 +165,22 @@ export function judgeReaders(
   return readers.flatMap((reader): Finding[] => {
     const { stream, name, pending } = reader;
     const user =
-      POSSIBLE_CONSUMERS.find((one) => one.stream === stream && one.durable === name)?.user ?? name;
-    const isAway = reader.readers + reader.unacknowledged === 0 && pending > 0 && !silent.includes(user);
-    if (!isAway) return [];
-    const who = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
+      POSSIBLE_CONSUMERS.find((consumer) => consumer.stream === stream && consumer.durable === name)?.user ??
+      name;
+    const isAbsent = reader.readers + reader.unacknowledged === 0 && pending > 0 && !silent.includes(user);
+    if (!isAbsent) return [];
+    const processName = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
     const log = logs.get(name);
-    const told = {
-      title: log ? `No ${user} is writing ${log.name}` : `${nameOf(reader)} has no active reader`,
-      detail: `Start ${who}, or check its log.`,
+    const description = {
+      title: log ? `No ${user} is writing ${log.name}` : `${formatReaderName(reader)} has no active reader`,
+      detail: `Start ${processName}, or check its log.`,
     };
     if (log?.host !== undefined && lostHosts.includes(log.host))
-      told.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
-    const about = nameOf(reader);
-    return [{ check: 'reader', part: blameReader(about), about, problem: { urgency: 'soon', ...told } }];
+      description.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
+    const about = formatReaderName(reader);
+    return [
+      { check: 'reader', part: blameReader(about), about, problem: { urgency: 'soon', ...description } },
+    ];
   });
 }
 
@@ -176,4 +190,4 @@ export function blameReader(reader: string): PartName {
   return reader === `${AUDIT_STREAM}/webhook` ? 'audit-webhook' : 'audit-log';
 }
 
-const nameOf = ({ stream, name }: Pick<ConsumerLag, 'stream' | 'name'>) => `${stream}/${name}`;
+const formatReaderName = ({ stream, name }: Pick<ConsumerLag, 'stream' | 'name'>) => `${stream}/${name}`;

@@ -10,9 +10,9 @@ import { isNotPermitted } from '../wire-error.ts';
 import { type Demand, judgeAccount } from './limits.ts';
 import { judgeServer } from './server.ts';
 
-const NO_JETSTREAM =
+const NO_JETSTREAM_MESSAGE =
   'JetStream is not available: enable "jetstream" both in the configuration of the server and for the account';
-const NOT_CHECKED =
+const LIMITS_UNCHECKED_MESSAGE =
   "the account's limits were not checked, because the provisioner may not publish to $JS.API.INFO: give it this release's permissions";
 /** A service must start even while a stream has no leader. Readers check again before they take a message. */
 const STARTUP_WAIT_MS = 1000;
@@ -42,13 +42,13 @@ export async function checkForService(
   const { streams } = await jetstreamManager(connection, { checkAPI: false, timeout: STARTUP_WAIT_MS });
   const { publish } = busRights(user);
   const names = STREAMS.filter((name) => publish.includes(`$JS.API.STREAM.INFO.${name}`));
-  const answers = await Promise.allSettled(names.map((name) => streams.info(name)));
-  if (answers.some((one) => one.status === 'rejected' && lacksJetStream(one.reason)))
-    warn(connection, logger, NO_JETSTREAM);
-  const found = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value.config : []));
-  refuse(
+  const results = await Promise.allSettled(names.map((name) => streams.info(name)));
+  if (results.some((result) => result.status === 'rejected' && lacksJetStream(result.reason)))
+    warn(connection, logger, NO_JETSTREAM_MESSAGE);
+  const configs = results.flatMap((result) => (result.status === 'fulfilled' ? result.value.config : []));
+  assertNoObstacles(
     `${user} cannot use this NATS account`,
-    found.filter((one) => !isOwnStream(one)).map(describeForeign),
+    configs.filter((config) => !isOwnStream(config)).map(describeForeign),
   );
 }
 
@@ -59,16 +59,16 @@ export async function checkForService(
  */
 export async function checkForProvisioning(
   connection: NatsConnection,
-  demand: Demand & { foreign: PresentStreams },
+  requirements: Demand & { foreign: PresentStreams },
   logger: BusLogger,
 ): Promise<void> {
-  const { streams, present, foreign } = demand;
+  const { streams, present, foreign } = requirements;
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const account = await askIfPermitted(() => manager.getAccountInfo());
-  if (account === undefined) warn(connection, logger, NOT_CHECKED);
+  const account = await requestIfPermitted(() => manager.getAccountInfo());
+  if (account === undefined) warn(connection, logger, LIMITS_UNCHECKED_MESSAGE);
   // A server without JetStream may pass requests on to others, whose topology it doesn't announce.
   const { jetstream, cluster } = connection.info ?? {};
-  if (jetstream && cluster && streams.some((one) => one.num_replicas === 1))
+  if (jetstream && cluster && streams.some((stream) => stream.num_replicas === 1))
     warn(
       connection,
       logger,
@@ -77,13 +77,13 @@ export async function checkForProvisioning(
   const addsCopies = streams.some(
     ({ name, num_replicas = 1 }) => num_replicas > (present.get(name)?.num_replicas ?? 1),
   );
-  refuse('nothing was changed, because NATS cannot hold the streams', [
+  assertNoObstacles('nothing was changed, because NATS cannot hold the streams', [
     ...streams.flatMap(({ name }) => foreign.get(name) ?? []).map(describeForeign),
-    ...(await findOverlaps(manager, demand)),
+    ...(await findOverlaps(manager, requirements)),
     ...(jetstream && !cluster && addsCopies
       ? ['the server is not part of a cluster, so it can keep only one copy: set NATS_REPLICAS=1']
       : []),
-    ...(account ? judgeAccount(account, demand) : []),
+    ...(account ? judgeAccount(account, requirements) : []),
   ]);
 }
 
@@ -96,22 +96,24 @@ export function explainNoAccess(cause: Error): never {
     const fix = 'give the provisioner the permissions that "provision nats-permissions" prints';
     throw new ColonnadeError('bus_unavailable', `${cause.message}: ${fix}`, { cause });
   }
-  throw lacksJetStream(cause) ? new ColonnadeError('bus_unavailable', NO_JETSTREAM, { cause }) : cause;
+  throw lacksJetStream(cause)
+    ? new ColonnadeError('bus_unavailable', NO_JETSTREAM_MESSAGE, { cause })
+    : cause;
 }
 
 /** The client doesn't export this error's class. */
-function lacksJetStream(thrown: unknown): boolean {
-  return thrown instanceof Error && thrown.name === 'JetStreamNotEnabled';
+function lacksJetStream(error: unknown): boolean {
+  return error instanceof Error && error.name === 'JetStreamNotEnabled';
 }
 
 /** Finds streams with other names that already store the subjects of a stream that is yet to be created. */
 async function findOverlaps(manager: JetStreamManager, { streams, present }: Demand): Promise<string[]> {
   const overlaps: string[] = [];
-  for (const { name, subjects } of streams.filter((one) => !present.has(one.name))) {
+  for (const { name, subjects } of streams.filter((stream) => !present.has(stream.name))) {
     for (const subject of subjects) {
-      const holders = await askIfPermitted(() => Array.fromAsync(manager.streams.names(subject)));
+      const holders = await requestIfPermitted(() => Array.fromAsync(manager.streams.names(subject)));
       if (holders === undefined) return overlaps;
-      for (const holder of holders.filter((one) => one !== name))
+      for (const holder of holders.filter((other) => other !== name))
         overlaps.push(`the stream ${holder} already stores subjects in ${subject}: ${USE_OWN_ACCOUNT}`);
     }
   }
@@ -119,9 +121,9 @@ async function findOverlaps(manager: JetStreamManager, { streams, present }: Dem
 }
 
 /** The permissions of releases up to 0.5.0 don't let the provisioner look at the account. */
-function askIfPermitted<T>(ask: () => Promise<T>): Promise<T | undefined> {
-  return retryWhileLeaderless(ask).catch((thrown) =>
-    isNotPermitted(thrown) ? undefined : Promise.reject(thrown),
+function requestIfPermitted<T>(request: () => Promise<T>): Promise<T | undefined> {
+  return retryWhileLeaderless(request).catch((error) =>
+    isNotPermitted(error) ? undefined : Promise.reject(error),
   );
 }
 
@@ -129,7 +131,7 @@ function warn(connection: NatsConnection, logger: BusLogger, warning: string): v
   logger.warn({ server: connection.getServer() }, `NATS: ${warning}`);
 }
 
-function refuse(heading: string, obstacles: readonly string[]): void {
+function assertNoObstacles(heading: string, obstacles: readonly string[]): void {
   if (obstacles.length > 0)
     throw new ColonnadeError('misconfigured', `${heading}:\n  ${obstacles.join('\n  ')}`);
 }

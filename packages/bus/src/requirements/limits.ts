@@ -13,62 +13,72 @@ export type Demand = {
 
 type Usage = Omit<JetStreamAccountStats, 'api'>;
 
-const LOWER_SIZES = 'or lower AUDIT_MAX_MIB, EVENTS_MAX_MIB or SERVICE_EVENTS_MAX_MIB';
+const LOWER_SIZES_ADVICE = 'or lower AUDIT_MAX_MIB, EVENTS_MAX_MIB or SERVICE_EVENTS_MAX_MIB';
 
-const mib = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
-const bytesOf = ({ max_bytes = 0 }: WantedStream) => Math.max(max_bytes, 0);
-const bytesOfAllCopies = (stream: WantedStream) => bytesOf(stream) * (stream.num_replicas ?? 1);
-const sum = (numbers: readonly number[]) => numbers.reduce((total, one) => total + one, 0);
-const mostPending = (consumers: Demand['consumers']) =>
-  Math.max(0, ...consumers.map((one) => one.maxAckPending));
+const formatMib = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
+const getMaxBytes = ({ max_bytes = 0 }: WantedStream) => Math.max(max_bytes, 0);
+const getReplicatedBytes = (stream: WantedStream) => getMaxBytes(stream) * (stream.num_replicas ?? 1);
+const sum = (numbers: readonly number[]) => numbers.reduce((total, value) => total + value, 0);
+const getMaxAckPending = (consumers: Demand['consumers']) =>
+  Math.max(0, ...consumers.map((consumer) => consumer.maxAckPending));
 
 /** Lists the account's limits at which provisioning would stop. Whatever already exists is never held against it. */
-export function judgeAccount(account: JetStreamAccountStats, demand: Demand): string[] {
+export function judgeAccount(account: JetStreamAccountStats, requirements: Demand): string[] {
   const { tiers } = account;
-  if (tiers === undefined) return judgeUsage(account, demand, bytesOfAllCopies);
+  if (tiers === undefined) return checkUsage(account, requirements, getReplicatedBytes);
   // A tier holds the streams with one number of copies, and counts the size of each stream only once.
-  return [...Map.groupBy(demand.streams, (one) => one.num_replicas ?? 1)].flatMap(([copies, streams]) => {
-    const tier = tiers[`R${copies}`];
-    if (tier === undefined) {
-      const others = Object.keys(tiers).join(', ');
-      return `the account has no JetStream tier R${copies}, only ${others}: add that tier, or change NATS_REPLICAS`;
-    }
-    const present = new Map([...demand.present].filter(([, one]) => one.num_replicas === copies));
-    const newConsumers = demand.newConsumers.filter((one) => streams.some(({ name }) => name === one.stream));
-    return judgeUsage(tier, { ...demand, streams, present, newConsumers }, bytesOf);
-  });
+  return [...Map.groupBy(requirements.streams, (stream) => stream.num_replicas ?? 1)].flatMap(
+    ([copies, streams]) => {
+      const tier = tiers[`R${copies}`];
+      if (tier === undefined) {
+        const availableTiers = Object.keys(tiers).join(', ');
+        return `the account has no JetStream tier R${copies}, only ${availableTiers}: add that tier, or change NATS_REPLICAS`;
+      }
+      const present = new Map(
+        [...requirements.present].filter(([, config]) => config.num_replicas === copies),
+      );
+      const newConsumers = requirements.newConsumers.filter((consumer) =>
+        streams.some(({ name }) => name === consumer.stream),
+      );
+      return checkUsage(tier, { ...requirements, streams, present, newConsumers }, getMaxBytes);
+    },
+  );
 }
 
-function judgeUsage(usage: Usage, demand: Demand, countBytes: typeof bytesOf): string[] {
+function checkUsage(usage: Usage, requirements: Demand, countBytes: typeof getMaxBytes): string[] {
   const { limits } = usage;
-  const { streams, consumers, present, newConsumers } = demand;
+  const { streams, consumers, present, newConsumers } = requirements;
   const existing = streams.flatMap(({ name }) => present.get(name) ?? []);
   const added = streams.length - existing.length;
-  const grown = streams.filter((one) => bytesOf(one) > (present.get(one.name)?.max_bytes ?? 0));
-  const needed = sum(streams.map(countBytes));
+  const grown = streams.filter((stream) => getMaxBytes(stream) > (present.get(stream.name)?.max_bytes ?? 0));
+  const neededBytes = sum(streams.map(countBytes));
   // The server reports reservations without their copies, so other applications may have reserved more than this.
-  const ofOthers = Math.max(0, (usage.reserved_storage ?? 0) - sum(existing.map(bytesOf)));
-  const space = needed > sum(existing.map(countBytes)) ? needed + ofOthers : 0;
-  const readers = newConsumers.map(({ stream }) => consumers.filter((one) => one.stream === stream).length);
+  const foreignBytes = Math.max(0, (usage.reserved_storage ?? 0) - sum(existing.map(getMaxBytes)));
+  const space = neededBytes > sum(existing.map(countBytes)) ? neededBytes + foreignBytes : 0;
+  const readers = newConsumers.map(
+    ({ stream }) => consumers.filter((consumer) => consumer.stream === stream).length,
+  );
   return [
-    ...judgeSize('max_file', limits.max_storage, space),
-    ...judgeSize(
+    ...checkSizeLimit('max_file', limits.max_storage, space),
+    ...checkSizeLimit(
       'disk_max_stream_bytes',
       limits.storage_max_stream_bytes || -1,
-      Math.max(0, ...grown.map(bytesOf)),
+      Math.max(0, ...grown.map(getMaxBytes)),
     ),
-    ...judgeCount('max_streams', limits.max_streams, added > 0 ? usage.streams + added : 0),
-    ...judgeCount('max_consumers', limits.max_consumers, Math.max(0, ...readers)),
-    ...judgeCount('max_ack_pending', limits.max_ack_pending, mostPending(newConsumers)),
+    ...checkCountLimit('max_streams', limits.max_streams, added > 0 ? usage.streams + added : 0),
+    ...checkCountLimit('max_consumers', limits.max_consumers, Math.max(0, ...readers)),
+    ...checkCountLimit('max_ack_pending', limits.max_ack_pending, getMaxAckPending(newConsumers)),
   ];
 }
 
-function judgeSize(setting: string, limit: number, needed: number): string[] {
+function checkSizeLimit(setting: string, limit: number, needed: number): string[] {
   if (limit < 0 || needed <= limit) return [];
-  return [`the account's ${setting} is ${mib(limit)}: raise it to at least ${mib(needed)}, ${LOWER_SIZES}`];
+  return [
+    `the account's ${setting} is ${formatMib(limit)}: raise it to at least ${formatMib(needed)}, ${LOWER_SIZES_ADVICE}`,
+  ];
 }
 
-function judgeCount(setting: string, limit: number, needed: number): string[] {
+function checkCountLimit(setting: string, limit: number, needed: number): string[] {
   return limit > 0 && needed > limit
     ? [`the account's ${setting} is ${limit}: raise it to at least ${needed}`]
     : [];
@@ -79,12 +89,12 @@ function judgeCount(setting: string, limit: number, needed: number): string[] {
  * advance, because NATS doesn't show the server's own limits to an account.
  */
 export function explainLimit(cause: Error, { streams, consumers }: Demand): Error {
-  const windowS = millis(Math.max(...streams.map((one) => one.duplicate_window ?? 0))) / 1000;
+  const windowS = millis(Math.max(...streams.map((stream) => stream.duplicate_window ?? 0))) / 1000;
   const fixes: readonly (readonly [RegExp, string])[] = [
     // A cluster also reports "insufficient resources" while a stream gains copies, but that is temporary.
     [
       /insufficient storage/u,
-      `the streams need ${mib(sum(streams.map(bytesOf)))} on each NATS server: raise max_file_store in its configuration and the account's max_file if it has one, ${LOWER_SIZES}`,
+      `the streams need ${formatMib(sum(streams.map(getMaxBytes)))} on each NATS server: raise max_file_store in its configuration and the account's max_file if it has one, ${LOWER_SIZES_ADVICE}`,
     ],
     [
       /duplicates window .* server limit/u,
@@ -92,7 +102,7 @@ export function explainLimit(cause: Error, { streams, consumers }: Demand): Erro
     ],
     [
       /max ack pending exceeds/u,
-      `the consumers need a max_ack_pending of ${mostPending(consumers)}: raise it in the JetStream limits of the server and the account`,
+      `the consumers need a max_ack_pending of ${getMaxAckPending(consumers)}: raise it in the JetStream limits of the server and the account`,
     ],
     [
       /maximum number of streams/u,

@@ -7,14 +7,14 @@ import type { Ledger } from './ledger.ts';
  * IDs. If its query or an ancestor's was skipped, its members in Salt.Box are unknown, and `candidates` holds the
  * minions that match all the queries above the skipped one.
  */
-type Node = {
+type CollectionNode = {
   title: string;
   branch: readonly string[];
   members: ReadonlySet<string>;
   candidates?: ReadonlySet<string> | undefined;
 };
 /** Collections by ID. Parents come before their children, and older siblings before younger ones. */
-export type Tree = ReadonlyMap<string, Node>;
+export type Tree = ReadonlyMap<string, CollectionNode>;
 
 /** The estate's current memberships by `MASTER/ID`, and the parent of each of its collections. */
 export type Fleet = {
@@ -26,36 +26,37 @@ export type Member = SaltBoxMinion & { collections: readonly string[] };
 
 /** @param owner the tree's owner, or undefined for the caller */
 export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefined): Tree {
-  const tree = new Map<string, Node>();
+  const tree = new Map<string, CollectionNode>();
   const children = Map.groupBy(source.collections, ({ parentId }) => parentId);
-  const unseen = new Set(source.collections);
-  const originOf = ({ id, title }: SaltBoxCollection) => ({ kind: 'collection', id, name: title }) as const;
-  const visit = (collection: SaltBoxCollection, parent: Omit<Node, 'title'>) => {
+  const unvisited = new Set(source.collections);
+  const toOrigin = ({ id, title }: SaltBoxCollection) => ({ kind: 'collection', id, name: title }) as const;
+  const visit = (collection: SaltBoxCollection, parent: Omit<CollectionNode, 'title'>) => {
     const { id, title, parentId } = collection;
-    unseen.delete(collection);
+    unvisited.delete(collection);
     if (parent.branch.length >= LIMITS.collectionDepth) {
-      const why = `a tree can have at most ${LIMITS.collectionDepth} levels`;
-      return ledger.omit(originOf(collection), 'misfit', why);
+      const reason = `a tree can have at most ${LIMITS.collectionDepth} levels`;
+      return ledger.omit(toOrigin(collection), 'misfit', reason);
     }
     const fields = { id, name: title, parent_id: parentId || null, ...(owner && { owner }) };
-    if (!ledger.admit(originOf(collection), fields)) return;
-    const members = parent.members.intersection(matchesOf(ledger, collection));
+    if (!ledger.admit(toOrigin(collection), fields)) return;
+    const members = parent.members.intersection(getMatchedMinions(ledger, collection));
     const candidates = parent.candidates ?? ('skipped' in collection.matches ? parent.members : undefined);
     const node = { title, branch: [...parent.branch, id], members, candidates };
     tree.set(id, node);
     for (const child of children.get(id) ?? []) visit(child, node);
   };
-  const everyone = new Set(source.minions.map(({ id }) => id));
-  for (const root of children.get('') ?? []) visit(root, { branch: [], members: everyone });
-  for (const one of unseen) ledger.omit(originOf(one), 'misfit', 'its parent is missing or not adopted');
+  const allMinionIds = new Set(source.minions.map(({ id }) => id));
+  for (const root of children.get('') ?? []) visit(root, { branch: [], members: allMinionIds });
+  for (const collection of unvisited)
+    ledger.omit(toOrigin(collection), 'misfit', 'its parent is missing or not adopted');
   return tree;
 }
 
-function matchesOf(ledger: Ledger, { id, title, matches }: SaltBoxCollection): ReadonlySet<string> {
+function getMatchedMinions(ledger: Ledger, { id, title, matches }: SaltBoxCollection): ReadonlySet<string> {
   if ('minions' in matches) return matches.minions;
-  const what = `the collection "${title}" (${id}) and those below it get no members`;
+  const summary = `the collection "${title}" (${id}) and those below it get no members`;
   ledger.warnings.add(
-    `${what}: ${matches.skipped}. Add the minions with "colonnade minion add"; existing members are kept`,
+    `${summary}: ${matches.skipped}. Add the minions with "colonnade minion add"; existing members are kept`,
   );
   return new Set();
 }
@@ -77,16 +78,16 @@ export function planMinions(
     else if (ledger.admit(origin, { id: name })) masters.add(name);
   }
   /** A collection that was created in Colonnade counts as its nearest adopted ancestor. */
-  const nodeOf = (id: string | null | undefined): Node | undefined =>
-    typeof id === 'string' ? (tree.get(id) ?? nodeOf(fleet?.parents.get(id))) : undefined;
+  const findNearestNode = (id: string | null | undefined): CollectionNode | undefined =>
+    typeof id === 'string' ? (tree.get(id) ?? findNearestNode(fleet?.parents.get(id))) : undefined;
   const adopted = new Map<string, Member>();
   for (const minion of source.minions) {
     const { id, master, name } = minion;
     const origin = { kind: 'minion', id, name: `${master}/${name}` } as const;
     const current = fleet?.memberships.get(origin.name) ?? [];
     // Any other member would inherit the pillars of an ancestor that Salt.Box keeps it out of.
-    const mustStay = (collection: string) => nodeOf(collection)?.candidates?.has(id) === true;
-    const collections = keepMemberships(findDeepest(tree, id), current, mustStay);
+    const mustStay = (collection: string) => findNearestNode(collection)?.candidates?.has(id) === true;
+    const collections = keepMemberships(findDeepestCollections(tree, id), current, mustStay);
     if (!masters.has(master)) ledger.omit(origin, 'unused', 'its master is not adopted');
     else if (ledger.admit(origin, { master, id: name, collections }))
       adopted.set(id, { ...minion, collections });
@@ -109,7 +110,7 @@ function keepMemberships(
  * Finds the deepest collections that match a minion. That is enough, because members inherit the pillars of parent
  * collections.
  */
-function findDeepest(tree: Tree, minionId: string): string[] {
+function findDeepestCollections(tree: Tree, minionId: string): string[] {
   const deepest = new Set<string>();
   for (const [id, { branch, members }] of tree) {
     if (!members.has(minionId)) continue;
@@ -133,14 +134,14 @@ export function warnOfOrderConflicts(
   const lists = new Map(Array.from(members, ({ collections }) => [String(collections), collections]));
   for (const collections of lists.values()) {
     const winners = new Map<string, string>();
-    for (const id of new Set(collections.flatMap((one) => tree.get(one)?.branch ?? []))) {
-      const { title, branch } = tree.get(id) as Node;
+    for (const id of new Set(collections.flatMap((collectionId) => tree.get(collectionId)?.branch ?? []))) {
+      const { title, branch } = tree.get(id) as CollectionNode;
       for (const name of names.get(id) ?? []) {
-        const earlier = winners.get(name) ?? id;
+        const previousWinner = winners.get(name) ?? id;
         winners.set(name, id);
-        if (branch.includes(earlier)) continue;
-        const what = `"${tree.get(earlier)?.title}" and "${title}" share members and the pillar ${name}`;
-        ledger.warnings.add(`${what}: with the pillarenv auto, "${title}" wins`);
+        if (branch.includes(previousWinner)) continue;
+        const summary = `"${tree.get(previousWinner)?.title}" and "${title}" share members and the pillar ${name}`;
+        ledger.warnings.add(`${summary}: with the pillarenv auto, "${title}" wins`);
       }
     }
   }

@@ -16,7 +16,7 @@ import { placeOf } from './pillars.ts';
 import { checkSize, findObstacle, IN_PARTS, type Plan, type PlanInputs, planSaltBox } from './plan.ts';
 import { showAdoption, sourceOf } from './show.ts';
 
-type Report = Answer<'POST /import'>;
+type ImportReport = Answer<'POST /import'>;
 
 /**
  * Implements `adopt --from`: reads a Salt.Box database and imports it through pillar-api.
@@ -26,8 +26,8 @@ export async function adoptSaltBox(session: Session, url: string, options: Adopt
   const { 'dry-run': dryRun, 'leave-out': leaveOut, 'key-file': keyFile } = options;
   const key = keyFile === undefined ? undefined : readKey(keyFile);
   const source = await readSource(url, options);
-  const circumstances = { key, ...(await readEstate(session.api(), source)) };
-  const { plan, report } = await compare(session, source, circumstances);
+  const inputs = { key, ...(await readEstate(session.api(), source)) };
+  const { plan, report } = await planWithDryRun(session, source, inputs);
   const obstacle = findObstacle(plan, leaveOut);
   if (dryRun || obstacle !== undefined || !session.json) await showAdoption(session, plan, report);
   if (obstacle !== undefined) {
@@ -39,14 +39,14 @@ export async function adoptSaltBox(session: Session, url: string, options: Adopt
     return EXIT.ok;
   }
   if (options.confirm === undefined) await confirm('make these changes', options.yes);
-  const done = await send(session, plan.entries, { confirm: options.confirm ?? report.confirm }).catch(
-    (thrown) => {
-      if (session.signal.aborted) session.out.note('interrupted: all or nothing was adopted; see --dry-run');
-      throw thrown;
-    },
-  );
-  if (session.json) await showAdoption(session, plan, done);
-  else session.out.note(`done, clock ${done.clock}`);
+  const finalReport = await sendImport(session, plan.entries, {
+    confirm: options.confirm ?? report.confirm,
+  }).catch((error) => {
+    if (session.signal.aborted) session.out.note('interrupted: all or nothing was adopted; see --dry-run');
+    throw error;
+  });
+  if (session.json) await showAdoption(session, plan, finalReport);
+  else session.out.note(`done, clock ${finalReport.clock}`);
   return EXIT.ok;
 }
 
@@ -59,16 +59,16 @@ function readKey(file: string): KeyObject {
 }
 
 async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> {
-  const place = url.startsWith('mongodb') ? await readPlace('from', url, options) : undefined;
-  if (place?.kind !== 'mongodb') throw usageError('--from must be mongodb://host:port/database');
-  return await readSaltBox(place).catch((thrown) => {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
+  const location = url.startsWith('mongodb') ? await readPlace('from', url, options) : undefined;
+  if (location?.kind !== 'mongodb') throw usageError('--from must be mongodb://host:port/database');
+  return await readSaltBox(location).catch((error) => {
+    if (!(error instanceof ColonnadeError)) throw error;
     const advice =
-      thrown.code === 'unavailable'
+      error.code === 'unavailable'
         ? '. Check the address and --ca-file. If the replica set members cannot be reached by their own names, add ?directConnection=true'
         : '';
     // Drop the cause, because it may contain the URL.
-    throw new ColonnadeError(thrown.code, `--from: ${thrown.message}${advice}`);
+    throw new ColonnadeError(error.code, `--from: ${error.message}${advice}`);
   });
 }
 
@@ -80,8 +80,8 @@ async function readEstate(api: Api, { collections }: SaltBox): Promise<PlanInput
   let cursor: string | undefined;
   do {
     const page = await api.call('POST /pillars/search', { body: { limit: BigInt(LIMITS.pageRows), cursor } });
-    for (const one of page.items)
-      if (one.is_secret) secretTimes.set(placeOf(one), Date.parse(one.updated_at));
+    for (const pillar of page.items)
+      if (pillar.is_secret) secretTimes.set(placeOf(pillar), Date.parse(pillar.updated_at));
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined);
   const hasSkipped = collections.some(({ matches }) => 'skipped' in matches);
@@ -92,21 +92,21 @@ async function readFleet(api: Api): Promise<Fleet> {
   const minions = await api.readAll('GET /minions', {});
   const collections = await api.readAll('GET /collections', {});
   return {
-    memberships: new Map(minions.map((one) => [`${one.master}/${one.id}`, one.collections])),
-    parents: new Map(collections.map((one) => [one.id, one.parent_id])),
+    memberships: new Map(minions.map((minion) => [`${minion.master}/${minion.id}`, minion.collections])),
+    parents: new Map(collections.map((collection) => [collection.id, collection.parent_id])),
   };
 }
 
 /** Builds a plan and checks it with a dry run. If pillar-api refuses any records, plans again with those as misfits. */
-async function compare(
+async function planWithDryRun(
   session: Session,
   source: SaltBox,
-  circumstances: PlanInputs,
-): Promise<{ plan: Plan; report: Report }> {
-  const plan = planSaltBox(source, circumstances);
-  checkKey(plan, circumstances.key);
+  inputs: PlanInputs,
+): Promise<{ plan: Plan; report: ImportReport }> {
+  const plan = planSaltBox(source, inputs);
+  checkKey(plan, inputs.key);
   checkSize(plan.entries);
-  const report = await send(session, plan.entries, { dry_run: 'true' });
+  const report = await sendImport(session, plan.entries, { dry_run: 'true' });
   if (report.acceptable) return { plan, report };
   const refused = report.problems.map(({ line, code, detail }) => {
     const { kind, id, name } = plan.entries[Number(line) - 1] as Entry;
@@ -117,33 +117,33 @@ async function compare(
   // Blame only the first kind of record that was refused, because the others may have been refused just for referring
   // to those. A task, for example, can still be adopted without its template.
   const causes = refused.filter(({ kind }) => kind === refused[0]?.kind);
-  const next = { ...circumstances, refused: [...(circumstances.refused ?? []), ...causes] };
-  return await compare(session, source, next);
+  const nextInputs = { ...inputs, refused: [...(inputs.refused ?? []), ...causes] };
+  return await planWithDryRun(session, source, nextInputs);
 }
 
 /** If no secret decrypts, the key is wrong. Say so instead of listing every secret. */
 function checkKey({ decrypted, findings }: Plan, key: KeyObject | undefined): void {
   const count = findings.filter(({ verdict }) => verdict === 'unreadable').length;
   if (count === 0 || decrypted > 0) return;
-  const has = `the database has ${quantity(count, 'secret')}`;
+  const summary = `the database has ${quantity(count, 'secret')}`;
   throw refusal(
     key === undefined
-      ? `${has}: pass Salt.Box's pillars_kek_b64 with --key-file`
-      : `${has}, and none decrypts: --key-file must hold the pillars_kek_b64 of this Salt.Box`,
+      ? `${summary}: pass Salt.Box's pillars_kek_b64 with --key-file`
+      : `${summary}, and none decrypts: --key-file must hold the pillars_kek_b64 of this Salt.Box`,
   );
 }
 
-async function send(
+async function sendImport(
   session: Session,
   entries: readonly Entry[],
   query: Pick<Query<'POST /import'>, 'dry_run' | 'confirm'>,
-): Promise<Report> {
+): Promise<ImportReport> {
   session.signal.throwIfAborted();
   try {
     // Replacing is safe: the plan includes an existing secret only if Salt.Box's version is newer.
     return await upload(session, sourceOf(entries), { ...query, replace_secrets: 'true' });
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large') throw thrown;
-    throw new ColonnadeError('too_large', `${thrown.message}. To split a database, ${IN_PARTS}`);
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.code !== 'too_large') throw error;
+    throw new ColonnadeError('too_large', `${error.message}. To split a database, ${IN_PARTS}`);
   }
 }

@@ -22,27 +22,27 @@ import type { AdoptChoices } from './options.ts';
  */
 export async function adoptIntoStore(session: Session, url: string, options: AdoptChoices): Promise<number> {
   if (options.by === undefined) throw usageError('--store needs --by USER');
-  const place = await readPlace('store', url, options);
-  if (place.kind !== 'mongodb')
+  const location = await readPlace('store', url, options);
+  if (location.kind !== 'mongodb')
     throw usageError('--store must be mongodb://…, the server that holds the collection to adopt');
   const source = {
     ...(options['source-database'] === undefined ? {} : { database: options['source-database'] }),
     ...(options['source-collection'] === undefined ? {} : { collection: options['source-collection'] }),
   };
   const fields = options.fields === undefined ? {} : { fields: await readFields(options.fields) };
-  const settings: AdoptOptions = { ...place, by: options.by, source, ...fields };
+  const settings: AdoptOptions = { ...location, by: options.by, source, ...fields };
   const plan = await planAdoption(settings);
   const dryRun = options['dry-run'];
-  if (!session.json || dryRun) await showPlan(session, plan);
-  const isNothing = plan.fits + plan.adopted === 0;
-  const hint = plan.misfits.ofSaltBox > 0 ? pointToReader(plan.misfits.ofSaltBox) : undefined;
-  if (isNothing && !dryRun)
+  if (!session.json || dryRun) await printPlan(session, plan);
+  const isEmpty = plan.fits + plan.adopted === 0;
+  const hint = plan.misfits.ofSaltBox > 0 ? describeSaltBoxHint(plan.misfits.ofSaltBox) : undefined;
+  if (isEmpty && !dryRun)
     throw new ColonnadeError('conflict', `nothing was adopted: ${hint ?? 'no document fits'}`);
   if (hint !== undefined) session.out.note(hint);
-  if (dryRun) return plan.misfits.count === 0 && !isNothing ? EXIT.ok : EXIT.differs;
-  const word = options.confirm ?? plan.confirm;
+  if (dryRun) return plan.misfits.count === 0 && !isEmpty ? EXIT.ok : EXIT.differs;
+  const digest = options.confirm ?? plan.confirm;
   if (options.confirm === undefined) await confirm(`adopt ${plan.fits} pillars as planned`, options.yes);
-  const report = await adopt({ ...settings, confirm: word, leaveOut: options['leave-out'] });
+  const report = await adopt({ ...settings, confirm: digest, leaveOut: options['leave-out'] });
   if (session.json) await session.out.json(fromPlain(report));
   else
     await session.out.fields([
@@ -52,15 +52,15 @@ export async function adoptIntoStore(session: Session, url: string, options: Ado
   return EXIT.ok;
 }
 
-function pointToReader(count: number): string {
-  const what = `${quantity(count, 'document is', 'documents are')} in Salt.Box's format, which --store cannot read`;
-  return `${what}; use "colonnade adopt --from URL --key-file FILE"`;
+function describeSaltBoxHint(count: number): string {
+  const summary = `${quantity(count, 'document is', 'documents are')} in Salt.Box's format, which --store cannot read`;
+  return `${summary}; use "colonnade adopt --from URL --key-file FILE"`;
 }
 
-async function showPlan({ out, json }: Session, plan: AdoptionPlan): Promise<void> {
+async function printPlan({ out, json }: Session, plan: AdoptionPlan): Promise<void> {
   if (json) return await out.json(fromPlain(plan));
   const { missing, misfits } = plan;
-  const list = (names: readonly string[]) => (names.length === 0 ? '-' : names.join(', '));
+  const formatList = (names: readonly string[]) => (names.length === 0 ? '-' : names.join(', '));
   await out.fields([
     ['in place', plan.inPlace ? 'yes' : 'no, copies'],
     ['documents', String(plan.documents)],
@@ -68,11 +68,11 @@ async function showPlan({ out, json }: Session, plan: AdoptionPlan): Promise<voi
     ['fit', String(plan.fits)],
     ['do not fit', String(misfits.count)],
     ...Object.entries(misfits.reasons).map(([reason, count]) => [`  ${reason}`, String(count)] as const),
-    ...misfits.first.map(({ id, misfits: why }) => [`  ${id}`, why.join(', ')] as const),
-    ['masters to make', list(missing.masters)],
-    ['minions to make', list(missing.minions)],
-    ['collections to make', list(missing.collections.map(({ id, owner }) => `${id} (of ${owner})`))],
-    ['sealed under', list(Object.entries(plan.kids).map(([kid, count]) => `${kid} (${count})`))],
+    ...misfits.first.map(({ id, misfits: reasons }) => [`  ${id}`, reasons.join(', ')] as const),
+    ['masters to make', formatList(missing.masters)],
+    ['minions to make', formatList(missing.minions)],
+    ['collections to make', formatList(missing.collections.map(({ id, owner }) => `${id} (of ${owner})`))],
+    ['sealed under', formatList(Object.entries(plan.kids).map(([kid, count]) => `${kid} (${count})`))],
     ['other root ids', String(plan.otherRoots)],
     ['confirm', plan.confirm],
   ]);

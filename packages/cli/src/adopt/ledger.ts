@@ -29,8 +29,8 @@ export type Ledger = {
 
 /** @param refused the records that pillar-api refused in a dry run */
 export function createLedger(refused: readonly (Origin & { why: string })[]): Ledger {
-  const keyOf = ({ kind, id }: Origin) => `${kind} ${id}`;
-  const reasons = new Map(refused.map((one) => [keyOf(one), one.why]));
+  const toOriginKey = ({ kind, id }: Origin) => `${kind} ${id}`;
+  const reasons = new Map(refused.map((refusal) => [toOriginKey(refusal), refusal.why]));
   const ledger: Ledger = {
     entries: [],
     findings: [],
@@ -38,10 +38,10 @@ export function createLedger(refused: readonly (Origin & { why: string })[]): Le
     admit(origin, fields) {
       const record = { kind: origin.kind, ...fields };
       const line = orderedText(record);
-      const why = reasons.get(keyOf(origin)) ?? findRecordError(record, line);
-      if (why === undefined) ledger.entries.push({ ...origin, line });
-      else ledger.omit(origin, 'misfit', why);
-      return why === undefined;
+      const reason = reasons.get(toOriginKey(origin)) ?? findRecordError(record, line);
+      if (reason === undefined) ledger.entries.push({ ...origin, line });
+      else ledger.omit(origin, 'misfit', reason);
+      return reason === undefined;
     },
     omit: (origin, verdict, why) => void ledger.findings.push({ ...origin, verdict, why }),
   };
@@ -58,8 +58,8 @@ function findRecordError(record: Value, line: string): string | undefined {
   try {
     decodeTree(zBulkRecord, record);
     return undefined;
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    return thrown.message;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    return error.message;
   }
 }

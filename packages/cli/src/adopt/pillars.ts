@@ -55,18 +55,18 @@ export function planPillars(
   const names = new Map([...targets.tree.keys()].map((id) => [id, [] as string[]]));
   let decrypted = 0;
 
-  const read = (pillar: SaltBoxPillar): { fields: Record<string, Value> } | Omission => {
+  const convertPillar = (pillar: SaltBoxPillar): { fields: Record<string, Value> } | Omission => {
     const { name, modifiedMs } = pillar;
     if (newest.get(placeOf(pillar)) !== pillar)
-      return unused('a newer pillar has the same name and pillarenv');
+      return omitAsUnused('a newer pillar has the same name and pillarenv');
     const target = findTarget(pillar);
     if ('why' in target) return target;
-    const opened = openPillar(pillar, key);
-    if ('why' in opened) return opened;
-    const { value, wasEncrypted } = opened;
+    const decryption = openPillar(pillar, key);
+    if ('why' in decryption) return decryption;
+    const { value, wasEncrypted } = decryption;
     if (wasEncrypted) decrypted += 1;
-    const meaning = findReservedUse(name, value);
-    if (meaning !== undefined) return misfit(meaning);
+    const reservedUse = findReservedUse(name, value);
+    if (reservedUse !== undefined) return omitAsMisfit(reservedUse);
     names.get(target.fields.collection_id ?? '')?.push(name);
     const isSecret = pillar.isSecret || wasEncrypted;
     const secretMs = secretTimes.get(placeOf(pillar));
@@ -74,7 +74,7 @@ export function planPillars(
       return { verdict: 'kept', why: 'unchanged in Salt.Box since it was last written here' };
     // With `replace_secrets`, the import would let a plain value replace secret fields.
     if (secretMs !== undefined && !isSecret)
-      return misfit(
+      return omitAsMisfit(
         'it is a plain value, but the estate has a secret with that name; to replace the secret, delete it first',
       );
     // `value` is always treated as data. Markers are interpreted only in `outline`.
@@ -83,15 +83,15 @@ export function planPillars(
 
   for (const pillar of source.pillars) {
     const origin = { kind: 'pillar', id: pillar.id, name: placeOf(pillar) } as const;
-    const found = read(pillar);
-    if ('why' in found) ledger.omit(origin, found.verdict, found.why);
-    else ledger.admit(origin, { tgt_type: pillar.tgtType, ...found.fields });
+    const result = convertPillar(pillar);
+    if ('why' in result) ledger.omit(origin, result.verdict, result.why);
+    else ledger.admit(origin, { tgt_type: pillar.tgtType, ...result.fields });
   }
   return { decrypted, names };
 }
 
-const unused = (why: string): Omission => ({ verdict: 'unused', why });
-const misfit = (why: string): Omission => ({ verdict: 'misfit', why });
+const omitAsUnused = (why: string): Omission => ({ verdict: 'unused', why });
+const omitAsMisfit = (why: string): Omission => ({ verdict: 'misfit', why });
 
 /** Returns a reason if Colonnade would treat this plain Salt.Box data as an instruction. */
 function findReservedUse(name: string, value: Value): string | undefined {
@@ -106,34 +106,36 @@ function findReservedUse(name: string, value: Value): string | undefined {
  * earlier registration.
  */
 function createTargetFinder(source: SaltBox, targets: Targets): (pillar: SaltBoxPillar) => Target {
-  const envOf = ({ name, master }: { name: string; master: string }) => minionEnv(name, master);
-  const registered = new Set(source.minions.map(envOf));
-  const adopted = new Set(Array.from(targets.members.values(), envOf));
+  const toMinionEnv = ({ name, master }: { name: string; master: string }) => minionEnv(name, master);
+  const registered = new Set(source.minions.map(toMinionEnv));
+  const adopted = new Set(Array.from(targets.members.values(), toMinionEnv));
   const openTasks = new Set(source.tasks.filter(({ hasEnded }) => !hasEnded).map(({ id }) => id));
-  const within = (isAdopted: boolean, what: string, fields: Record<string, string>) =>
-    isAdopted ? { fields } : misfit(`its ${what} is not adopted`);
+  const toTarget = (isAdopted: boolean, kind: string, fields: Record<string, string>) =>
+    isAdopted ? { fields } : omitAsMisfit(`its ${kind} is not adopted`);
 
   return ({ tgtType, pillarenv }) => {
     if (tgtType === 'root' && pillarenv === 'base') return { fields: {} };
     const env = parseEnv(pillarenv);
-    if (env.kind !== tgtType) return misfit(WRONG_ENV);
+    if (env.kind !== tgtType) return omitAsMisfit(WRONG_ENV);
     switch (env.kind) {
       case 'minion':
-        if (!registered.has(pillarenv)) return unused('its minion was deleted');
-        return within(adopted.has(pillarenv), 'minion', { master: env.master, minion_id: env.minionId });
+        if (!registered.has(pillarenv)) return omitAsUnused('its minion was deleted');
+        return toTarget(adopted.has(pillarenv), 'minion', { master: env.master, minion_id: env.minionId });
       case 'collection':
         if (targets.tree.has(env.collectionId) && env.userSub !== (targets.owner ?? ''))
-          return misfit('its author is not the owner of the tree');
-        return within(targets.tree.has(env.collectionId), 'collection', { collection_id: env.collectionId });
+          return omitAsMisfit('its author is not the owner of the tree');
+        return toTarget(targets.tree.has(env.collectionId), 'collection', {
+          collection_id: env.collectionId,
+        });
       case 'task':
-        if (!openTasks.has(env.taskId)) return unused('its task has ended');
-        return within(targets.tasks.has(env.taskId), 'task', { tgt_id: env.taskId });
+        if (!openTasks.has(env.taskId)) return omitAsUnused('its task has ended');
+        return toTarget(targets.tasks.has(env.taskId), 'task', { tgt_id: env.taskId });
       case 'task_tpl': {
         const fields = { tgt_id: env.templateId, user: env.userSub };
-        return within(targets.templates.has(env.templateId), 'template', fields);
+        return toTarget(targets.templates.has(env.templateId), 'template', fields);
       }
       default:
-        return misfit(WRONG_ENV);
+        return omitAsMisfit(WRONG_ENV);
     }
   };
 }

@@ -11,10 +11,14 @@ import { pillarSchemaOf } from './template-schema.ts';
 const key = createSecretKey(Buffer.alloc(32, 1));
 const seal = (aad: string, value: Value) => fromPlain(sealValue(fixedKeys({ kid: 'k', key }), aad, value));
 
-const collection = (id: string, parentId: string, ...minions: string[]) => {
+const buildCollection = (id: string, parentId: string, ...minions: string[]) => {
   return { id, title: id.toUpperCase(), parentId, matches: { minions: new Set(minions) } };
 };
-const pillar = (pillarenv: string, name: string, more: Partial<SaltBoxPillar> = {}): SaltBoxPillar => ({
+const buildPillar = (
+  pillarenv: string,
+  name: string,
+  overrides: Partial<SaltBoxPillar> = {},
+): SaltBoxPillar => ({
   id: name,
   tgtType: /^(\w+?)(?:_id)?:/u.exec(pillarenv)?.[1] ?? 'root',
   tgtId: 'f00',
@@ -24,38 +28,38 @@ const pillar = (pillarenv: string, name: string, more: Partial<SaltBoxPillar> = 
   value: 1n,
   createdMs: 1,
   modifiedMs: 1,
-  ...more,
+  ...overrides,
 });
-const task = (id: string, status: string, minions = ['1'], templateId = '') => {
+const buildTask = (id: string, status: string, minions = ['1'], templateId = '') => {
   return { id, status, minions, templateId, hasEnded: status === 'finished' };
 };
-const estate = (more: Partial<SaltBox>): SaltBox => ({
+const buildSaltBox = (overrides: Partial<SaltBox>): SaltBox => ({
   masters: [{ name: 'm', status: 'accepted' }],
   minions: ['1', '2'].map((id) => ({ id, master: 'm', name: `web-${id}` })),
-  collections: [collection('root', '', '1', '2')],
+  collections: [buildCollection('root', '', '1', '2')],
   templates: [],
   tasks: [],
   pillars: [],
-  ...more,
+  ...overrides,
 });
 
-const records = ({ entries }: Plan, kind: string) =>
-  entries.filter((one) => one.kind === kind).map(({ line }) => JSON.parse(line));
-const verdicts = ({ findings }: Plan) => findings.map(({ id, verdict }) => `${id} ${verdict}`);
+const listRecords = ({ entries }: Plan, kind: string) =>
+  entries.filter((entry) => entry.kind === kind).map(({ line }) => JSON.parse(line));
+const listVerdicts = ({ findings }: Plan) => findings.map(({ id, verdict }) => `${id} ${verdict}`);
 
 test('a minion joins the deepest collections whose whole branch matches, older branches first', () => {
   const collections = [
-    ...[collection('child', 'a', '1', '2'), collection('root', '', '1', '2')],
-    ...[collection('a', 'root', '1'), collection('b', 'root', '1')],
+    ...[buildCollection('child', 'a', '1', '2'), buildCollection('root', '', '1', '2')],
+    ...[buildCollection('a', 'root', '1'), buildCollection('b', 'root', '1')],
   ];
   const pillars = [
-    ...['root', 'child', 'b'].map((id) => pillar(`collection:${id};user:ann`, 'port', { id })),
-    ...['a', 'child'].map((id) => pillar(`collection:${id};user:ann`, 'inherited', { id })),
+    ...['root', 'child', 'b'].map((id) => buildPillar(`collection:${id};user:ann`, 'port', { id })),
+    ...['a', 'child'].map((id) => buildPillar(`collection:${id};user:ann`, 'inherited', { id })),
   ];
-  const plan = planSaltBox(estate({ collections, pillars }));
-  assert.equal(String(records(plan, 'collection').map(({ id }) => id)), 'root,a,child,b');
+  const plan = planSaltBox(buildSaltBox({ collections, pillars }));
+  assert.equal(String(listRecords(plan, 'collection').map(({ id }) => id)), 'root,a,child,b');
   assert.deepEqual(
-    records(plan, 'minion').map((one) => one.collections),
+    listRecords(plan, 'minion').map((minion) => minion.collections),
     [['child', 'b'], ['root']],
   );
   assert.deepEqual(plan.warnings, [
@@ -64,138 +68,173 @@ test('a minion joins the deepest collections whose whole branch matches, older b
 });
 
 test('a skipped query leaves its branch without members', () => {
-  const skipped = { ...collection('a', 'root'), matches: { skipped: 'why' } };
-  const collections = [collection('root', '', '1'), skipped, collection('child', 'a', '1')];
-  const plan = planSaltBox(estate({ collections }));
-  assert.deepEqual(records(plan, 'minion')[0].collections, ['root']);
+  const skipped = { ...buildCollection('a', 'root'), matches: { skipped: 'why' } };
+  const collections = [buildCollection('root', '', '1'), skipped, buildCollection('child', 'a', '1')];
+  const plan = planSaltBox(buildSaltBox({ collections }));
+  assert.deepEqual(listRecords(plan, 'minion')[0].collections, ['root']);
   assert.match(String(plan.warnings), /"A".*no members: why/u);
 });
 
 test('a later run keeps the members of a skipped branch, in their order', () => {
-  const skipped = { ...collection('a', 'root'), matches: { skipped: 'why' } };
+  const skipped = { ...buildCollection('a', 'root'), matches: { skipped: 'why' } };
   const collections = [
-    collection('root', '', '1'),
+    buildCollection('root', '', '1'),
     skipped,
-    collection('child', 'a'),
-    collection('b', 'root', '1'),
+    buildCollection('child', 'a'),
+    buildCollection('b', 'root', '1'),
   ];
   const parents = new Map([
     ['own', 'child'],
     ['elsewhere', 'root'],
   ]);
-  const after = (...current: string[]) => {
+  const planMemberships = (...current: string[]) => {
     const fleet = { memberships: new Map([['m/web-1', current]]), parents };
-    return records(planSaltBox(estate({ collections }), { fleet }), 'minion').map((one) => one.collections);
+    return listRecords(planSaltBox(buildSaltBox({ collections }), { fleet }), 'minion').map(
+      (minion) => minion.collections,
+    );
   };
-  assert.deepEqual(after('child', 'b', 'a'), [['child', 'b', 'a'], []]);
-  assert.deepEqual(after('elsewhere', 'root', 'own'), [['b', 'own'], []]);
+  assert.deepEqual(planMemberships('child', 'b', 'a'), [['child', 'b', 'a'], []]);
+  assert.deepEqual(planMemberships('elsewhere', 'root', 'own'), [['b', 'own'], []]);
 });
 
 test('a skipped collection does not keep a member that its parent excludes', () => {
-  const skipped = { ...collection('a', 'prod'), matches: { skipped: 'why' } };
-  const collections = [collection('root', '', '1'), collection('prod', 'root'), skipped];
+  const skipped = { ...buildCollection('a', 'prod'), matches: { skipped: 'why' } };
+  const collections = [buildCollection('root', '', '1'), buildCollection('prod', 'root'), skipped];
   const fleet = { memberships: new Map([['m/web-1', ['a']]]), parents: new Map() };
-  const [minion] = records(planSaltBox(estate({ collections }), { fleet }), 'minion');
+  const [minion] = listRecords(planSaltBox(buildSaltBox({ collections }), { fleet }), 'minion');
   assert.deepEqual(minion?.collections, ['root']);
 });
 
 test('orphaned, circular and too deeply nested collections are misfits', () => {
   const chain = Array.from({ length: LIMITS.collectionDepth + 1 }, (_, i) =>
-    collection(`c${i}`, i === 0 ? '' : `c${i - 1}`),
+    buildCollection(`c${i}`, i === 0 ? '' : `c${i - 1}`),
   );
-  const collections = [...chain, collection('x', 'gone'), collection('y', 'z'), collection('z', 'y')];
-  const plan = planSaltBox(estate({ collections }));
-  assert.deepEqual(verdicts(plan), ['c32 misfit', 'x misfit', 'y misfit', 'z misfit']);
+  const collections = [
+    ...chain,
+    buildCollection('x', 'gone'),
+    buildCollection('y', 'z'),
+    buildCollection('z', 'y'),
+  ];
+  const plan = planSaltBox(buildSaltBox({ collections }));
+  assert.deepEqual(listVerdicts(plan), ['c32 misfit', 'x misfit', 'y misfit', 'z misfit']);
 });
 
 test('the main author owns the tree, unless it already has an owner', () => {
-  const pillars = ['bob', 'ann', 'ann'].map((user, i) => pillar(`collection:root;user:${user}`, `p${i}`));
-  const plan = planSaltBox(estate({ pillars }));
-  assert.deepEqual([records(plan, 'collection')[0].owner, verdicts(plan)], ['ann', ['p0 misfit']]);
-  assert.deepEqual(verdicts(planSaltBox(estate({ pillars }), { owner: 'bob' })), ['p1 misfit', 'p2 misfit']);
-  assert.equal(records(planSaltBox(estate({})), 'collection')[0].owner, undefined);
+  const pillars = ['bob', 'ann', 'ann'].map((user, i) =>
+    buildPillar(`collection:root;user:${user}`, `p${i}`),
+  );
+  const plan = planSaltBox(buildSaltBox({ pillars }));
+  assert.deepEqual([listRecords(plan, 'collection')[0].owner, listVerdicts(plan)], ['ann', ['p0 misfit']]);
+  assert.deepEqual(listVerdicts(planSaltBox(buildSaltBox({ pillars }), { owner: 'bob' })), [
+    'p1 misfit',
+    'p2 misfit',
+  ]);
+  assert.equal(listRecords(planSaltBox(buildSaltBox({})), 'collection')[0].owner, undefined);
 });
 
 test('skips older duplicates and the pillars of deleted minions and ended tasks without asking', () => {
   const pillars = [
-    pillar('minion_id:web-1;master:m', 'a', { id: 'new', createdMs: 2, value: 2n }),
-    pillar('minion_id:web-1;master:m', 'a', { id: 'old' }),
-    ...[pillar('minion_id:gone;master:m', 'b'), pillar('task:over', 'c'), pillar('task:deleted', 'd')],
+    buildPillar('minion_id:web-1;master:m', 'a', { id: 'new', createdMs: 2, value: 2n }),
+    buildPillar('minion_id:web-1;master:m', 'a', { id: 'old' }),
+    ...[
+      buildPillar('minion_id:gone;master:m', 'b'),
+      buildPillar('task:over', 'c'),
+      buildPillar('task:deleted', 'd'),
+    ],
   ];
-  const plan = planSaltBox(estate({ pillars, tasks: [task('over', 'finished')] }));
-  assert.deepEqual(verdicts(plan), ['old unused', 'b unused', 'c unused', 'd unused']);
-  assert.equal(records(plan, 'pillar')[0].value, 2);
+  const plan = planSaltBox(buildSaltBox({ pillars, tasks: [buildTask('over', 'finished')] }));
+  assert.deepEqual(listVerdicts(plan), ['old unused', 'b unused', 'c unused', 'd unused']);
+  assert.equal(listRecords(plan, 'pillar')[0].value, 2);
   assert.equal(findObstacle(plan, false), undefined);
 });
 
 test('skipping anything else requires --leave-out', () => {
   const minions = Array.from({ length: 501 }, (_, i) => ({ id: `${i}`, master: 'm', name: `web-${i}` }));
-  const misfits = [
-    ...['_errors', 'colonnade', 'colonnade_merge'].map((name) => pillar('base', name)),
-    pillar('base', 'rule/a', { value: { directives: [] } }),
-    pillar('base', 'nested', { value: { a: { $enc: 1n } } }),
-    pillar('base', 'twice', { value: seal('root:f00:base:twice', seal('elsewhere', 1n)) }),
-    pillar('base', 'huge', { value: 'x'.repeat(LIMITS.importRecordBytes) }),
-    pillar('base', 'date', { value: undefined }),
-    pillar('base', 'mixed', { tgtType: 'minion' }),
+  const invalidPillars = [
+    ...['_errors', 'colonnade', 'colonnade_merge'].map((name) => buildPillar('base', name)),
+    buildPillar('base', 'rule/a', { value: { directives: [] } }),
+    buildPillar('base', 'nested', { value: { a: { $enc: 1n } } }),
+    buildPillar('base', 'twice', { value: seal('root:f00:base:twice', seal('elsewhere', 1n)) }),
+    buildPillar('base', 'huge', { value: 'x'.repeat(LIMITS.importRecordBytes) }),
+    buildPillar('base', 'date', { value: undefined }),
+    buildPillar('base', 'mixed', { tgtType: 'minion' }),
     ...[
       'task:large',
       'task:empty',
       'collection:gone;user:ann',
       'collection:root',
       'task_tpl:gone;user:ann',
-    ].map((env) => pillar(env, env)),
-    pillar('minion_id:stray;master:rejected', 'stray'),
+    ].map((env) => buildPillar(env, env)),
+    buildPillar('minion_id:stray;master:rejected', 'stray'),
   ];
-  const source = estate({
+  const source = buildSaltBox({
     minions: [...minions, { id: 's', master: 'rejected', name: 'stray' }],
-    tasks: [task('large', 'running', [...minions.keys()].map(String)), task('empty', 'created', [])],
-    pillars: [...misfits, pillar('base', 'fits')],
+    tasks: [
+      buildTask('large', 'running', [...minions.keys()].map(String)),
+      buildTask('empty', 'created', []),
+    ],
+    pillars: [...invalidPillars, buildPillar('base', 'fits')],
   });
   const plan = planSaltBox(source, { key });
-  const expected = ['s unused', 'large misfit', 'empty unused', ...misfits.map(({ id }) => `${id} misfit`)];
-  assert.deepEqual(verdicts(plan), expected);
+  const expected = [
+    's unused',
+    'large misfit',
+    'empty unused',
+    ...invalidPillars.map(({ id }) => `${id} misfit`),
+  ];
+  assert.deepEqual(listVerdicts(plan), expected);
   assert.match(findObstacle(plan, false) ?? '', /--leave-out/u);
   assert.equal(findObstacle(plan, true), undefined);
-  assert.match(findObstacle(planSaltBox({ ...source, pillars: misfits }, { key }), true) ?? '', /no pillar/u);
+  assert.match(
+    findObstacle(planSaltBox({ ...source, pillars: invalidPillars }, { key }), true) ?? '',
+    /no pillar/u,
+  );
 });
 
 test('a task whose template is missing or refused gets the placeholder template', () => {
   const templates = ['good', 'bad'].map((id) => ({ id, title: id, schema: {} }));
-  const tasks = [task('a', 'created', ['1', '1', 'gone'], 'good'), task('b', 'wait_minions', ['2'], 'bad')];
+  const tasks = [
+    buildTask('a', 'created', ['1', '1', 'gone'], 'good'),
+    buildTask('b', 'wait_minions', ['2'], 'bad'),
+  ];
   const refused = [{ kind: 'template', id: 'bad', name: 'bad', why: 'no' } as const];
-  const plan = planSaltBox(estate({ templates, tasks: [...tasks, task('c', 'running')] }), { refused });
-  assert.equal(String(records(plan, 'template').map(({ id }) => id)), 'good,salt-box');
+  const plan = planSaltBox(buildSaltBox({ templates, tasks: [...tasks, buildTask('c', 'running')] }), {
+    refused,
+  });
+  assert.equal(String(listRecords(plan, 'template').map(({ id }) => id)), 'good,salt-box');
   assert.deepEqual(
-    records(plan, 'task').map(({ tpl_id, state, minions }) => `${tpl_id} ${state} ${minions.length}`),
+    listRecords(plan, 'task').map(({ tpl_id, state, minions }) => `${tpl_id} ${state} ${minions.length}`),
     ['good created 1', 'salt-box running 1', 'salt-box running 1'],
   );
 });
 
 test('marked or encrypted values stay secret, and one that does not decrypt stops the adoption', () => {
   const pillars = [
-    pillar('base', 'marked', { isSecret: true, value: 'a' }),
-    pillar('base', 'unmarked', { value: seal('root:f00:base:unmarked', 'b') }),
-    pillar('base', 'prefixed', { isSecret: true, value: seal('pillars:root:f00:base:prefixed', 'c') }),
-    pillar('base', 'renamed', { isSecret: true, value: seal('root:f00:base:former', 'd') }),
+    buildPillar('base', 'marked', { isSecret: true, value: 'a' }),
+    buildPillar('base', 'unmarked', { value: seal('root:f00:base:unmarked', 'b') }),
+    buildPillar('base', 'prefixed', { isSecret: true, value: seal('pillars:root:f00:base:prefixed', 'c') }),
+    buildPillar('base', 'renamed', { isSecret: true, value: seal('root:f00:base:former', 'd') }),
   ];
-  const plan = planSaltBox(estate({ pillars }), { key });
-  assert.equal(String(records(plan, 'pillar').map((one) => one.is_secret && one.value)), 'a,b,c');
-  assert.deepEqual(verdicts(plan), ['renamed unreadable']);
+  const plan = planSaltBox(buildSaltBox({ pillars }), { key });
+  assert.equal(
+    String(listRecords(plan, 'pillar').map((record) => record.is_secret && record.value)),
+    'a,b,c',
+  );
+  assert.deepEqual(listVerdicts(plan), ['renamed unreadable']);
   assert.match(findObstacle(plan, true) ?? '', /1 secret does not decrypt/u);
 });
 
 test('a secret in the estate is replaced only by a newer secret', () => {
   const pillars = [
-    pillar('base', 'older', { isSecret: true }),
-    pillar('base', 'older plain'),
-    pillar('base', 'newer', { isSecret: true, modifiedMs: 3 }),
-    pillar('base', 'newer plain', { modifiedMs: 3 }),
+    buildPillar('base', 'older', { isSecret: true }),
+    buildPillar('base', 'older plain'),
+    buildPillar('base', 'newer', { isSecret: true, modifiedMs: 3 }),
+    buildPillar('base', 'newer plain', { modifiedMs: 3 }),
   ];
   const secretTimes = new Map(pillars.map(({ name }) => [`base ${name}`, 2]));
-  const plan = planSaltBox(estate({ pillars }), { secretTimes });
-  assert.deepEqual(verdicts(plan), ['older kept', 'older plain kept', 'newer plain misfit']);
-  assert.equal(String(records(plan, 'pillar').map(({ name }) => name)), 'newer');
+  const plan = planSaltBox(buildSaltBox({ pillars }), { secretTimes });
+  assert.deepEqual(listVerdicts(plan), ['older kept', 'older plain kept', 'newer plain misfit']);
+  assert.equal(String(listRecords(plan, 'pillar').map(({ name }) => name)), 'newer');
 });
 
 test('a secret that decrypts to a non-JSON value is a misfit, not a key error', () => {
@@ -210,8 +249,10 @@ test('a secret that decrypts to a non-JSON value is a misfit, not a key error', 
     ct_b64: encrypt(dek, nonce, aad, Buffer.from('NaN')),
     dek_wrapped_b64: encrypt(key, nonce, `pillars-dek:k:${aad}`, dek),
   };
-  const plan = planSaltBox(estate({ pillars: [pillar('base', 'nan', { value: { $enc } })] }), { key });
-  assert.deepEqual(verdicts(plan), ['nan misfit']);
+  const plan = planSaltBox(buildSaltBox({ pillars: [buildPillar('base', 'nan', { value: { $enc } })] }), {
+    key,
+  });
+  assert.deepEqual(listVerdicts(plan), ['nan misfit']);
 });
 
 test('refuses a plan that is too large for one import before sending anything', () => {
@@ -222,15 +263,18 @@ test('refuses a plan that is too large for one import before sending anything', 
 });
 
 test('a template gets the pillar part of its schema, with the definitions that part uses', () => {
-  const part = (whole: object) => toPlain(pillarSchemaOf(fromPlain(whole)));
+  const extractSchema = (schema: object) => toPlain(pillarSchemaOf(fromPlain(schema)));
   const ref = (name: string) => ({ $ref: `#/definitions/${name}` });
   const used = { 'a b': { items: ref('a%20b'), not: ref('c') }, c: { type: 'null' } };
   const pillar = { properties: { list: ref('a%20b') } };
   const definitions = { ...used, unused: {}, kwargs: { properties: { pillar: ref('pillar') } }, pillar };
-  assert.deepEqual(part({ $schema: 'draft 4', properties: { kwargs: ref('kwargs') }, definitions }), {
-    ...pillar,
-    definitions: used,
-  });
-  assert.deepEqual(part({ properties: {} }), { type: 'object' });
-  assert.deepEqual(part({ ...ref('a'), definitions: { a: ref('a') } }), { type: 'object' });
+  assert.deepEqual(
+    extractSchema({ $schema: 'draft 4', properties: { kwargs: ref('kwargs') }, definitions }),
+    {
+      ...pillar,
+      definitions: used,
+    },
+  );
+  assert.deepEqual(extractSchema({ properties: {} }), { type: 'object' });
+  assert.deepEqual(extractSchema({ ...ref('a'), definitions: { a: ref('a') } }), { type: 'object' });
 });

@@ -32,11 +32,11 @@ export const IN_PARTS =
   'adopt a copy of the database that contains some of the pillars, then a copy with the rest';
 
 /** Converts a Salt.Box database into import records, and reports what is left out. */
-export function planSaltBox(source: SaltBox, circumstances: PlanInputs = {}): Plan {
-  const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = circumstances;
+export function planSaltBox(source: SaltBox, inputs: PlanInputs = {}): Plan {
+  const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = inputs;
   const ledger = createLedger(refused);
   const tree = planTree(ledger, source, owner);
-  const members = planMinions(ledger, source, tree, circumstances.fleet);
+  const members = planMinions(ledger, source, tree, inputs.fleet);
   const templates = planTemplates(ledger, source);
   const tasks = planTasks(ledger, source, templates, members);
   const targets = { tree, owner, members, templates, tasks };
@@ -50,21 +50,21 @@ export function planSaltBox(source: SaltBox, circumstances: PlanInputs = {}): Pl
 export function checkSize(entries: readonly Entry[]): void {
   const bytes = entries.reduce((sum, { line }) => sum + Buffer.byteLength(line) + 1, 0);
   if (entries.length <= LIMITS.importRecords && bytes <= LIMITS.importBytes) return;
-  const has = `the database has ${entries.length} records totaling ${bytes} bytes`;
-  const takes = `an import is limited to ${LIMITS.importRecords} records and ${LIMITS.importBytes} bytes`;
-  throw new ColonnadeError('too_large', `${has}, and ${takes}: ${IN_PARTS}`);
+  const sizeText = `the database has ${entries.length} records totaling ${bytes} bytes`;
+  const limitText = `an import is limited to ${LIMITS.importRecords} records and ${LIMITS.importBytes} bytes`;
+  throw new ColonnadeError('too_large', `${sizeText}, and ${limitText}: ${IN_PARTS}`);
 }
 
 /** Explains why the plan can't be applied and what to do, or returns undefined if it can be applied. */
 export function findObstacle({ entries, findings }: Plan, leaveOut: boolean): string | undefined {
-  const count = (wanted: Verdict) => findings.filter(({ verdict }) => verdict === wanted).length;
+  const count = (expected: Verdict) => findings.filter(({ verdict }) => verdict === expected).length;
   if (count('unreadable') > 0) {
-    const what = quantity(count('unreadable'), 'secret does', 'secrets do');
-    return `${what} not decrypt; delete each in Salt.Box, or create it again`;
+    const subject = quantity(count('unreadable'), 'secret does', 'secrets do');
+    return `${subject} not decrypt; delete each in Salt.Box, or create it again`;
   }
   if (count('kept') === 0 && !entries.some(({ kind }) => kind === 'pillar'))
     return 'the database has no pillar that can be adopted';
   if (count('misfit') === 0 || leaveOut) return undefined;
-  const what = quantity(count('misfit'), 'document does', 'documents do');
-  return `${what} not fit; correct each in Salt.Box, or add --leave-out`;
+  const subject = quantity(count('misfit'), 'document does', 'documents do');
+  return `${subject} not fit; correct each in Salt.Box, or add --leave-out`;
 }

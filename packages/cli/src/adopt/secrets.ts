@@ -8,13 +8,13 @@ import type { Finding } from './ledger.ts';
 /** Some versions of Salt.Box add a prefix to the AAD but still call the format version 1. */
 const AAD_PREFIXES = ['', 'pillars:'];
 
-type Opened = { value: Value; wasEncrypted: boolean } | Pick<Finding, 'verdict' | 'why'>;
+type DecryptResult = { value: Value; wasEncrypted: boolean } | Pick<Finding, 'verdict' | 'why'>;
 
 /**
  * Returns the value that Salt.Box gives to minions. Salt.Box decrypts anything that looks encrypted, regardless of
  * `is_secret`.
  */
-export function openPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): Opened {
+export function openPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): DecryptResult {
   const { tgtType, tgtId, pillarenv, name, value } = pillar;
   if (value === undefined)
     return { verdict: 'misfit', why: 'its value has a type that JSON does not support' };
@@ -27,11 +27,11 @@ export function openPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): O
     try {
       const aad = `${prefix}${tgtType}:${tgtId}:${pillarenv}:${name}`;
       return { value: openValue(keys, aad, value), wasEncrypted: true };
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      if (thrown.code === 'value_invalid') return { verdict: 'unreadable', why: thrown.message };
+    } catch (error) {
+      if (!(error instanceof ColonnadeError)) throw error;
+      if (error.code === 'value_invalid') return { verdict: 'unreadable', why: error.message };
       // The key was right, but Python can also write NaN and arbitrarily large integers.
-      if (thrown instanceof UnstorableValue) return { verdict: 'misfit', why: thrown.message };
+      if (error instanceof UnstorableValue) return { verdict: 'misfit', why: error.message };
     }
   }
   return { verdict: 'unreadable', why: 'it does not decrypt with this key' };

@@ -15,7 +15,7 @@ const LABELS: Readonly<Record<Verdict, string>> = {
  * The limit on unused documents listed for each reason, so that years of finished tasks don't bury the findings that
  * need a decision.
  */
-const SHOWN_PER_REASON = 20;
+const MAX_LISTED_PER_REASON = 20;
 
 /** Presents the records as an import file that exists only in memory. */
 export function sourceOf(entries: readonly Entry[]): ImportSource {
@@ -37,7 +37,7 @@ export async function showAdoption(
   if (entries.length > 0) await showReport(session, report, sourceOf(entries));
   for (const line of describeFindings(findings)) out.note(line);
   for (const warning of warnings) out.note(`warning: ${warning}`);
-  const has = (wanted: Entry['kind']) => entries.some(({ kind }) => kind === wanted);
+  const hasKind = (expected: Entry['kind']) => entries.some(({ kind }) => kind === expected);
   if (report.counts.masters.created > 0)
     out.note(
       'new masters get no token or Redis user: create a token with "colonnade master token create", or run "colonnade master create" before adopting to get both',
@@ -52,20 +52,20 @@ export async function showAdoption(
         'warning: the new minions include any that you have deleted or renamed in Colonnade, with their secrets',
       );
   }
-  if (has('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
-  if (has('minion')) out.note('memberships are a snapshot: Colonnade does not run the queries again');
-  if (has('task')) out.note('adopted tasks stay active until you end them with "colonnade task state"');
+  if (hasKind('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
+  if (hasKind('minion')) out.note('memberships are a snapshot: Colonnade does not run the queries again');
+  if (hasKind('task')) out.note('adopted tasks stay active until you end them with "colonnade task state"');
 }
 
 function* describeFindings(findings: readonly Finding[]): Generator<string> {
   for (const [verdict, label] of Object.entries(LABELS)) {
-    const ours = findings.filter((one) => one.verdict === verdict);
-    const most = verdict === 'unused' ? SHOWN_PER_REASON : Number.POSITIVE_INFINITY;
-    for (const [why, all] of Map.groupBy(ours, (one) => one.why)) {
-      for (const { kind, id, name } of all.slice(0, most))
-        yield `${label}: ${kind} ${name}${id === name ? '' : ` (${id})`}: ${why}`;
-      if (all.length > most)
-        yield `${label}: ${all.length - most} more for the same reason; --json lists them all`;
+    const verdictFindings = findings.filter((finding) => finding.verdict === verdict);
+    const limit = verdict === 'unused' ? MAX_LISTED_PER_REASON : Number.POSITIVE_INFINITY;
+    for (const [reason, group] of Map.groupBy(verdictFindings, (finding) => finding.why)) {
+      for (const { kind, id, name } of group.slice(0, limit))
+        yield `${label}: ${kind} ${name}${id === name ? '' : ` (${id})`}: ${reason}`;
+      if (group.length > limit)
+        yield `${label}: ${group.length - limit} more for the same reason; --json lists them all`;
     }
   }
 }

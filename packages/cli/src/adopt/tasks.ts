@@ -14,7 +14,7 @@ const STATES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** A placeholder template, because every Colonnade task needs one. */
-const STAND_IN = { id: 'salt-box', name: 'Tasks of Salt.Box without a template' };
+const PLACEHOLDER_TEMPLATE = { id: 'salt-box', name: 'Tasks of Salt.Box without a template' };
 
 /** @returns the IDs of the adopted templates */
 export function planTemplates(ledger: Ledger, { templates }: SaltBox): ReadonlySet<string> {
@@ -36,23 +36,26 @@ export function planTasks(
   members: ReadonlyMap<string, Member>,
 ): ReadonlySet<string> {
   const adopted = new Set<string>();
-  let hasStandIn = false;
+  let hasPlaceholder = false;
   for (const task of tasks.filter(({ hasEnded }) => !hasEnded)) {
     const { id, templateId, status } = task;
     const origin = { kind: 'task', id, name: status } as const;
     const state = STATES.get(status);
     const minions = [...new Set(task.minions)]
-      .flatMap((one) => members.get(one) ?? [])
+      .flatMap((minionId) => members.get(minionId) ?? [])
       .map(({ master, name }) => ({ master, minion_id: name }));
     if (state === undefined || minions.length === 0) {
       // Any pillars of this task become misfits.
       ledger.omit(origin, 'unused', state ? 'it has no adopted minion' : 'its status is unknown');
       continue;
     }
-    const tplId = templates.has(templateId) ? templateId : STAND_IN.id;
-    if (tplId === STAND_IN.id && !hasStandIn) {
-      ledger.admit({ kind: 'template', ...STAND_IN }, { ...STAND_IN, schema: ANY_PILLARS });
-      hasStandIn = true;
+    const tplId = templates.has(templateId) ? templateId : PLACEHOLDER_TEMPLATE.id;
+    if (tplId === PLACEHOLDER_TEMPLATE.id && !hasPlaceholder) {
+      ledger.admit(
+        { kind: 'template', ...PLACEHOLDER_TEMPLATE },
+        { ...PLACEHOLDER_TEMPLATE, schema: ANY_PILLARS },
+      );
+      hasPlaceholder = true;
     }
     if (ledger.admit(origin, { id, tpl_id: tplId, state, minions })) adopted.add(id);
   }

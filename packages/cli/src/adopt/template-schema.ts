@@ -1,8 +1,8 @@
 import { unescape as unescapeUri } from 'node:querystring';
 import { entriesOf, isMapping, objectOf, type Value, type ValueObject } from '@colonnade/value';
 
-const PATH = ['properties', 'kwargs', 'properties', 'pillar'];
-const DEFINITION = /^#\/(definitions|\$defs)\/([^/]+)/u;
+const PILLAR_SCHEMA_PATH = ['properties', 'kwargs', 'properties', 'pillar'];
+const DEFINITION_REF = /^#\/(definitions|\$defs)\/([^/]+)/u;
 
 /** A template schema that accepts any pillars. */
 export const ANY_PILLARS = { type: 'object' };
@@ -11,45 +11,60 @@ export const ANY_PILLARS = { type: 'object' };
  * Extracts the part of a Salt.Box schema that describes the pillars, with the definitions that it uses. Drops
  * `$schema`, because pillar-api refuses draft 4.
  */
-export function pillarSchemaOf(whole: Value): Value {
-  const part = PATH.reduce<Value | undefined>(
-    (at, key) => follow(whole, memberOf(at, key)),
-    follow(whole, whole),
+export function pillarSchemaOf(rootSchema: Value): Value {
+  const pillarSchema = PILLAR_SCHEMA_PATH.reduce<Value | undefined>(
+    (node, key) => resolveRef(rootSchema, getMember(node, key)),
+    resolveRef(rootSchema, rootSchema),
   );
-  if (part === undefined || !isMapping(part)) return ANY_PILLARS;
-  const own = entriesOf(part).filter(([key]) => key !== '$schema');
-  return objectOf([...own, ...Object.entries(findDefinitions(whole, part))]);
+  if (pillarSchema === undefined || !isMapping(pillarSchema)) return ANY_PILLARS;
+  const entries = entriesOf(pillarSchema).filter(([key]) => key !== '$schema');
+  return objectOf([...entries, ...Object.entries(findDefinitions(rootSchema, pillarSchema))]);
 }
 
-function memberOf(value: Value | undefined, key: string): Value | undefined {
+function getMember(value: Value | undefined, key: string): Value | undefined {
   return value !== undefined && isMapping(value) && Object.hasOwn(value, key) ? value[key] : undefined;
 }
 
 /** Decodes one segment of a JSON pointer in a URI. */
-function keyOf(step: string): string {
-  return unescapeUri(step).replaceAll('~1', '/').replaceAll('~0', '~');
+function decodePointerSegment(segment: string): string {
+  return unescapeUri(segment).replaceAll('~1', '/').replaceAll('~0', '~');
 }
 
 /** Follows a chain of `$ref`s to its end. A broken or circular reference is left in place for pillar-api to refuse. */
-function follow(whole: Value, schema: Value | undefined, seen: readonly string[] = []): Value | undefined {
-  const ref = memberOf(schema, '$ref');
+function resolveRef(
+  rootSchema: Value,
+  schema: Value | undefined,
+  seen: readonly string[] = [],
+): Value | undefined {
+  const ref = getMember(schema, '$ref');
   if (typeof ref !== 'string' || !ref.startsWith('#/') || seen.includes(ref)) return schema;
-  const target = ref.split('/').slice(1).map(keyOf).reduce<Value | undefined>(memberOf, whole);
-  return target === undefined ? schema : follow(whole, target, [...seen, ref]);
+  const target = ref
+    .split('/')
+    .slice(1)
+    .map(decodePointerSegment)
+    .reduce<Value | undefined>(getMember, rootSchema);
+  return target === undefined ? schema : resolveRef(rootSchema, target, [...seen, ref]);
 }
 
-function findDefinitions(whole: Value, part: Value): Record<string, ValueObject> {
-  const found: Record<string, ValueObject> = {};
+function findDefinitions(rootSchema: Value, pillarSchema: Value): Record<string, ValueObject> {
+  const definitions: Record<string, ValueObject> = {};
   const visit = (value: Value): void => {
     if (typeof value !== 'object' || value === null) return;
     Object.values(value).forEach(visit);
-    const ref = memberOf(value, '$ref');
-    const [, group = '', step = ''] = (typeof ref === 'string' && DEFINITION.exec(ref)) || [];
-    const definition = memberOf(memberOf(whole, group), keyOf(step));
-    if (definition === undefined || memberOf(found[group], keyOf(step)) !== undefined) return;
-    found[group] = objectOf([...entriesOf(found[group] ?? {}), [keyOf(step), definition]]);
+    const ref = getMember(value, '$ref');
+    const [, group = '', segment = ''] = (typeof ref === 'string' && DEFINITION_REF.exec(ref)) || [];
+    const definition = getMember(getMember(rootSchema, group), decodePointerSegment(segment));
+    if (
+      definition === undefined ||
+      getMember(definitions[group], decodePointerSegment(segment)) !== undefined
+    )
+      return;
+    definitions[group] = objectOf([
+      ...entriesOf(definitions[group] ?? {}),
+      [decodePointerSegment(segment), definition],
+    ]);
     visit(definition);
   };
-  visit(part);
-  return found;
+  visit(pillarSchema);
+  return definitions;
 }

@@ -26,16 +26,16 @@ export function describeCaller(caller: Answer<'GET /whoami'>): Description {
 }
 
 export function describeRewrap({ state, kid, left, run }: Answer<'GET /keys/:name/rewrap'>): Description {
-  const work =
+  const progress =
     left > 0
       ? `${quantity(Number(left), 'secret')} left to move to ${kid}`
       : `Every secret is encrypted with ${kid}`;
   const sentences = [
     state === 'running'
-      ? `${work}; the rewrap is running`
+      ? `${progress}; the rewrap is running`
       : left > 0
-        ? `${work}; no rewrap is running`
-        : work,
+        ? `${progress}; no rewrap is running`
+        : progress,
   ];
   if (run === null) return { sentences };
   const { rewrapped, failed, started_at, by, finished_at } = run;

@@ -5,12 +5,12 @@ import { timeText } from '../terminal/times.ts';
 
 export function describeCollection(collection: Answer<'GET /collections/:id'>): Description {
   const { id, name, ancestors, owner, pillarenv, rule, pillars, pillars_more: hasMore } = collection;
-  const names = pillars.map((one) => (one.is_secret ? `${one.name} (secret)` : one.name));
+  const names = pillars.map((pillar) => (pillar.is_secret ? `${pillar.name} (secret)` : pillar.name));
   return {
     fields: {
       collection: id,
       name: name === id ? undefined : name,
-      ancestors: ifAny(ancestors.map((one) => one.id))?.join(' / '),
+      ancestors: ifAny(ancestors.map((ancestor) => ancestor.id))?.join(' / '),
       owner,
       pillarenv,
       pillars: hasMore ? [...names, 'and more'] : names,

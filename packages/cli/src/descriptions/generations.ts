@@ -4,9 +4,18 @@ import { type Description, ifAny } from '../terminal/description.ts';
 import { ageText, timeText } from '../terminal/times.ts';
 
 export function describeGeneration(generation: Answer<'GET /generations/:id'>): Description {
-  const { id, status, reason, updated, failed, failed_count, timing = [], names_left_out: more } = generation;
-  const nameOf = (one: (typeof updated)[number]) => `${one.master}/${one.minion_id}`;
-  const names = updated.length === 0 ? '' : `: ${updated.map(nameOf).join(', ')}`;
+  const {
+    id,
+    status,
+    reason,
+    updated,
+    failed,
+    failed_count,
+    timing = [],
+    names_left_out: omittedCount,
+  } = generation;
+  const formatMinion = (minion: (typeof updated)[number]) => `${minion.master}/${minion.minion_id}`;
+  const names = updated.length === 0 ? '' : `: ${updated.map(formatMinion).join(', ')}`;
   return {
     fields: {
       generation: id,
@@ -18,19 +27,19 @@ export function describeGeneration(generation: Answer<'GET /generations/:id'>): 
       refresh: generation.refresh,
       failed:
         failed_count > 0 ? `${quantity(Number(failed_count), 'minion')}, not told to refresh` : undefined,
-      'not shown': more > 0 ? `${more} more, included in the counts` : undefined,
+      'not shown': omittedCount > 0 ? `${omittedCount} more, included in the counts` : undefined,
     },
     tables: [
-      failed.map((one) => ({ MINION: nameOf(one), REASON: one.reason })),
+      failed.map((failure) => ({ MINION: formatMinion(failure), REASON: failure.reason })),
       timing.map(({ step, ms }) => ({ STEP: step, TOOK: `${ms} ms` })),
     ],
   };
 }
 
 export function describeProgress({ running, is_due, last }: Answer<'GET /generations/current'>): Description {
-  const now = running ? `Generation ${running.id} is running` : 'No generation is running';
+  const status = running ? `Generation ${running.id} is running` : 'No generation is running';
   const sentences = [
-    `${now}, and ${is_due ? 'changes are waiting for the next one' : 'no changes are waiting'}.`,
+    `${status}, and ${is_due ? 'changes are waiting for the next one' : 'no changes are waiting'}.`,
     ...(last === null ? [] : [`The last one started ${ageText(last)}: colonnade generation get ${last}`]),
   ];
   if (running === null) return { sentences };

@@ -8,7 +8,7 @@ import { durationText, timeText } from '../terminal/times.ts';
 type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
 
 /** A longer value is shown as YAML. */
-const INLINE_CHARS = 64;
+const MAX_INLINE_CHARS = 64;
 
 export function describePillar(pillar: Pillar): Description {
   const { created_at, updated_at } = pillar;
@@ -30,17 +30,17 @@ export function describeVersion(version: Version): Description {
   });
 }
 
-function describeValue(pillar: Pillar | Version, more: Description['fields']): Description {
+function describeValue(pillar: Pillar | Version, extraFields: Description['fields']): Description {
   const { name, value, outline, hidden } = pillar;
   const inline = valueText({ ...pillar, hidden: false });
-  const isShort = inline.length <= INLINE_CHARS;
+  const isShort = inline.length <= MAX_INLINE_CHARS;
   const fields = {
     pillar: name,
     target: TARGET_COLUMN.of(pillar),
     value: isShort ? inline : undefined,
     secret: SECRET_COLUMN.of(pillar),
     hidden: hidden || undefined,
-    ...more,
+    ...extraFields,
   };
   if (isShort) return { fields };
   return { fields, blocks: { value: outline === undefined ? valueToYaml(value) : outlineToYaml(outline) } };

@@ -23,12 +23,12 @@ export async function describeService(
       ...(state && describeSubscription(id, state).fields),
     },
     blocks: Object.fromEntries(schemas),
-    tables: [enrolment_ids.map((one) => ({ ENROLLMENT: one }))],
+    tables: [enrolment_ids.map((enrollmentId) => ({ ENROLLMENT: enrollmentId }))],
   };
 }
 
 export function describeSubscription(service: string, subscription: Subscription): Description {
-  const { last_error, last_error_at, dead_letters: dead } = subscription;
+  const { last_error, last_error_at, dead_letters: deadLetters } = subscription;
   return {
     fields: {
       service,
@@ -43,7 +43,8 @@ export function describeSubscription(service: string, subscription: Subscription
       'waiting for room': subscription.waiting_in_streams || undefined,
       'first expires': timeText(subscription.first_expires_at),
       unacknowledged: subscription.unacknowledged,
-      'dead letters': dead > 0 ? `${dead}; see "colonnade events dead --subscriber ${service}"` : dead,
+      'dead letters':
+        deadLetters > 0 ? `${deadLetters}; see "colonnade events dead --subscriber ${service}"` : deadLetters,
     },
   };
 }
@@ -51,6 +52,6 @@ export function describeSubscription(service: string, subscription: Subscription
 /** Says how a subscriber gets its events, and what keeps them from arriving. */
 export function deliveryText(subscription: Subscription): string {
   const { webhook, paused_until, is_full, last_error_at = '', last_success_at = '' } = subscription;
-  const trouble = paused_until ? ['paused'] : last_error_at > last_success_at ? ['failing'] : [];
-  return [webhook === undefined ? 'inbox' : 'webhook', ...trouble, ...(is_full ? ['full'] : [])].join(', ');
+  const problems = paused_until ? ['paused'] : last_error_at > last_success_at ? ['failing'] : [];
+  return [webhook === undefined ? 'inbox' : 'webhook', ...problems, ...(is_full ? ['full'] : [])].join(', ');
 }

@@ -8,7 +8,7 @@ import { timeText } from '../terminal/times.ts';
 type Task = Answer<'GET /tasks/:task_id'>;
 type Template = Answer<'GET /tasks/templates/:tpl_id'> | Answer<'GET /tasks/template/:tpl_id/with-defaults'>;
 
-const WHY_LEFT_OUT = {
+const OMISSION_REASONS = {
   no_property: 'the schema has no such property',
   breaks_schema: 'the schema refuses its value',
   other_branch: 'it belongs to another branch of the schema',
@@ -49,22 +49,24 @@ async function readValues(
 ): Promise<Map<string, string>> {
   if (pillars.every(({ is_secret }) => is_secret)) return new Map();
   const request = api().readAll('GET /pillars/for-target', { tgt_type: 'task', tgt_id: id, pillarenv });
-  const found = await readDetails(out, 'its values', request);
-  return new Map(found?.map((pillar) => [pillar.pid, valueText(pillar)]));
+  const taskPillars = await readDetails(out, 'its values', request);
+  return new Map(taskPillars?.map((pillar) => [pillar.pid, valueText(pillar)]));
 }
 
 export function describeTemplate(template: Template): Description {
   const { id, name, schema } = template;
-  const more =
+  const extraFields =
     'applied' in template
       ? {
           'your defaults': template.applied,
           'your secrets': ifAny(template.secrets),
-          'left out': ifAny(template.left_out.map((one) => `${one.name} (${WHY_LEFT_OUT[one.reason]})`)),
+          'left out': ifAny(
+            template.left_out.map((omission) => `${omission.name} (${OMISSION_REASONS[omission.reason]})`),
+          ),
         }
       : { changed: timeText(template.updated_at, template.updated_by) };
   return {
-    fields: { template: id, name: name === id ? undefined : name, ...more },
+    fields: { template: id, name: name === id ? undefined : name, ...extraFields },
     blocks: { schema: valueToYaml(schema) },
   };
 }

@@ -7,7 +7,7 @@ import { findSuspects, isListed } from './suspects.ts';
 import { findUnsealed } from './unsealed.ts';
 
 /** Shorter texts turn up inside other values by chance. */
-const SHORTEST_TRACED = 4;
+const MIN_TRACED_LENGTH = 4;
 
 /**
  * Creates a test for the rows of a plan that would show a plain value that looks like a secret. That includes old
@@ -17,31 +17,31 @@ export function concealSuspects(
   { changes = [], effects }: PlacedPlan,
   { records, settings }: Pick<EstateFolder, 'records' | 'settings'>,
 ): Conceals {
-  const suspectsIn = ({ path, before, after }: Parameters<Conceals>[0]) => {
-    const parts = path.split(':');
-    if (parts[0] === MERGE_OPTIONS) return [];
-    const keys = parts.filter((part, i) => i === 0 || !/^\d+$/u.test(part));
+  const findRowSuspects = ({ path, before, after }: Parameters<Conceals>[0]) => {
+    const segments = path.split(':');
+    if (segments[0] === MERGE_OPTIONS) return [];
+    const keys = segments.filter((segment, i) => i === 0 || !/^\d+$/u.test(segment));
     return [
       ...[before, after].flatMap((side) => suspectedScalars(keys, side ?? null)),
       ...findUnsealed({ before, after }, { masks: true }),
     ]
       .filter(({ text }) => text !== SECRET_MASK)
       .filter(({ steps }) => {
-        const all = [...parts, ...steps];
-        return !all.some((_, i) => isListed(all.slice(0, i + 1).join(':'), settings));
+        const fullPath = [...segments, ...steps];
+        return !fullPath.some((_, i) => isListed(fullPath.slice(0, i + 1).join(':'), settings));
       });
   };
   const rows = [...changes.filter(({ kind }) => kind === 'pillar'), ...(effects?.changes ?? [])];
   const suspects = [
     ...records.flatMap(({ record }) => findSuspects(record, settings)),
-    ...rows.flatMap(suspectsIn),
+    ...rows.flatMap(findRowSuspects),
   ];
-  const traced = [...new Set(suspects.map(({ text }) => text))]
-    .filter((text) => text.length >= SHORTEST_TRACED)
+  const tracedTexts = [...new Set(suspects.map(({ text }) => text))]
+    .filter((text) => text.length >= MIN_TRACED_LENGTH)
     .map((text) => orderedText(text).slice(1, -1));
   const hasCopy = (side: Value | undefined) => {
-    const written = orderedText(side ?? null);
-    return traced.some((text) => written.includes(text));
+    const serialized = orderedText(side ?? null);
+    return tracedTexts.some((text) => serialized.includes(text));
   };
-  return (row) => suspectsIn(row).length > 0 || hasCopy(row.before) || hasCopy(row.after);
+  return (row) => findRowSuspects(row).length > 0 || hasCopy(row.before) || hasCopy(row.after);
 }

@@ -10,16 +10,16 @@ import {
 import type { Session } from '../session.ts';
 
 /** Reads the stored records of a repository, or of the whole estate. */
-export async function download(session: Session, repository: string | undefined, seen?: number) {
-  const query = { repository, seen: seen === undefined ? undefined : String(seen) };
-  const cutOff = (cause?: unknown) =>
+export async function download(session: Session, repository: string | undefined, seenClock?: number) {
+  const query = { repository, seen: seenClock === undefined ? undefined : String(seenClock) };
+  const truncatedError = (cause?: unknown) =>
     new ColonnadeError('unavailable', 'the response was cut off; nothing was written', { cause });
   const response = await session.api().stream('GET /estate-files', { query });
-  const text = await response.text().catch((cause) => Promise.reject(cutOff(cause)));
+  const text = await response.text().catch((cause) => Promise.reject(truncatedError(cause)));
   const [head, ...records] = text
     .split('\n')
     .slice(0, -1)
     .map((line) => decodeTree(tolerant(zFileRecord), parseMessage(line)));
-  if (head?.kind !== 'head' || head.records !== records.length) throw cutOff();
+  if (head?.kind !== 'head' || head.records !== records.length) throw truncatedError();
   return { head: head satisfies FilesHead, records: records as FileRecord[] };
 }

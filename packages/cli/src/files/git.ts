@@ -2,14 +2,14 @@ import { execFile } from 'node:child_process';
 import { refusal } from '../errors.ts';
 
 /** Limits git's output. A commit's files can be as large as a plan, plus their comments. */
-const MOST_BYTES = 512 * 1024 * 1024;
+const MAX_OUTPUT_BYTES = 512 * 1024 * 1024;
 
-type Ran = { code: number; stdout: Buffer; stderr: string };
+type GitResult = { code: number; stdout: Buffer; stderr: string };
 
 /** @throws ColonnadeError `misconfigured` if git cannot be run */
-function runGit(folder: string, args: readonly string[], input = ''): Promise<Ran> {
+function runGit(folder: string, args: readonly string[], input = ''): Promise<GitResult> {
   return new Promise((resolve, reject) => {
-    const options = { encoding: 'buffer', maxBuffer: MOST_BYTES } as const;
+    const options = { encoding: 'buffer', maxBuffer: MAX_OUTPUT_BYTES } as const;
     const child = execFile('git', ['-C', folder, ...args], options, (error, stdout, stderr) => {
       const code = error?.code ?? 0;
       if (typeof code === 'number' && !error?.signal)
@@ -33,15 +33,15 @@ async function git(folder: string, args: readonly string[], input?: string): Pro
   throw refusal(`git cannot read ${folder}: ${stderr.split('\n')[0]}`);
 }
 
-const listOf = (output: Buffer) => String(output).split('\0').slice(0, -1);
+const splitOnNul = (output: Buffer) => String(output).split('\0').slice(0, -1);
 
 /**
  * Reads the checked-out commit.
  * @throws ColonnadeError `misconfigured` outside a git repository, or before the first commit
  */
 export async function readHead(folder: string): Promise<{ commit: string; subject: string }> {
-  const shown = await git(folder, ['log', '-1', '--no-show-signature', '--format=%H%x00%s%x00']);
-  const [commit = '', subject = ''] = listOf(shown);
+  const output = await git(folder, ['log', '-1', '--no-show-signature', '--format=%H%x00%s%x00']);
+  const [commit = '', subject = ''] = splitOnNul(output);
   return { commit, subject };
 }
 
@@ -71,14 +71,14 @@ export async function findChanged(folder: string, commit: string): Promise<strin
     '.',
   ]);
   if (changed.code !== 0) return undefined;
-  return [...listOf(changed.stdout), ...listOf(await git(folder, ['ls-files', '--others', '-z']))];
+  return [...splitOnNul(changed.stdout), ...splitOnNul(await git(folder, ['ls-files', '--others', '-z']))];
 }
 
 export type CommittedFile = { path: string; id: string; isPlain: boolean };
 
 /** Lists a commit's entries under a folder. `isPlain` is false for links and submodules. */
 export async function listCommitted(folder: string, commit: string): Promise<CommittedFile[]> {
-  return listOf(await git(folder, ['ls-tree', '-r', '-z', commit, '--', '.'])).map((entry) => {
+  return splitOnNul(await git(folder, ['ls-tree', '-r', '-z', commit, '--', '.'])).map((entry) => {
     const [, mode = '', id = '', path = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(entry) ?? [];
     return { path, id, isPlain: mode.startsWith('100') };
   });
@@ -91,12 +91,12 @@ export async function readCommitted(folder: string, files: readonly CommittedFil
     ['cat-file', '--batch=%(objectsize)'],
     files.map(({ id }) => `${id}\n`).join(''),
   );
-  let at = 0;
+  let offset = 0;
   return files.map(({ path }) => {
-    const start = output.indexOf('\n', at) + 1;
-    const size = Number(output.toString('ascii', at, start));
+    const start = output.indexOf('\n', offset) + 1;
+    const size = Number(output.toString('ascii', offset, start));
     if (Number.isNaN(size)) throw refusal(`git cannot read ${path}: its content is missing from this clone`);
-    at = start + size + 1;
+    offset = start + size + 1;
     return output.subarray(start, start + size);
   });
 }

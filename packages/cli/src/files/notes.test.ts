@@ -4,7 +4,7 @@ import type { ChangeRow } from '@colonnade/contracts';
 import { readEstateFolder } from '@colonnade/estate-files';
 import { currentNotes } from './notes.ts';
 
-function notesOf(file: string, text: string, changes: ChangeRow[] = [], changes_more = 0): string[] {
+function getNotes(file: string, text: string, changes: ChangeRow[] = [], changes_more = 0): string[] {
   const files = readEstateFolder(new Map([[file, text]]));
   assert.deepEqual(files.problems, []);
   const notes = currentNotes(files, { changes, changes_more, problems: [] });
@@ -14,18 +14,18 @@ function notesOf(file: string, text: string, changes: ChangeRow[] = [], changes_
 test('a plan notes how a value is read only until that value is stored', () => {
   const text = 'pillars:\n  motd: {mode: 0644, text: hi}\n  issue: {mode: 0644}\n';
   const row = { op: 'update', kind: 'pillar', scope: 'base', secret: false } as const;
-  const lines = (changes: ChangeRow[], more = 0) =>
-    notesOf('base.yaml', text, changes, more).map((note) => Number.parseInt(note, 10));
-  assert.deepEqual(lines([]), []);
-  assert.deepEqual(lines([{ ...row, path: 'motd:text', before: 'ho', after: 'hi' }]), []);
-  assert.deepEqual(lines([{ ...row, path: 'motd:mode', before: 600n, after: 644n }]), [2]);
-  assert.deepEqual(lines([{ ...row, op: 'create', path: 'issue', after: { mode: 644n } }]), [3]);
-  assert.deepEqual(lines([], 1), [2, 3]);
+  const getNoteLines = (changes: ChangeRow[], omittedCount = 0) =>
+    getNotes('base.yaml', text, changes, omittedCount).map((note) => Number.parseInt(note, 10));
+  assert.deepEqual(getNoteLines([]), []);
+  assert.deepEqual(getNoteLines([{ ...row, path: 'motd:text', before: 'ho', after: 'hi' }]), []);
+  assert.deepEqual(getNoteLines([{ ...row, path: 'motd:mode', before: 600n, after: 644n }]), [2]);
+  assert.deepEqual(getNoteLines([{ ...row, op: 'create', path: 'issue', after: { mode: 644n } }]), [3]);
+  assert.deepEqual(getNoteLines([], 1), [2, 3]);
 });
 
 test('a plan warns of a subnet in a glob, and of a default strategy that has no effect', () => {
   const notes = (pattern: string, strategy: string) =>
-    notesOf(
+    getNotes(
       'collections/lan.yaml',
       `rule: {field: ips, op: glob, pattern: '${pattern}'}\npillars:\n  colonnade_merge: {'*': ${strategy}}\n`,
     ).join('\n');

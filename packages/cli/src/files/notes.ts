@@ -32,5 +32,5 @@ export function currentNotes(
 
 function contains(value: Value, scalar: Value): boolean {
   if (typeof value !== 'object' || value === null) return value === scalar;
-  return Object.values(value).some((part) => contains(part, scalar));
+  return Object.values(value).some((child) => contains(child, scalar));
 }

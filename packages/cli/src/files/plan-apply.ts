@@ -40,7 +40,7 @@ const SHARED_OPTIONS = {
 type DisplayOptions = { format: 'text' | 'markdown' | undefined; 'no-values': boolean };
 
 /** In order of precedence: the first match decides the exit code. */
-const EXIT_OF_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], number>> = {
+const EXIT_BY_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], number>> = {
   invalid: EXIT.usage,
   forbidden: EXIT.denied,
   stale: EXIT.conflict,
@@ -67,11 +67,11 @@ const planCommand = defineCommand({
     ['plan estate --check', 'run nightly to find manual changes'],
   ],
   async run(session, { args: { folder }, options }) {
-    const read = checkFiles(folder, readWorkingTree(folder));
-    if (read.problems.length > 0) return await showRefusal(session, read, options);
-    const after = await readApplied(session, read);
+    const parsedFiles = checkFiles(folder, readWorkingTree(folder));
+    if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
+    const after = await readApplied(session, parsedFiles);
     await requireDescent(folder, after, options.after);
-    const files = await checkSuspects(session, read);
+    const files = await checkSuspects(session, parsedFiles);
     if (files.problems.length > 0) {
       const code = await showRefusal(session, files, options);
       return options.check && files.hasDrifted ? EXIT.differs : code;
@@ -96,59 +96,59 @@ const applyCommand = defineCommand({
   },
   examples: [['apply estate', 'apply the committed files']],
   calls: ['POST /estate-files/apply'],
-  async run(given, { args: { folder }, options }) {
+  async run(baseSession, { args: { folder }, options }) {
     checkDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
-    const session = given.withReason(reasonOf(subject));
-    const read = checkFiles(
+    const session = baseSession.withReason(subjectToReason(subject));
+    const parsedFiles = checkFiles(
       folder,
       await readCommit(folder, commit),
       `the commit ${commit.slice(0, 12)} of ${folder}`,
     );
-    if (read.problems.length > 0) return await showRefusal(session, read, options);
-    if (read.settings?.repository === undefined)
+    if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
+    if (parsedFiles.settings?.repository === undefined)
       throw refusal(
         `${SETTINGS_FILE} names no repository; create one with "colonnade repository create", and pull with --repository`,
       );
-    await warnOfEdits(session, folder);
-    const after = await readApplied(session, read);
+    await warnAboutUncommittedEdits(session, folder);
+    const after = await readApplied(session, parsedFiles);
     if (
       options.after === undefined &&
       after !== undefined &&
       after !== commit &&
       (await isAncestor(folder, commit, after))
     )
-      return await tellOutdated(session, after);
+      return await printOutdatedNotice(session, after);
     await requireDescent(folder, after, options.after);
-    const files = await checkSuspects(session, read);
+    const files = await checkSuspects(session, parsedFiles);
     if (files.problems.length > 0) return await showRefusal(session, files, options);
 
     const plan = await sendFiles(session, files, { commit, after });
     if (plan.problems.length > 0) return await showPlan(session, plan, files, options);
-    const asks =
+    const shouldConfirm =
       canAsk() && !options.yes && options.confirm === undefined && !session.json && countChanges(plan) > 0;
-    if (asks) {
+    if (shouldConfirm) {
       await showPlan(session, plan, files, options);
       await confirm(`apply the commit ${commit.slice(0, 12)}`, false);
     }
-    const done = await sendFiles(
+    const result = await sendFiles(
       session,
       files,
       { commit, after },
-      { confirm: asks ? plan.digest : options.confirm },
-    ).catch(async (thrown: unknown) => {
-      if (!(thrown instanceof ProposalCreated)) throw thrown;
-      if (!asks && !session.json) await showPlan(session, plan, files, options);
-      return thrown;
+      { confirm: shouldConfirm ? plan.digest : options.confirm },
+    ).catch(async (error: unknown) => {
+      if (!(error instanceof ProposalCreated)) throw error;
+      if (!shouldConfirm && !session.json) await showPlan(session, plan, files, options);
+      return error;
     });
-    if (done instanceof ProposalCreated)
+    if (result instanceof ProposalCreated)
       return await tellProposed(
         session,
-        done,
+        result,
         plan.outcome?.needs?.find(({ missing }) => missing)?.permission,
       );
-    if (!asks) await showPlan(session, done, files, options);
-    if (!session.json) session.out.note(`Applied ${commit.slice(0, 12)} at clock ${done.clock}.`);
+    if (!shouldConfirm) await showPlan(session, result, files, options);
+    if (!session.json) session.out.note(`Applied ${commit.slice(0, 12)} at clock ${result.clock}.`);
     return EXIT.ok;
   },
 });
@@ -160,8 +160,8 @@ function countChanges({ counts }: Plan): number {
 }
 
 /** @returns the exit code */
-function showRefusal(session: Session, files: CheckedFiles, looks: DisplayOptions): Promise<number> {
-  return showPlan(session, planForInvalidFiles(files), files, looks);
+function showRefusal(session: Session, files: CheckedFiles, options: DisplayOptions): Promise<number> {
+  return showPlan(session, planForInvalidFiles(files), files, options);
 }
 
 /** @returns the exit code */
@@ -169,25 +169,25 @@ async function showPlan(
   { out, json }: Session,
   plan: PlacedPlan,
   files: CheckedFiles,
-  looks: DisplayOptions,
+  options: DisplayOptions,
 ): Promise<number> {
   // Markdown is posted where people without access to the estate can read it.
-  const conceals = looks.format === 'markdown' ? concealSuspects(plan, files) : undefined;
-  const view = viewPlan(plan, { values: !looks['no-values'], conceals });
-  if (json) await out.json(planJson(plan, { values: !looks['no-values'] }));
-  else await out.line(looks.format === 'markdown' ? planMarkdown(view) : planText(view));
-  const worst = Object.entries(EXIT_OF_PROBLEM).find(([code]) =>
-    plan.problems.some((one) => one.code === code),
+  const shouldConceal = options.format === 'markdown' ? concealSuspects(plan, files) : undefined;
+  const view = viewPlan(plan, { values: !options['no-values'], conceals: shouldConceal });
+  if (json) await out.json(planJson(plan, { values: !options['no-values'] }));
+  else await out.line(options.format === 'markdown' ? planMarkdown(view) : planText(view));
+  const worst = Object.entries(EXIT_BY_PROBLEM).find(([code]) =>
+    plan.problems.some((problem) => problem.code === code),
   );
   return worst?.[1] ?? EXIT.ok;
 }
 
 /** Shortens a commit subject to one line that fits in a reason, allowing three bytes per character. */
-function reasonOf(subject: string): string {
+function subjectToReason(subject: string): string {
   return clipText(subject.replaceAll(/\p{Cc}/gu, ' '), Math.floor(LIMITS.reasonBytes / 3));
 }
 
-async function warnOfEdits({ out }: Session, folder: string): Promise<void> {
+async function warnAboutUncommittedEdits({ out }: Session, folder: string): Promise<void> {
   const edited = ((await findChanged(folder, 'HEAD')) ?? []).filter(
     (file) => placeOfFile(file).kind !== 'ignored',
   );
@@ -201,8 +201,9 @@ async function warnOfEdits({ out }: Session, folder: string): Promise<void> {
  * Reports that a later commit has already been applied. This is harmless, and happens when the CI jobs for two merges
  * run out of order.
  */
-async function tellOutdated({ out, json }: Session, applied: string): Promise<number> {
-  if (json) await out.json(fromPlain({ outdated: true, applied }));
-  else await out.line(`Nothing to do: the later commit ${applied.slice(0, 12)} has already been applied.`);
+async function printOutdatedNotice({ out, json }: Session, appliedCommit: string): Promise<number> {
+  if (json) await out.json(fromPlain({ outdated: true, applied: appliedCommit }));
+  else
+    await out.line(`Nothing to do: the later commit ${appliedCommit.slice(0, 12)} has already been applied.`);
   return EXIT.ok;
 }

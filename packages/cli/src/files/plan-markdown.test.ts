@@ -5,7 +5,7 @@ import { viewPlan } from './plan-view.ts';
 
 const HOSTILE = '````\n</pre><img src=x> @everyone';
 
-function markdownOf(count: number, values = true): string {
+function renderMarkdown(count: number, values = true): string {
   const change = {
     op: 'update',
     kind: 'pillar',
@@ -26,18 +26,18 @@ function markdownOf(count: number, values = true): string {
 }
 
 test('user text stays inside a longer fence and never starts a line', () => {
-  const [before, inside = '', after] = markdownOf(1).split('`````');
+  const [before, inside = '', after] = renderMarkdown(1).split('`````');
   assert.match(inside, /^diff\n~ base .*@everyone\n- \| old\n\+ \| ````\n\+ \| .*@everyone\n$/u);
   assert.doesNotMatch(`${before}${after}`, /everyone|img/u);
 });
 
 test('a long plan is truncated, counts what was left out, and still shows its effects', () => {
-  const markdown = markdownOf(1000);
+  const markdown = renderMarkdown(1000);
   assert.ok(markdown.length <= 30_000);
-  const shown = markdown.match(/^~ base/gmu)?.length ?? 0;
-  assert.match(markdown, new RegExp(`${1000 - shown} more left out.*\\+ motd`, 'su'));
+  const shownCount = markdown.match(/^~ base/gmu)?.length ?? 0;
+  assert.match(markdown, new RegExp(`${1000 - shownCount} more left out.*\\+ motd`, 'su'));
 });
 
 test('without values, only paths are shown', () => {
-  assert.doesNotMatch(markdownOf(1, false), /"old"|"new"/u);
+  assert.doesNotMatch(renderMarkdown(1, false), /"old"|"new"/u);
 });

@@ -17,23 +17,23 @@ const PIECES = [
   '\\u0020',
   'x'.repeat(150),
 ];
-const pieces = fc.array(fc.constantFrom(...PIECES), { maxLength: 4 }).map((some) => some.join(''));
+const pieces = fc.array(fc.constantFrom(...PIECES), { maxLength: 4 }).map((fragments) => fragments.join(''));
 const padding = fc.constantFrom('', 'y'.repeat(3000), 'line\n'.repeat(50));
 const similarTexts = fc
   .tuple(padding, pieces, pieces, padding)
-  .map(([head, one, other, tail]) => [head + one + tail, head + other + tail]);
-const reversed = (value: Value) => (isMapping(value) ? objectOf(entriesOf(value).toReversed()) : value);
+  .map(([head, first, second, tail]) => [head + first + tail, head + second + tail]);
+const reverseKeys = (value: Value) => (isMapping(value) ? objectOf(entriesOf(value).toReversed()) : value);
 const pairs = fc.oneof(
   fc.tuple(arbitraryValue(2), arbitraryValue(2)),
-  arbitraryValue(2).map((value) => [value, reversed(value)]),
-  arbitraryValue(2).map((value) => [[value], [reversed(value)]]),
+  arbitraryValue(2).map((value) => [value, reverseKeys(value)]),
+  arbitraryValue(2).map((value) => [[value], [reverseKeys(value)]]),
   similarTexts,
   similarTexts.map((texts) => texts.map((text) => objectOf([['key', [text]]]))),
   similarTexts.map((texts) => texts.map((text) => objectOf([[text.slice(-20).toWellFormed(), 1n]]))),
 );
 
 /** Returns what a reader sees of each side. Trailing spaces are lost, and invisible characters must not occur. */
-function sidesIn(output: string, removed: RegExp, added: RegExp): string[] {
+function extractSides(output: string, removed: RegExp, added: RegExp): string[] {
   const text = stripVTControlCharacters(output);
   assert.doesNotMatch(text, /(?![ \n])[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/u);
   return [removed, added].map((side) =>
@@ -42,15 +42,15 @@ function sidesIn(output: string, removed: RegExp, added: RegExp): string[] {
 }
 
 test('a diff does not say that a moved secret has changed', () => {
-  const tell = (form: object, changes_more = false) => {
+  const formatDiff = (form: object, changes_more = false) => {
     const version = { name: 'key', at: '', by: 'ann', is_secret: true, ...form };
     const from = { ...version, clock: 1n, op: 'create', pillarenv: 'base' };
     const to = { ...version, clock: 2n, op: 'move', pillarenv: 'base', name: 'new_key' };
     return diffLines({ from, to, value_changed: true, changes: [], changes_more } as unknown as Diff)[2];
   };
-  assert.equal(tell({ hidden: false }), 'the same value');
-  assert.equal(tell({}), "the secret may have been replaced; encrypted values can't be compared");
-  assert.equal(tell({ hidden: false }, true), 'the value has changed');
+  assert.equal(formatDiff({ hidden: false }), 'the same value');
+  assert.equal(formatDiff({}), "the secret may have been replaced; encrypted values can't be compared");
+  assert.equal(formatDiff({ hidden: false }, true), 'the value has changed');
 });
 
 test('two different values never look the same, in any format', () => {
@@ -83,13 +83,13 @@ test('two different values never look the same, in any format', () => {
       for (const output of [...outputs, history]) assert.ok(output.includes(view.note));
       return;
     }
-    const linesOf = (role: string) =>
+    const getLinesByRole = (role: string) =>
       view.lines.flatMap((line) => (line.role === role ? line.text.trimEnd() : []));
-    assert.notDeepEqual(linesOf('removed'), linesOf('added'));
-    assert.notEqual(...(sidesIn(history, /^- (.*)/gmu, /^\+ (.*)/gmu) as [string, string]));
+    assert.notDeepEqual(getLinesByRole('removed'), getLinesByRole('added'));
+    assert.notEqual(...(extractSides(history, /^- (.*)/gmu, /^\+ (.*)/gmu) as [string, string]));
     for (const output of outputs) {
-      const [old, fresh] = sidesIn(output, /^ *- \|(.*)/gmu, /^ *\+ \|(.*)/gmu);
-      if (view.inline === undefined) assert.notEqual(old, fresh);
+      const [oldText, newText] = extractSides(output, /^ *- \|(.*)/gmu, /^ *\+ \|(.*)/gmu);
+      if (view.inline === undefined) assert.notEqual(oldText, newText);
       else assert.ok(output.includes(inlineText(view)) && view.inline.before !== view.inline.after);
     }
   };

@@ -34,52 +34,52 @@ export type PlanView = {
 };
 
 /** A plan whose problems include file names. If the files are invalid, it contains only the problems. */
-const zPlacedPlan = zPlan.partial().extend({
+const zLocatedPlan = zPlan.partial().extend({
   problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
 });
-export type PlacedPlan = z.output<typeof zPlacedPlan>;
+export type PlacedPlan = z.output<typeof zLocatedPlan>;
 
 /** The columns of a row, and the diff below it. */
 type Row = { cells: string[]; diff: Line[] };
-type Show = (sides: Sides, path?: string) => { text: string; diff: Line[] };
+type ChangeFormatter = (sides: Sides, path?: string) => { text: string; diff: Line[] };
 /** Whether to leave out the values of a pillar's row, because they may be secrets. */
 export type Conceals = (row: Sides & { path: string }) => boolean;
 /** `proposal` is the ID with which its proposed secrets are revealed. */
-type Looks = { values: boolean; conceals?: Conceals | undefined; proposal?: string };
+type ViewOptions = { values: boolean; conceals?: Conceals | undefined; proposal?: string };
 
-const WIDEST_COLUMN = 40;
+const MAX_COLUMN_WIDTH = 40;
 const COLORS = { removed: 'red', added: 'green', note: 'dim', context: undefined } as const;
 const SIGNS = { create: '+', update: '~', delete: '-' } as const;
 
-export function viewPlan(plan: PlacedPlan, looks: Looks): PlanView {
+export function viewPlan(plan: PlacedPlan, options: ViewOptions): PlanView {
   const { problems, counts } = plan;
   const review = reviewOf(plan);
   const total = counts === undefined ? 0 : counts.created + counts.updated + counts.deleted;
   return {
-    summary: summaryOf(plan, total),
+    summary: summarizePlan(plan, total),
     warning: warningOf(review),
-    sections: viewReview(review, looks),
+    sections: viewReview(review, options),
     digest: problems.length === 0 && total > 0 ? plan.digest : undefined,
   };
 }
 
 export function warningOf(review: readonly ReviewSection[]): string | undefined {
-  const count = (id: string) => review.find((one) => one.id === id)?.rows.length ?? 0;
-  const deeds = [
+  const count = (id: string) => review.find((section) => section.id === id)?.rows.length ?? 0;
+  const consequences = [
     ...(count('broken') > 0 && count('refused') === 0 ? ['leaves minions without a pillar'] : []),
     ...(count('removed') > 0
       ? [`removes ${count('removed') === 1 ? 'a stored secret' : 'stored secrets'}`]
       : []),
   ];
-  return deeds.length === 0 ? undefined : `Warning: this plan ${deeds.join(', and ')}.`;
+  return consequences.length === 0 ? undefined : `Warning: this plan ${consequences.join(', and ')}.`;
 }
 
 /** Formats the sections of a review as lines of text. */
 export function viewReview(
   review: readonly ReviewSection[],
-  { values, conceals, proposal }: Looks,
+  { values, conceals, proposal }: ViewOptions,
 ): PlanView['sections'] {
-  const show: Show = (sides, path) => {
+  const formatSides: ChangeFormatter = (sides, path) => {
     if (!values) return { text: '', diff: [] };
     if (path !== undefined && conceals?.({ ...sides, path }))
       return { text: '(not shown: looks like a secret)', diff: [] };
@@ -87,33 +87,37 @@ export function viewReview(
     return { text: inlineText(view), diff: view.inline === undefined ? view.lines : [] };
   };
   const diffs = new Set<string>();
-  const showOnce: Show = (sides, path = '') => {
-    const shown = show(sides, path);
-    const isRepeated = shown.diff.length > 0 && diffs.has(JSON.stringify([visibleName(path), shown.diff]));
-    return isRepeated ? { text: '(as under Changes)', diff: [] } : shown;
+  const formatSidesOnce: ChangeFormatter = (sides, path = '') => {
+    const formattedSides = formatSides(sides, path);
+    const isRepeated =
+      formattedSides.diff.length > 0 && diffs.has(JSON.stringify([visibleName(path), formattedSides.diff]));
+    return isRepeated ? { text: '(as under Changes)', diff: [] } : formattedSides;
   };
-  const format = (row: ReviewRow, _: number, all: readonly ReviewRow[]): Row => {
+  const formatRow = (row: ReviewRow, _: number, sectionRows: readonly ReviewRow[]): Row => {
     if (row.kind === 'remark')
       return { cells: [`${row.sign} ${escapeLine(row.text)}`.trimStart()], diff: [] };
-    if (row.kind === 'effect') return effectRow(row, showOnce);
+    if (row.kind === 'effect') return formatEffectRow(row, formatSidesOnce);
     if (row.kind === 'secret') {
       const { pid, name, scope } = row.secret;
-      const command = `colonnade pillar reveal ${all.length === 1 ? '' : `${pid} `}--proposal ${proposal}`;
+      const command = `colonnade pillar reveal ${sectionRows.length === 1 ? '' : `${pid} `}--proposal ${proposal}`;
       return { cells: [escapeLine(`${name} in ${scope}: ${command}`)], diff: [] };
     }
-    const formatted = recordRow(row, show);
+    const formatted = formatRecordRow(row, formatSides);
     diffs.add(JSON.stringify([formatted.cells[1], formatted.diff]));
     return formatted;
   };
   return review.map(({ id, title, rows, more }) => ({
     title: id === 'proposed' ? 'To see the proposed secrets' : title,
-    lines: aligned(rows.map(format)),
+    lines: alignRows(rows.map(formatRow)),
     more,
   }));
 }
 
-function recordRow({ change: { op, kind, scope, path, secret }, sides }: RecordRow, show: Show): Row {
-  const { text, diff } = show(sides, kind === 'pillar' ? path : undefined);
+function formatRecordRow(
+  { change: { op, kind, scope, path, secret }, sides }: RecordRow,
+  formatSides: ChangeFormatter,
+): Row {
+  const { text, diff } = formatSides(sides, kind === 'pillar' ? path : undefined);
   const isHidden = secret && sides.before === undefined && sides.after === undefined;
   return {
     cells: [`${SIGNS[op] ?? op} ${visibleName(scope)}`, visibleName(path), isHidden ? '(secret)' : text],
@@ -121,31 +125,31 @@ function recordRow({ change: { op, kind, scope, path, secret }, sides }: RecordR
   };
 }
 
-function effectRow({ path, env, who, sides, remark }: EffectRow, show: Show): Row {
-  const place = `${visibleName(path)}${env === undefined ? '' : ` (in ${visibleName(env)})`}`;
+function formatEffectRow({ path, env, who, sides, remark }: EffectRow, formatSides: ChangeFormatter): Row {
+  const location = `${visibleName(path)}${env === undefined ? '' : ` (in ${visibleName(env)})`}`;
   if (sides === undefined)
-    return { cells: [`! ${place}`, escapeLine(remark ?? ''), describeWho(who)], diff: [] };
+    return { cells: [`! ${location}`, escapeLine(remark ?? ''), describeWho(who)], diff: [] };
   const sign = sides.before === undefined ? '+' : sides.after === undefined ? '-' : '~';
-  const { text, diff } = show(sides, path);
-  const what = `${text} ${remark === undefined ? '' : `(${remark})`}`.trim();
-  return { cells: [`${sign} ${place}`, what, describeWho(who)], diff };
+  const { text, diff } = formatSides(sides, path);
+  const description = `${text} ${remark === undefined ? '' : `(${remark})`}`.trim();
+  return { cells: [`${sign} ${location}`, description, describeWho(who)], diff };
 }
 
-function summaryOf(
-  { problems, problems_more: more = 0, counts, effects }: PlacedPlan,
+function summarizePlan(
+  { problems, problems_more: omittedCount = 0, counts, effects }: PlacedPlan,
   total: number,
 ): string {
   if (problems.length > 0)
-    return `The files cannot be applied: ${quantity(problems.length + more, 'problem')}.`;
+    return `The files cannot be applied: ${quantity(problems.length + omittedCount, 'problem')}.`;
   if (counts === undefined || total === 0) return 'No changes. The files match the estate.';
-  const reach = effects?.affected === 0 ? ' The changes affect no existing minion.' : '';
-  return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${reach}`;
+  const impactNote = effects?.affected === 0 ? ' The changes affect no existing minion.' : '';
+  return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${impactNote}`;
 }
 
-function aligned(rows: readonly Row[]): (string | Line)[] {
-  const widthOf = (column: number) =>
-    Math.min(WIDEST_COLUMN, Math.max(0, ...rows.map(({ cells }) => cells[column]?.length ?? 0)));
-  const widths = [widthOf(0), widthOf(1)];
+function alignRows(rows: readonly Row[]): (string | Line)[] {
+  const getColumnWidth = (column: number) =>
+    Math.min(MAX_COLUMN_WIDTH, Math.max(0, ...rows.map(({ cells }) => cells[column]?.length ?? 0)));
+  const widths = [getColumnWidth(0), getColumnWidth(1)];
   return rows.flatMap(({ cells, diff }) => {
     const padded = cells.map((cell, i) => cell.padEnd(widths[i] ?? 0)).filter((cell) => cell !== '');
     return [padded.join('   ').trimEnd(), ...diff];
@@ -154,32 +158,32 @@ function aligned(rows: readonly Row[]): (string | Line)[] {
 
 /** The API's response, with a file and line added to each problem. */
 export function planJson(plan: PlacedPlan, { values }: { values: boolean }): Value {
-  const bare = <R extends Sides>(rows: R[]) =>
+  const stripHiddenValues = <R extends Sides>(rows: R[]) =>
     values ? rows : rows.map(({ before: _, after: __, ...row }) => row);
   const { changes, effects } = plan;
-  const shown = {
+  const visiblePlan = {
     ...plan,
-    changes: changes && bare(changes),
-    effects: effects && { ...effects, changes: bare(effects.changes) },
+    changes: changes && stripHiddenValues(changes),
+    effects: effects && { ...effects, changes: stripHiddenValues(effects.changes) },
   };
-  return encodeTree(tolerant(zPlacedPlan), shown);
+  return encodeTree(tolerant(zLocatedPlan), visiblePlan);
 }
 
 export function planText({ summary, warning, sections, digest }: PlanView): string {
   const alert = warning && styleText(['bold', 'red'], warning, { stream: process.stdout });
-  const ending = [alert, summary, digest && `Digest: ${digest}`].filter((line) => line !== undefined);
-  return [...sectionsText(sections), ...ending].join('\n');
+  const footer = [alert, summary, digest && `Digest: ${digest}`].filter((line) => line !== undefined);
+  return [...sectionsText(sections), ...footer].join('\n');
 }
 
 /** Formats sections for standard output, with colored diffs if it is a terminal that allows color. */
 export function sectionsText(sections: PlanView['sections']): string[] {
-  const styled = (line: string | Line) => {
+  const styleLine = (line: string | Line) => {
     if (typeof line === 'string') return line;
     const color = COLORS[line.role];
     return `  ${color === undefined ? detailText(line) : styleText(color, detailText(line), { stream: process.stdout })}`;
   };
   return sections.flatMap(({ title, lines, more }) => [
     title,
-    ...[...lines, ...(more > 0 ? [`and ${more} more`] : [])].map((line) => `  ${styled(line)}`),
+    ...[...lines, ...(more > 0 ? [`and ${more} more`] : [])].map((line) => `  ${styleLine(line)}`),
   ]);
 }

@@ -20,7 +20,7 @@ import { readCommit, readWorkingTree, writeTexts } from './folder.ts';
 import { findChanged } from './git.ts';
 import { describeStored, findSuspects, heldIn, withExported } from './suspects.ts';
 
-const FILES_NAMED = 20;
+const MAX_FILES_LISTED = 20;
 const PARTIAL_TEXT = `These files hold only part of the estate, so \`colonnade render\` refuses them.
 \`colonnade pull\` removes this file once the repository owns the whole estate.
 `;
@@ -45,7 +45,7 @@ export const pullCommand = defineCommand({
   async run(session, { args: { folder }, options }) {
     const { texts, problems } = readWorkingTree(folder);
     const files = readEstateFolder(texts);
-    const refuse = (found: readonly Problem[]) => refusePull(session, folder, found);
+    const refuse = (pullProblems: readonly Problem[]) => refusePull(session, folder, pullProblems);
     if (problems.length + files.problems.length > 0) return await refuse([...problems, ...files.problems]);
     const { settings } = files;
     const repository = options.repository ?? settings?.repository;
@@ -55,7 +55,7 @@ export const pullCommand = defineCommand({
       );
 
     const { head, records } = await download(session, repository, settings?.seen);
-    if (await refuseSuspects(session, folder, records, files)) return EXIT.refused;
+    if (await reportSuspectedSecrets(session, folder, records, files)) return EXIT.refused;
     const pulled = pullInto(texts, files, records, {
       repository,
       seen: head.seen,
@@ -63,23 +63,23 @@ export const pullCommand = defineCommand({
     });
     if (pulled.problems.length > 0) return await refuse(pulled.problems);
     if (files.scopes.size > 0)
-      await guardEdits(
+      await protectUnappliedEdits(
         session,
         folder,
         repository,
         { texts, pulled: pulled.texts, hasDrifted: head.drifted === true },
         options.yes,
       );
-    const isPartial = await ownsPart(session, repository);
+    const isPartial = await ownsPartialEstate(session, repository);
     if (isPartial !== existsSync(path.join(folder, PARTIAL_FILE)))
       pulled.texts.set(PARTIAL_FILE, isPartial ? PARTIAL_TEXT : undefined);
     writeTexts(folder, pulled.texts);
-    await tellPulled(session, folder, pulled.texts, head.seen);
+    await printPullSummary(session, folder, pulled.texts, head.seen);
     return EXIT.ok;
   },
 });
 
-async function ownsPart({ api }: Session, repository: string | undefined): Promise<boolean> {
+async function ownsPartialEstate({ api }: Session, repository: string | undefined): Promise<boolean> {
   if (repository === undefined) return false;
   const { owns } = await api().call('GET /repositories/:id', { params: { id: repository } });
   return !owns.some(({ kind }) => kind === 'all');
@@ -106,7 +106,7 @@ async function refusePull(
  * Refuses to add likely secrets to the files, because anything committed stays in git's history.
  * @returns whether any were found
  */
-async function refuseSuspects(
+async function reportSuspectedSecrets(
   session: Session,
   folder: string,
   records: readonly FileRecord[],
@@ -117,7 +117,7 @@ async function refuseSuspects(
   const isInFiles = heldIn(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
     records.flatMap((record) => findSuspects(record, settings)),
-    (one) => (one.named === undefined || isInFiles(one) ? 'allowed' : 'refused'),
+    (suspect) => (suspect.named === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),
   );
   for (const warning of new Set(allowed.map(describeStored))) out.note(`warning: ${warning}`);
   const paths = [...new Set(refused.flatMap(({ named }) => named ?? []))].sort();
@@ -128,13 +128,13 @@ async function refuseSuspects(
   out.note(
     `Encrypt each secret with "colonnade pillar seal". List the other paths in ${path.join(folder, SETTINGS_FILE)}:`,
   );
-  const listed = fromPlain({ not_secret: paths });
-  await (json ? out.json(listed) : out.write(valueToYaml(listed)));
+  const suggestedSettings = fromPlain({ not_secret: paths });
+  await (json ? out.json(suggestedSettings) : out.write(valueToYaml(suggestedSettings)));
   return true;
 }
 
 /** The files before and after a pull, and whether the estate has changed by hand since the previous one. */
-type Pull = {
+type PullState = {
   texts: ReadonlyMap<string, string>;
   pulled: ReadonlyMap<string, string | undefined>;
   hasDrifted: boolean;
@@ -144,11 +144,11 @@ type Pull = {
  * Protects edits that haven't been applied yet, which a pull would otherwise overwrite.
  * @throws ColonnadeError `conflict` | `misconfigured`
  */
-async function guardEdits(
+async function protectUnappliedEdits(
   session: Session,
   folder: string,
   repository: string | undefined,
-  { texts, pulled, hasDrifted }: Pull,
+  { texts, pulled, hasDrifted }: PullState,
   yes: boolean,
 ) {
   const changed = [...pulled.keys()].filter((file) => file !== SETTINGS_FILE);
@@ -161,7 +161,8 @@ async function guardEdits(
   if (applied === null) {
     const replaced = changed.filter((file) => texts.has(file));
     const unsaved = edited === undefined ? replaced : [...new Set(replaced).intersection(new Set(edited))];
-    if (unsaved.length > 0) await confirm(`overwrite ${nameFiles(unsaved)}, which git has no copy of`, yes);
+    if (unsaved.length > 0)
+      await confirm(`overwrite ${formatFileList(unsaved)}, which git has no copy of`, yes);
     return;
   }
   if (edited === undefined)
@@ -172,17 +173,17 @@ async function guardEdits(
   const atRisk = [...new Set(changed).intersection(new Set(edited))];
   if (atRisk.length === 0) return;
   const committed = (await readCommit(folder, applied.commit)).texts;
-  const versionsOf = (file: string) => [committed.get(file), texts.get(file), pulled.get(file)] as const;
-  const differing = atRisk.filter((file) => undoesEdits(file, versionsOf(file)));
+  const getVersions = (file: string) => [committed.get(file), texts.get(file), pulled.get(file)] as const;
+  const differing = atRisk.filter((file) => undoesEdits(file, getVersions(file)));
   if (differing.length === 0) return;
   // Sealing purges the plain value, so only the user can tell whether it came from an earlier pull or from an edit.
-  const mayBeSealed =
+  const isPossiblySealed =
     hasDrifted &&
-    seenIn(committed) !== seenIn(texts) &&
-    !differing.some((file) => undoesEdits(file, versionsOf(file), { exceptSealed: true }));
-  if (mayBeSealed && (yes || canAsk()))
+    getSeenClock(committed) !== getSeenClock(texts) &&
+    !differing.some((file) => undoesEdits(file, getVersions(file), { exceptSealed: true }));
+  if (isPossiblySealed && (yes || canAsk()))
     return await confirm(
-      `replace plain values in ${nameFiles(differing)} that are now secrets, and lose any edits to them`,
+      `replace plain values in ${formatFileList(differing)} that are now secrets, and lose any edits to them`,
       yes,
     );
   const steps = [
@@ -193,35 +194,36 @@ async function guardEdits(
     'git switch - && git merge drift && git branch --delete drift',
     'git stash pop                    # if you had such changes',
   ];
-  const why = `the pull would overwrite changes made to ${nameFiles(differing)} since the last apply, by an edit or an earlier pull. Pull at the applied commit, then merge:`;
-  if (mayBeSealed) steps.push('Or, if you only sealed values that an earlier pull wrote, add --yes.');
-  throw new ColonnadeError('conflict', [why, ...steps].join('\n  '));
+  const reason = `the pull would overwrite changes made to ${formatFileList(differing)} since the last apply, by an edit or an earlier pull. Pull at the applied commit, then merge:`;
+  if (isPossiblySealed) steps.push('Or, if you only sealed values that an earlier pull wrote, add --yes.');
+  throw new ColonnadeError('conflict', [reason, ...steps].join('\n  '));
 }
 
-function seenIn(texts: ReadonlyMap<string, string>): number | undefined {
+function getSeenClock(texts: ReadonlyMap<string, string>): number | undefined {
   return readEstateFolder(new Map([[SETTINGS_FILE, texts.get(SETTINGS_FILE) ?? '']])).settings?.seen;
 }
 
-function nameFiles(files: readonly string[]): string {
+function formatFileList(files: readonly string[]): string {
   return files.length <= 3
     ? files.join(', ')
     : `${files.slice(0, 3).join(', ')} and ${files.length - 3} more`;
 }
 
-async function tellPulled(
+async function printPullSummary(
   { out, json }: Session,
   folder: string,
   texts: ReadonlyMap<string, string | undefined>,
   clock: number,
 ) {
-  const filesThat = (go: boolean) =>
-    [...texts].flatMap(([file, text]) => ((text === undefined) === go ? file : [])).sort();
-  const [written, removed] = [filesThat(false), filesThat(true)];
+  const listFiles = (isRemoved: boolean) =>
+    [...texts].flatMap(([file, text]) => ((text === undefined) === isRemoved ? file : [])).sort();
+  const [written, removed] = [listFiles(false), listFiles(true)];
   if (json) return await out.json(fromPlain({ clock: BigInt(clock), written, removed }));
   if (texts.size === 0) return await out.line('The files match the estate.');
   const rows = [...removed.map((file) => ['removed', file]), ...written.map((file) => ['wrote', file])];
   await out.fields(
-    rows.slice(0, FILES_NAMED).map(([verb = '', file = '']) => [verb, path.join(folder, file)]),
+    rows.slice(0, MAX_FILES_LISTED).map(([verb = '', file = '']) => [verb, path.join(folder, file)]),
   );
-  if (rows.length > FILES_NAMED) await out.line(`and ${quantity(rows.length - FILES_NAMED, 'more file')}`);
+  if (rows.length > MAX_FILES_LISTED)
+    await out.line(`and ${quantity(rows.length - MAX_FILES_LISTED, 'more file')}`);
 }

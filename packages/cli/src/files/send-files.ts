@@ -44,36 +44,36 @@ export type CheckedFiles = EstateFolder & {
   hasDrifted?: boolean;
 };
 
-const PROBLEMS_SHOWN = 100;
-const LINES_AT_ONCE = 500;
+const MAX_PROBLEMS_SHOWN = 100;
+const LINES_PER_CHUNK = 500;
 
 /**
- * @param where how messages refer to the folder, possibly with a commit
+ * @param label how messages refer to the folder, possibly with a commit
  * @throws ColonnadeError `misconfigured` if the folder doesn't contain an estate
  */
-export function checkFiles(folder: string, { texts, problems }: FolderTexts, where = folder): CheckedFiles {
+export function checkFiles(folder: string, { texts, problems }: FolderTexts, label = folder): CheckedFiles {
   if (!texts.has(SETTINGS_FILE) && !problems.some(({ file }) => file === SETTINGS_FILE)) {
     const inner = findEstateInside(folder);
     const advice =
       inner === undefined
         ? `"colonnade pull ${folder}" writes the files of an estate`
         : `did you mean ${inner}?`;
-    throw refusal(`${where} has no ${SETTINGS_FILE}; ${advice}`);
+    throw refusal(`${label} has no ${SETTINGS_FILE}; ${advice}`);
   }
   const files = readEstateFolder(texts);
   // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate
   // from being wiped.
   if (texts.size === 1 && problems.length === 0)
     throw refusal(
-      `${where} has no files besides ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
+      `${label} has no files besides ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
     );
-  const all = [...problems, ...files.problems];
-  if (all.length === 0 && files.records.length >= LIMITS.importRecords)
+  const allProblems = [...problems, ...files.problems];
+  if (allProblems.length === 0 && files.records.length >= LIMITS.importRecords)
     throw refusal(
-      `${where} has ${files.records.length} records, but a plan must have fewer than ${LIMITS.importRecords}`,
+      `${label} has ${files.records.length} records, but a plan must have fewer than ${LIMITS.importRecords}`,
     );
   const records = files.records.map(({ record }) => record);
-  return { ...files, settings: withExported(files.settings, records), folder, problems: all };
+  return { ...files, settings: withExported(files.settings, records), folder, problems: allProblems };
 }
 
 function findEstateInside(folder: string): string | undefined {
@@ -94,10 +94,13 @@ export async function checkSuspects(session: Session, files: CheckedFiles): Prom
   if (suspects.length === 0) return files;
   const stored = await download(session, settings?.repository, settings?.seen);
   const isStored = heldIn(stored.records);
-  const report = (held: boolean, describe: (suspect: Suspect, record: FileRecord) => string): Problem[] => {
-    const some = suspects.filter(({ suspect }) => isStored(suspect) === held);
-    const byPlace = new Map(some.map((one) => [`${one.file} ${one.suspect.path}`, one]));
-    return Array.from(byPlace.values(), ({ suspect, record, file, line }) => ({
+  const report = (
+    alreadyStored: boolean,
+    describe: (suspect: Suspect, record: FileRecord) => string,
+  ): Problem[] => {
+    const matches = suspects.filter(({ suspect }) => isStored(suspect) === alreadyStored);
+    const byLocation = new Map(matches.map((match) => [`${match.file} ${match.suspect.path}`, match]));
+    return Array.from(byLocation.values(), ({ suspect, record, file, line }) => ({
       file,
       line: line(suspect.field),
       reason: describe(suspect, record),
@@ -117,13 +120,13 @@ export async function checkSuspects(session: Session, files: CheckedFiles): Prom
 /** Presents the errors in invalid files as a plan, without contacting the server. */
 export function planForInvalidFiles({ folder, problems, hasDrifted }: CheckedFiles): PlacedPlan {
   return {
-    problems: problems.slice(0, PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
+    problems: problems.slice(0, MAX_PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
       code: hasDrifted ? 'drift' : 'invalid',
       file: path.join(folder, file),
       line,
       detail: reason,
     })),
-    problems_more: Math.max(0, problems.length - PROBLEMS_SHOWN),
+    problems_more: Math.max(0, problems.length - MAX_PROBLEMS_SHOWN),
   };
 }
 
@@ -137,27 +140,27 @@ export async function readApplied(session: Session, { settings }: CheckedFiles):
 
 /**
  * Checks that HEAD descends from the applied commit, because applying it would otherwise undo that commit.
- * @param named the commit given with --after
+ * @param afterOption the commit given with --after
  * @throws ColonnadeError `precondition_failed` | `misconfigured`
  */
 export async function requireDescent(
   folder: string,
-  applied: string | undefined,
-  named: string | undefined,
+  appliedCommit: string | undefined,
+  afterOption: string | undefined,
 ): Promise<void> {
-  const stale = (why: string) => new ColonnadeError('precondition_failed', why);
-  if (named !== undefined) {
-    if (named.length >= 7 && applied?.startsWith(named)) return;
-    throw stale(`--after must name the applied commit, which is ${applied ?? 'none yet'}`);
+  const staleError = (reason: string) => new ColonnadeError('precondition_failed', reason);
+  if (afterOption !== undefined) {
+    if (afterOption.length >= 7 && appliedCommit?.startsWith(afterOption)) return;
+    throw staleError(`--after must name the applied commit, which is ${appliedCommit ?? 'none yet'}`);
   }
-  if (applied === undefined) return;
-  const descends = await isAncestor(folder, applied, (await readHead(folder)).commit);
+  if (appliedCommit === undefined) return;
+  const descends = await isAncestor(folder, appliedCommit, (await readHead(folder)).commit);
   if (descends === true) return;
-  const why =
+  const reason =
     descends === undefined
-      ? `this clone does not have the applied commit ${applied}; fetch the full history`
-      : `HEAD does not descend from the applied commit ${applied}, so it would undo that commit; merge or rebase first`;
-  throw stale(`${why}. If history was rewritten, pass that commit with --after`);
+      ? `this clone does not have the applied commit ${appliedCommit}; fetch the full history`
+      : `HEAD does not descend from the applied commit ${appliedCommit}, so it would undo that commit; merge or rebase first`;
+  throw staleError(`${reason}. If history was rewritten, pass that commit with --after`);
 }
 
 /** Sends the files for a plan or an apply, and maps each problem back to its file and line. */
@@ -170,33 +173,33 @@ export async function sendFiles(
   using progress = createProgress();
   progress.say(`${apply === undefined ? 'comparing' : 'applying'} ${files.records.length} records`);
   const body = Readable.toWeb(
-    Readable.from(linesOf(files, commits), { objectMode: false }),
+    Readable.from(encodeRecordLines(files, commits), { objectMode: false }),
   ) as ReadableStream<Uint8Array>;
   const request = { body, headers: { 'content-type': BULK_MEDIA_TYPES.json } };
-  const answer = await (apply === undefined
+  const response = await (apply === undefined
     ? session.api().upload('POST /estate-files/plan', { ...request, query: check ? { check: 'true' } : {} })
     : session.api().upload('POST /estate-files/apply', { ...request, query: apply }));
-  const plan = decodeTree(tolerant(zPlan), answer);
+  const plan = decodeTree(tolerant(zPlan), response);
   const problems = plan.problems.map(({ line, ...problem }, i) => {
     const field = parsePath(plan.outcome?.problem_fields?.[i] ?? '');
     // Line numbers start at 1, and line 1 is the head record.
-    const placed = line === undefined ? undefined : files.records[line - 2];
-    return placed === undefined
+    const source = line === undefined ? undefined : files.records[line - 2];
+    return source === undefined
       ? problem
-      : { ...problem, file: path.join(files.folder, placed.file), line: placed.line(field) };
+      : { ...problem, file: path.join(files.folder, source.file), line: source.line(field) };
   });
   const notes = currentNotes(files, plan).map(
     ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,
   );
-  const unsealed = apply === undefined ? refuseUnsealed(plan, files).slice(0, PROBLEMS_SHOWN) : [];
+  const unsealed = apply === undefined ? refuseUnsealed(plan, files).slice(0, MAX_PROBLEMS_SHOWN) : [];
   return {
     ...plan,
     problems: [...unsealed, ...problems],
-    notes: [...plan.notes, ...[...noteUnsealed(plan, files), ...notes].slice(0, PROBLEMS_SHOWN)],
+    notes: [...plan.notes, ...[...noteUnsealed(plan, files), ...notes].slice(0, MAX_PROBLEMS_SHOWN)],
   };
 }
 
-function* linesOf(
+function* encodeRecordLines(
   { settings = {}, records }: CheckedFiles,
   commits: Pick<FilesHead, 'commit' | 'after'>,
 ): Generator<Buffer> {
@@ -211,12 +214,12 @@ function* linesOf(
     moved: moved?.length ? moved : undefined,
     ...commits,
   } as const;
-  const all = [head, ...records.map(({ record }) => record)];
-  for (let at = 0; at < all.length; at += LINES_AT_ONCE)
+  const allRecords = [head, ...records.map(({ record }) => record)];
+  for (let offset = 0; offset < allRecords.length; offset += LINES_PER_CHUNK)
     yield Buffer.from(
-      all
-        .slice(at, at + LINES_AT_ONCE)
-        .map((one) => `${encodeOrdered(zFileRecord, one)}\n`)
+      allRecords
+        .slice(offset, offset + LINES_PER_CHUNK)
+        .map((record) => `${encodeOrdered(zFileRecord, record)}\n`)
         .join(''),
     );
 }

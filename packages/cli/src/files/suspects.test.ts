@@ -14,7 +14,7 @@ import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
 
 const pillar = (name: string, value: object) =>
   ({ kind: 'pillar', name, form: fromPlain(value) }) as FileRecord;
-const suspectsIn = (name: string, value: object, not_secret: string[] = []) =>
+const findSuspectPaths = (name: string, value: object, not_secret: string[] = []) =>
   findSuspects(pillar(name, value), { not_secret }).map(({ path, named }) => [path, named]);
 
 test('the CLI guesses the same secrets as the Salt export', () => {
@@ -30,8 +30,8 @@ test('accepts the values that the export leaves unencrypted', () => {
     locations: [{ proxy_pass: 'http://127.0.0.1:8001' }],
     ssl_certificate_key: '/etc/ssl/site.key',
   };
-  assert.deepEqual(suspectsIn('proxy', { ...proxy, pass: 2n }), []);
-  assert.deepEqual(suspectsIn('colonnade_merge', { app_secrets: 'deep' }), []);
+  assert.deepEqual(findSuspectPaths('proxy', { ...proxy, pass: 2n }), []);
+  assert.deepEqual(findSuspectPaths('colonnade_merge', { app_secrets: 'deep' }), []);
 });
 
 test('finds secrets by their keys and by their text, unless they are listed', () => {
@@ -43,37 +43,42 @@ test('finds secrets by their keys and by their text, unless they are listed', ()
     token_ttl: 3600n,
     ssh_public_key: 'ssh-ed25519 AAAAC3',
   };
-  assert.deepEqual(suspectsIn('site', site), [
+  assert.deepEqual(findSuspectPaths('site', site), [
     ['site:tls', undefined],
     ['site:db_url', undefined],
     ['site:users:*:password', 'site:users:*:password'],
     ['site:passwords:ann', 'site:passwords'],
   ]);
   assert.deepEqual(
-    suspectsIn('site', site, ['site:users:*:password', 'site:passwords', 'site:tls', '*url']),
+    findSuspectPaths('site', site, ['site:users:*:password', 'site:passwords', 'site:tls', '*url']),
     [],
   );
 });
 
 test('the values that an export was told to leave plain are not asked about again', () => {
   const db = pillar('db', { password: 'a', token: 'b', users: [{ password: 'c', token: 'd' }] });
-  const remembered = pillar('colonnade_plain', ['db:password', 'db:users:password', 'db:users:0:token']);
-  const left = (id: string) =>
+  const plainPathsPillar = pillar('colonnade_plain', [
+    'db:password',
+    'db:users:password',
+    'db:users:0:token',
+  ]);
+  const findRemaining = (id: string) =>
     findSuspects(
       db,
-      withExported({}, [{ ...remembered, scope: { kind: 'collection', id } } as FileRecord]),
+      withExported({}, [{ ...plainPathsPillar, scope: { kind: 'collection', id } } as FileRecord]),
     ).map(({ path }) => path);
-  assert.deepEqual(left('m1.00-plain'), ['db:token']);
-  assert.equal(left('web').length, 4);
+  assert.deepEqual(findRemaining('m1.00-plain'), ['db:token']);
+  assert.equal(findRemaining('web').length, 4);
 });
 
 test('a remembered position in a list covers no other value', () => {
-  const remembered = pillar('colonnade_plain', ['db:0']);
+  const plainPathsPillar = pillar('colonnade_plain', ['db:0']);
   const scope = { kind: 'collection', id: 'm1.00-plain' };
-  const settings = withExported({}, [{ ...remembered, scope } as FileRecord]);
-  const left = (value: object) => findSuspects(pillar('db', value), settings).map(({ text }) => text);
-  assert.deepEqual(left([{ password: 'a' }, { password: 'b' }]), ['b']);
-  assert.deepEqual(left({ password: 'c' }), ['c']);
+  const settings = withExported({}, [{ ...plainPathsPillar, scope } as FileRecord]);
+  const findRemaining = (value: object) =>
+    findSuspects(pillar('db', value), settings).map(({ text }) => text);
+  assert.deepEqual(findRemaining([{ password: 'a' }, { password: 'b' }]), ['b']);
+  assert.deepEqual(findRemaining({ password: 'c' }), ['c']);
 });
 
 test('a value counts as stored only with the same path and text', () => {
@@ -105,14 +110,14 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
     },
   };
   const records = [{ record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', line: () => 1 }];
-  const conceals = concealSuspects(plan, { records, settings: { not_secret: ['db:api_key'] } });
-  const markdown = planMarkdown(viewPlan(plan, { values: true, conceals }));
+  const shouldConceal = concealSuspects(plan, { records, settings: { not_secret: ['db:api_key'] } });
+  const markdown = planMarkdown(viewPlan(plan, { values: true, conceals: shouldConceal }));
   assert.doesNotMatch(markdown, /hunter/u);
   assert.equal(markdown.match(/not shown: looks like a secret/gu)?.length, 4);
   assert.match(markdown, /"listed-1" -> "listed-2".*1 -> 2.*shop-1/su);
 });
 
-const shopWith = (db: string) => ({
+const buildShopFiles = (db: string) => ({
   ...readEstateFolder(new Map([['collections/shop.yaml', `pillars:\n  db:\n    port: 1\n    ${db}\n`]])),
   folder: 'estate',
 });
@@ -137,50 +142,50 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
       more: false,
     },
   };
-  const files = shopWith('root: hunter-1');
+  const files = buildShopFiles('root: hunter-1');
   const problems = refuseUnsealed(plan, files);
   assert.deepEqual(
     problems.map(({ code, file, line }) => [code, file, line]),
     [['generated', 'estate/collections/shop.yaml', 4]],
   );
-  const conceals = concealSuspects(plan, files);
-  const markdown = planMarkdown(viewPlan({ ...plan, problems }, { values: true, conceals }));
+  const shouldConceal = concealSuspects(plan, files);
+  const markdown = planMarkdown(viewPlan({ ...plan, problems }, { values: true, conceals: shouldConceal }));
   assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
   assert.match(markdown, /override .*\(no longer encrypted\)/u);
   assert.doesNotMatch(markdown, /hunter/u);
   assert.deepEqual(refuseUnsealed(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
-  const dropping = { ...files, settings: { drop_generated: ['db:root'] } };
-  assert.deepEqual(refuseUnsealed(plan, dropping), []);
+  const droppingFiles = { ...files, settings: { drop_generated: ['db:root'] } };
+  assert.deepEqual(refuseUnsealed(plan, droppingFiles), []);
   assert.deepEqual(noteUnsealed(plan, files), []);
-  for (const allowing of [dropping, { ...files, settings: { not_secret: ['db:root'] } }])
+  for (const allowingFiles of [droppingFiles, { ...files, settings: { not_secret: ['db:root'] } }])
     assert.match(
-      noteUnsealed(plan, allowing).join(),
+      noteUnsealed(plan, allowingFiles).join(),
       /^db:root in collection shop .* will be stored unencrypted/u,
     );
-  const allowed = viewPlan(plan, { values: true, conceals: concealSuspects(plan, dropping) });
-  assert.doesNotMatch(planMarkdown(allowed), /hunter/u);
+  const allowedView = viewPlan(plan, { values: true, conceals: concealSuspects(plan, droppingFiles) });
+  assert.doesNotMatch(planMarkdown(allowedView), /hunter/u);
   assert.deepEqual(refuseUnsealed({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files), []);
 });
 
 test('a stored secret can be made public with a warning, unless the new value looks random', () => {
-  const judge = (after: string) => {
+  const checkReplacement = (after: string) => {
     const before = markerOf('!secret', null);
     const change = { op: 'update', kind: 'pillar', scope: 'collection shop', secret: true } as const;
     const plan = { problems: [], changes: [{ ...change, path: 'db:login', before, after }] };
-    const files = shopWith(`login: ${after}`);
+    const files = buildShopFiles(`login: ${after}`);
     return [refuseUnsealed(plan, files).length, noteUnsealed(plan, files).length];
   };
-  assert.deepEqual(judge('shop'), [0, 1]);
-  assert.deepEqual(judge('live_Hq7nD4sYc1Jf6XeA'), [1, 0]);
-  assert.deepEqual(judge('live_7f3a9c2e5b8d1f4a6c0e'), [1, 0]);
+  assert.deepEqual(checkReplacement('shop'), [0, 1]);
+  assert.deepEqual(checkReplacement('live_Hq7nD4sYc1Jf6XeA'), [1, 0]);
+  assert.deepEqual(checkReplacement('live_7f3a9c2e5b8d1f4a6c0e'), [1, 0]);
 });
 
 test('a suspect has the line of its field, and is compared with the stored secret at its path', () => {
-  const { record, line } = shopWith('password: hunter').records.at(-1) ?? assert.fail();
+  const { record, line } = buildShopFiles('password: hunter').records.at(-1) ?? assert.fail();
   const suspect = findSuspects(record, undefined)[0] ?? assert.fail();
   const replaces = (db: string) =>
     replacesSecret(
-      shopWith(db).records.map((one) => one.record),
+      buildShopFiles(db).records.map((entry) => entry.record),
       record,
       suspect,
     );

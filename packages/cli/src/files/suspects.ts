@@ -15,7 +15,7 @@ export type Suspect = {
 };
 
 /** The only keys that stop a pull. They are unchanged since 0.3, so a sharper guess cannot block an estate. */
-const NAMES_SECRET = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
+const SECRET_KEY_PATTERN = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 
 /** Finds the plain values that look like secrets, unless `not_secret` lists the path or one of its parents. */
 export function findSuspects(record: FileRecord, settings: Settings | undefined): Suspect[] {
@@ -24,12 +24,12 @@ export function findSuspects(record: FileRecord, settings: Settings | undefined)
   return suspectedScalars([record.name], record.form).flatMap(({ steps, exact, text }) => {
     const keys = [record.name, ...steps];
     const paths = keys.map((_, length) => writeReference(record.name, steps.slice(0, length)));
-    const spellings = [exact, steps.filter((step) => step !== '*')].flatMap((some) =>
-      some.map((_, at) => writeReference(record.name, some.slice(0, at + 1))),
+    const spellings = [exact, steps.filter((step) => step !== '*')].flatMap((variant) =>
+      variant.map((_, index) => writeReference(record.name, variant.slice(0, index + 1))),
     );
     if ([...paths, ...spellings].some((path) => isListed(path, settings))) return [];
-    const named = paths[keys.findIndex((key) => NAMES_SECRET.test(String(key)))];
-    return { path: writeReference(record.name, steps), text, field: steps.map(String), named };
+    const secretKeyPath = paths[keys.findIndex((key) => SECRET_KEY_PATTERN.test(String(key)))];
+    return { path: writeReference(record.name, steps), text, field: steps.map(String), named: secretKeyPath };
   });
 }
 
@@ -38,9 +38,12 @@ export function withExported(
   settings: Settings | undefined,
   records: readonly FileRecord[],
 ): Settings | undefined {
-  const globs = records.flatMap((one) => {
-    if (one.kind !== 'pillar' || one.name !== 'colonnade_plain' || !Array.isArray(one.form)) return [];
-    return one.scope.kind === 'collection' && one.scope.id.endsWith('.00-plain') ? one.form.map(String) : [];
+  const globs = records.flatMap((record) => {
+    if (record.kind !== 'pillar' || record.name !== 'colonnade_plain' || !Array.isArray(record.form))
+      return [];
+    return record.scope.kind === 'collection' && record.scope.id.endsWith('.00-plain')
+      ? record.form.map(String)
+      : [];
   });
   if (globs.length === 0) return settings;
   return { ...settings, not_secret: [...new Set([...(settings?.not_secret ?? []), ...globs])] };
@@ -52,9 +55,9 @@ export function isListed(path: string, settings: Settings | undefined): boolean 
 
 /** Creates a test for whether the records already hold a suspect at its path, in any scope. */
 export function heldIn(records: readonly FileRecord[]): (suspect: Suspect) => boolean {
-  const keyOf = ({ path, text }: Suspect) => JSON.stringify([path, text]);
-  const held = new Set(records.flatMap((record) => findSuspects(record, undefined)).map(keyOf));
-  return (suspect) => held.has(keyOf(suspect));
+  const getKey = ({ path, text }: Suspect) => JSON.stringify([path, text]);
+  const existingKeys = new Set(records.flatMap((record) => findSuspects(record, undefined)).map(getKey));
+  return (suspect) => existingKeys.has(getKey(suspect));
 }
 
 /** Whether a value is the marker of a stored or generated secret. */
@@ -65,26 +68,26 @@ export function isSecretMarker(value: Value = null): boolean {
 
 /** Whether the stored version of a pillar has a secret where the files have a suspect. */
 export function replacesSecret(
-  stored: readonly FileRecord[],
+  storedRecords: readonly FileRecord[],
   pillar: FileRecord,
   { field }: Suspect,
 ): boolean {
-  return stored.some(
-    (one) =>
-      one.kind === 'pillar' &&
+  return storedRecords.some(
+    (record) =>
+      record.kind === 'pillar' &&
       pillar.kind === 'pillar' &&
-      one.name === pillar.name &&
-      nameScope(one.scope) === nameScope(pillar.scope) &&
-      isSecretMarker(findField(one.form, field)?.value),
+      record.name === pillar.name &&
+      nameScope(record.scope) === nameScope(pillar.scope) &&
+      isSecretMarker(findField(record.form, field)?.value),
   );
 }
 
-const IN_HISTORY = "If you have committed it, it stays in git's history, so use a new value";
-const OTHERWISE = `If it is not a secret, list its path under not_secret in ${SETTINGS_FILE}`;
+const GIT_HISTORY_ADVICE = "If you have committed it, it stays in git's history, so use a new value";
+const NOT_SECRET_ADVICE = `If it is not a secret, list its path under not_secret in ${SETTINGS_FILE}`;
 
 /** The warning for a value that is allowed through. */
 export function describeStored({ path }: Suspect): string {
-  return `${path} looks like a secret but is not encrypted. Encrypt it with "colonnade pillar seal", and then pull. ${OTHERWISE}`;
+  return `${path} looks like a secret but is not encrypted. Encrypt it with "colonnade pillar seal", and then pull. ${NOT_SECRET_ADVICE}`;
 }
 
 /** The reason for refusing a value that may only differ because the stored one was changed or sealed by hand. */
@@ -94,10 +97,10 @@ export function describeDrifted({ path }: Suspect): string {
 
 /** The reason for refusing a new or changed value. */
 export function describeNew({ path }: Suspect): string {
-  return `${path} looks like a secret but is not encrypted. ${IN_HISTORY}. Write !generate, or store a secret with "colonnade pillar create --secret" or "colonnade pillar set --field FIELD --secret", and then pull. ${OTHERWISE}`;
+  return `${path} looks like a secret but is not encrypted. ${GIT_HISTORY_ADVICE}. Write !generate, or store a secret with "colonnade pillar create --secret" or "colonnade pillar set --field FIELD --secret", and then pull. ${NOT_SECRET_ADVICE}`;
 }
 
 /** The reason for refusing a plain value in the place of a stored secret. */
 export function describeUnsealed({ path }: Pick<Suspect, 'path'>): string {
-  return `${path} replaces a secret with a plain value. ${IN_HISTORY}. Put its !secret or !generate marker back, and change the secret with "colonnade pillar replace" or "colonnade pillar set --field FIELD --secret". ${OTHERWISE}`;
+  return `${path} replaces a secret with a plain value. ${GIT_HISTORY_ADVICE}. Put its !secret or !generate marker back, and change the secret with "colonnade pillar replace" or "colonnade pillar set --field FIELD --secret". ${NOT_SECRET_ADVICE}`;
 }

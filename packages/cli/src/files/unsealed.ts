@@ -10,23 +10,29 @@ import { describeUnsealed, isListed, isSecretMarker } from './suspects.ts';
 
 // Finds plain values that take the place of a secret. Markdown leaves them out, whatever their keys.
 
-type Unsealed = { steps: Step[]; text: string };
+type UnsealedValue = { steps: Step[]; text: string };
 
 /** Lists the plain scalars that a row puts where a secret was. An effect shows that secret as a mask. */
-export function findUnsealed({ before, after }: Sides, { masks = false } = {}): Unsealed[] {
-  const visit = (old: Value | undefined, now: Value, steps: Step[], inSecret: boolean): Unsealed[] => {
-    const wasSecret = inSecret || isSecretMarker(old) || (masks && old === SECRET_MASK);
-    if (now === null || typeof now === 'boolean' || now === '' || now === SECRET_MASK) return [];
-    if (typeof now !== 'object') return wasSecret ? [{ steps, text: String(now) }] : [];
-    const members = new Map(membersOf(old));
-    return membersOf(now).flatMap(([step, one]) =>
-      visit(members.get(step), one, [...steps, step], wasSecret),
+export function findUnsealed({ before, after }: Sides, { masks = false } = {}): UnsealedValue[] {
+  const visit = (
+    previous: Value | undefined,
+    current: Value,
+    steps: Step[],
+    inSecret: boolean,
+  ): UnsealedValue[] => {
+    const wasSecret = inSecret || isSecretMarker(previous) || (masks && previous === SECRET_MASK);
+    if (current === null || typeof current === 'boolean' || current === '' || current === SECRET_MASK)
+      return [];
+    if (typeof current !== 'object') return wasSecret ? [{ steps, text: String(current) }] : [];
+    const members = new Map(listMembers(previous));
+    return listMembers(current).flatMap(([step, member]) =>
+      visit(members.get(step), member, [...steps, step], wasSecret),
     );
   };
   return before === undefined ? [] : visit(before, after ?? null, [], false);
 }
 
-function membersOf(value: Value = null): (readonly [Step, Value])[] {
+function listMembers(value: Value = null): (readonly [Step, Value])[] {
   if (Array.isArray(value)) return [...value.entries()];
   return isMapping(value) && !isMarker(value) ? [...entriesOf(value)] : [];
 }
@@ -58,26 +64,31 @@ function listUnsealed({ changes = [], problems }: PlacedPlan, { folder, records,
   // The value may have been sealed since the last pull, and then the advice is to pull.
   if (problems.some(({ code }) => code === 'drift')) return [];
   return changes.flatMap((row) => {
-    const found = row.kind === 'pillar' ? findUnsealed(row) : [];
-    if (found.length === 0) return [];
+    const unsealedValues = row.kind === 'pillar' ? findUnsealed(row) : [];
+    if (unsealedValues.length === 0) return [];
     const { name, keys } = parseReference(row.path);
     // The server refuses to drop a generated value too, and that refusal has its own exit code.
     const code: 'generated' | 'invalid' = tagOf(row.before ?? null) === '!generate' ? 'generated' : 'invalid';
-    const placed = records.find(
+    const source = records.find(
       ({ record }) =>
         record.kind === 'pillar' && record.name === name && nameScope(record.scope) === row.scope,
     );
-    return found.flatMap(({ steps, text }) => {
+    return unsealedValues.flatMap(({ steps, text }) => {
       const field = [...keys, ...steps];
-      const whole = writeReference(name, field);
-      if (/:\d+(?::|$)/u.test(whole)) return [];
-      const paths = [...field.map((_, length) => writeReference(name, field.slice(0, length))), whole];
+      const fullPath = writeReference(name, field);
+      if (/:\d+(?::|$)/u.test(fullPath)) return [];
+      const paths = [...field.map((_, length) => writeReference(name, field.slice(0, length))), fullPath];
       // A value that looks like a secret by its key or its form has been refused before the plan was requested.
       const isAllowed =
         (code === 'invalid' && !looksRandom(text)) ||
-        paths.some((one) => isListed(one, settings) || settings?.drop_generated?.includes(one));
-      const place = placed && { file: path.join(folder, placed.file), line: placed.line(field.map(String)) };
-      return [{ code, place, scope: row.scope, field: whole, isAllowed }];
+        paths.some(
+          (candidate) => isListed(candidate, settings) || settings?.drop_generated?.includes(candidate),
+        );
+      const location = source && {
+        file: path.join(folder, source.file),
+        line: source.line(field.map(String)),
+      };
+      return [{ code, place: location, scope: row.scope, field: fullPath, isAllowed }];
     });
   });
 }

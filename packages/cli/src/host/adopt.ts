@@ -21,18 +21,29 @@ export const adoptCommand = defineCommand({
   // Both modules are imported lazily, because they load the MongoDB driver.
   async run(session, { options }) {
     if (options.from !== undefined) {
-      refuseCombination('from', options, ['store', 'by', 'source-database', 'source-collection', 'fields']);
+      assertNoConflictingOptions('from', options, [
+        'store',
+        'by',
+        'source-database',
+        'source-collection',
+        'fields',
+      ]);
       const { adoptSaltBox } = await import('../adopt/from-salt-box.ts');
       return await adoptSaltBox(session, options.from, options);
     }
     if (options.store === undefined) throw usageError('specify the Salt.Box database with --from URL');
-    refuseCombination('store', options, ['key-file', 'reason']);
+    assertNoConflictingOptions('store', options, ['key-file', 'reason']);
     const { adoptIntoStore } = await import('../adopt/into-store.ts');
     return await adoptIntoStore(session, options.store, options);
   },
 });
 
-function refuseCombination(chosen: string, options: Given['options'], others: readonly string[]): void {
-  const given = others.find((name) => options[name] !== undefined);
-  if (given !== undefined) throw usageError(`--${given} cannot be used with --${chosen}`);
+function assertNoConflictingOptions(
+  option: string,
+  options: Given['options'],
+  incompatibleOptions: readonly string[],
+): void {
+  const conflictingOption = incompatibleOptions.find((name) => options[name] !== undefined);
+  if (conflictingOption !== undefined)
+    throw usageError(`--${conflictingOption} cannot be used with --${option}`);
 }

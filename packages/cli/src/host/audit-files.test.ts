@@ -8,7 +8,7 @@ import { readEventFiles } from './audit-files.ts';
 test('reads the event after the zero bytes that copytruncate leaves', async () => {
   await using dir = await tempDir('audit-files');
   const file = path.join(dir.path, 'audit.log');
-  const at = '2026-01-01T00:00:00.000000Z';
+  const timestamp = '2026-01-01T00:00:00.000000Z';
   const event = {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
@@ -18,13 +18,13 @@ test('reads the event after the zero bytes that copytruncate leaves', async () =
     verb: 'get',
     requestURI: '/api',
     user: { username: 'someone' },
-    requestReceivedTimestamp: at,
-    stageTimestamp: at,
+    requestReceivedTimestamp: timestamp,
+    stageTimestamp: timestamp,
   };
   await writeFile(file, `${'\0'.repeat(100_000)}${JSON.stringify(event)}\n`);
-  const read = await Array.fromAsync(readEventFiles([file], assert.fail));
+  const entries = await Array.fromAsync(readEventFiles([file], assert.fail));
   assert.deepEqual(
-    read.map((one) => one.event.auditID),
+    entries.map((entry) => entry.event.auditID),
     ['first'],
   );
 });

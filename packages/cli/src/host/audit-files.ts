@@ -15,24 +15,24 @@ export async function readPolicy(file: string): Promise<LoadedPolicy> {
   try {
     return loadPolicy(await readFile(file), { strict: false });
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new ColonnadeError('misconfigured', `audit policy ${file}: ${why}`, { cause });
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new ColonnadeError('misconfigured', `audit policy ${file}: ${reason}`, { cause });
   }
 }
 
 /**
  * Builds a filter that applies a backend's policy the way audit-sink does.
  * @param file the policy, or undefined to let everything through
- * @param note receives the policy's warnings
+ * @param warn receives the policy's warnings
  * @throws the same errors as `readPolicy`
  */
 export async function readFilter(
   file: string | undefined,
-  note: (text: string) => void,
+  warn: (text: string) => void,
 ): Promise<EventFilter | undefined> {
   if (file === undefined) return undefined;
   const { policy, warnings } = await readPolicy(file);
-  for (const warning of warnings) note(`audit policy ${file}: ${warning}`);
+  for (const warning of warnings) warn(`audit policy ${file}: ${warning}`);
   return filterBy(compilePolicy(policy));
 }
 
@@ -45,7 +45,7 @@ export type LoggedEvent = { event: ParsedEvent; bytes: Uint8Array };
  */
 export async function* readEventFiles(
   files: readonly string[],
-  onUnreadable: (fault: string) => void,
+  onUnreadable: (problem: string) => void,
 ): AsyncGenerator<LoggedEvent> {
   for (const file of files) {
     let line = 0;
@@ -57,14 +57,14 @@ export async function* readEventFiles(
         // `trim` also removes a byte order mark.
         const text = start === -1 ? '' : bytes.toString('utf8', start).trim();
         if (line === 1) requireJsonLines(file, text);
-        for (const read of text === '' ? [] : readMessage(Buffer.from(text))) {
-          if (read.ok) yield read;
-          else onUnreadable(`${file}:${line}: ${read.detail}`);
+        for (const result of text === '' ? [] : readMessage(Buffer.from(text))) {
+          if (result.ok) yield result;
+          else onUnreadable(`${file}:${line}: ${result.detail}`);
         }
       }
-    } catch (thrown) {
-      if (thrown instanceof ColonnadeError) throw thrown;
-      refuseFile(file)(thrown as NodeJS.ErrnoException);
+    } catch (error) {
+      if (error instanceof ColonnadeError) throw error;
+      refuseFile(file)(error as NodeJS.ErrnoException);
     }
   }
 }
@@ -82,6 +82,6 @@ const OTHER_FORMATS = [
  * @throws ColonnadeError `misconfigured` if it is not JSON Lines
  */
 export function requireJsonLines(file: string, firstLine: string): void {
-  const [, fault] = OTHER_FORMATS.find(([pattern]) => pattern.test(firstLine)) ?? [];
-  if (fault !== undefined) throw usageError(`${file} ${fault}`);
+  const [, problem] = OTHER_FORMATS.find(([pattern]) => pattern.test(firstLine)) ?? [];
+  if (problem !== undefined) throw usageError(`${file} ${problem}`);
 }

@@ -25,13 +25,13 @@ import { createProgress, type Output } from '../terminal/output.ts';
 import { type LoggedEvent, readEventFiles, readFilter, requireJsonLines } from './audit-files.ts';
 import { LOG_OPTION, logPath, readQuery, skippedNote } from './audit-log.ts';
 
-const LIST = { events: 200, bytes: 4 * 1024 * 1024 };
-const TRIES = 5;
-const SHOWN = 20;
+const BATCH_LIMITS = { events: 200, bytes: 4 * 1024 * 1024 };
+const MAX_ATTEMPTS = 5;
+const MAX_SHOWN = 20;
 
 type Row = Record<'time' | 'audit_id' | 'stage' | 'user' | 'verb' | 'uri', string>;
 
-type Import = {
+type ImportJob = {
   files: readonly string[];
   log: string;
   /** The keys of the events not yet found in Colonnade's log. */
@@ -59,7 +59,7 @@ export const auditImport = defineCommand({
       help: 'the log’s policy; events it excludes do not count as missing (default: AUDIT_LOG_POLICY_FILE)',
     },
     wait: { value: 'SPAN', help: 'how long to wait for the events to reach the log (default: 60s)' },
-    all: { help: `list every missing event, not only the first ${SHOWN}` },
+    all: { help: `list every missing event, not only the first ${MAX_SHOWN}` },
     'dry-run': { help: 'only report what is missing' },
   },
   examples: [
@@ -76,11 +76,11 @@ export const auditImport = defineCommand({
         'specify --webhook-config with the kubeconfig that the API server uses to reach audit-sink, or use --dry-run',
       );
     const waitMs = Number(secondsIfGiven('wait', options.wait) ?? 60n) * 1000;
-    const isInTime = createMatcher(readQuery(options, Date.now()));
+    const isInTimeRange = createMatcher(readQuery(options, Date.now()));
     const filter = await readFilter(options.policy ?? (env.AUDIT_LOG_POLICY_FILE || undefined), out.note);
     using poster = config === undefined ? undefined : createReloadingPoster(config, () => {});
     using progress = createProgress();
-    const job: Import = {
+    const job: ImportJob = {
       files: args.file,
       log: logPath(options, env),
       missing: new Set(),
@@ -90,18 +90,25 @@ export const auditImport = defineCommand({
     };
     const startMs = Date.now();
     await requireComparable(job);
-    const unreadable = await collectKeys(job, (event) => isInTime(event) && filter?.(event) !== 'None');
+    const unreadable = await collectKeys(job, (event) => isInTimeRange(event) && filter?.(event) !== 'None');
     const compared = job.missing.size;
-    await removeLoggedEvents(job, { onSkipped: (what) => out.note(skippedNote(what)) });
+    await removeLoggedEvents(job, { onSkipped: (skipped) => out.note(skippedNote(skipped)) });
     const missing = job.missing.size;
-    const { rows, ...span } = await addMissing(job, poster, options.all ? missing : SHOWN);
+    const { rows, ...span } = await sendMissingEvents(job, poster, options.all ? missing : MAX_SHOWN);
     if (poster !== undefined) await waitForLog(job, startMs, waitMs);
     progress[Symbol.dispose]();
-    const left = job.missing.size;
-    const result = { compared, missing, ...span, added: missing - left, still_missing: left, unreadable };
+    const stillMissing = job.missing.size;
+    const result = {
+      compared,
+      missing,
+      ...span,
+      added: missing - stillMissing,
+      still_missing: stillMissing,
+      unreadable,
+    };
     if (json) await out.json(fromPlain({ ...result, events: rows }));
-    else await show(out, rows, result);
-    return left + unreadable === 0 ? EXIT.ok : EXIT.differs;
+    else await printImportSummary(out, rows, result);
+    return stillMissing + unreadable === 0 ? EXIT.ok : EXIT.differs;
   },
 });
 
@@ -109,11 +116,11 @@ export const auditImport = defineCommand({
  * Identifies an event. The key includes the request time, because clients can choose their audit ID and could otherwise
  * hide one request behind another.
  */
-function keyOf({ auditID, stage, requestReceivedTimestamp }: ParsedEvent): string {
+function getEventKey({ auditID, stage, requestReceivedTimestamp }: ParsedEvent): string {
   return hash('sha256', `${stage} ${requestReceivedTimestamp} ${auditID}`, 'binary');
 }
 
-async function requireComparable({ files, log }: Import): Promise<void> {
+async function requireComparable({ files, log }: ImportJob): Promise<void> {
   for (const file of files) {
     if (!(await stat(file).catch(refuseFile(file))).isFile())
       throw usageError(`${file} is a folder or a pipe: specify the log files themselves`);
@@ -124,15 +131,15 @@ async function requireComparable({ files, log }: Import): Promise<void> {
 }
 
 /** @returns the number of unreadable lines */
-async function collectKeys(job: Import, isWanted: (event: ParsedEvent) => boolean): Promise<number> {
+async function collectKeys(job: ImportJob, isWanted: (event: ParsedEvent) => boolean): Promise<number> {
   let unreadable = 0;
-  const onUnreadable = (fault: string) => {
+  const onUnreadable = (problem: string) => {
     unreadable += 1;
-    if (unreadable <= SHOWN) job.note(fault);
+    if (unreadable <= MAX_SHOWN) job.note(problem);
   };
   for await (const { event } of readEventFiles(job.files, onUnreadable)) {
     job.signal.throwIfAborted();
-    if (isWanted(event)) job.missing.add(keyOf(event));
+    if (isWanted(event)) job.missing.add(getEventKey(event));
     if (job.missing.size > LIMITS.auditImportEvents)
       throw usageError(
         `more than ${LIMITS.auditImportEvents} events: specify fewer files, or use --since and --until`,
@@ -142,10 +149,10 @@ async function collectKeys(job: Import, isWanted: (event: ParsedEvent) => boolea
   return unreadable;
 }
 
-async function removeLoggedEvents(job: Import, options: FindOptions): Promise<void> {
+async function removeLoggedEvents(job: ImportJob, options: FindOptions): Promise<void> {
   for await (const { event, file } of findEvents(job.log, {}, options)) {
     job.signal.throwIfAborted();
-    job.missing.delete(keyOf(event));
+    job.missing.delete(getEventKey(event));
     if (job.missing.size === 0) return;
     job.say(`looking for ${job.missing.size} events in ${file}`);
   }
@@ -153,48 +160,52 @@ async function removeLoggedEvents(job: Import, options: FindOptions): Promise<vo
 
 /**
  * Sends the missing events if a poster is given.
- * @returns the first `shown` events, and the time range of all of them
+ * @returns the first `maxRows` events, and the time range of all of them
  */
-async function addMissing(job: Import, poster: ReloadingPoster | undefined, shown: number) {
-  const found = { rows: [] as Row[], missing_from: null as string | null, missing_to: null as string | null };
+async function sendMissingEvents(job: ImportJob, poster: ReloadingPoster | undefined, maxRows: number) {
+  const summary = {
+    rows: [] as Row[],
+    missing_from: null as string | null,
+    missing_to: null as string | null,
+  };
   const sendList = poster && createSender(job, poster);
-  let done = 0;
-  for await (const list of missingLists(job)) {
-    for (const row of list.map(rowOf)) {
-      if (found.rows.length < shown) found.rows.push(row);
-      if (found.missing_from === null || row.time < found.missing_from) found.missing_from = row.time;
-      if (found.missing_to === null || row.time > found.missing_to) found.missing_to = row.time;
+  let processedCount = 0;
+  for await (const batch of readMissingBatches(job)) {
+    for (const row of batch.map(toRow)) {
+      if (summary.rows.length < maxRows) summary.rows.push(row);
+      if (summary.missing_from === null || row.time < summary.missing_from) summary.missing_from = row.time;
+      if (summary.missing_to === null || row.time > summary.missing_to) summary.missing_to = row.time;
     }
-    const sent = await sendList?.(list, job.signal);
-    for (const { item, status } of sent?.refused ?? [])
+    const sendResult = await sendList?.(batch, job.signal);
+    for (const { item, status } of sendResult?.refused ?? [])
       job.note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
-    done += list.length;
-    job.say(`${done} of ${job.missing.size} missing events`);
+    processedCount += batch.length;
+    job.say(`${processedCount} of ${job.missing.size} missing events`);
   }
-  return found;
+  return summary;
 }
 
 /** Yields the missing events in batches, once each even if they appear in several files. */
-async function* missingLists({ files, missing, signal }: Import): AsyncGenerator<LoggedEvent[]> {
-  const waiting = new Set(missing);
-  let list: LoggedEvent[] = [];
+async function* readMissingBatches({ files, missing, signal }: ImportJob): AsyncGenerator<LoggedEvent[]> {
+  const pendingKeys = new Set(missing);
+  let batch: LoggedEvent[] = [];
   let bytes = 0;
-  for await (const logged of readEventFiles(files, () => {})) {
+  for await (const entry of readEventFiles(files, () => {})) {
     signal.throwIfAborted();
-    if (waiting.size === 0) break;
-    if (!waiting.delete(keyOf(logged.event))) continue;
-    list.push(logged);
-    bytes += logged.bytes.length;
-    if (list.length < LIST.events && bytes < LIST.bytes) continue;
-    yield list;
-    [list, bytes] = [[], 0];
+    if (pendingKeys.size === 0) break;
+    if (!pendingKeys.delete(getEventKey(entry.event))) continue;
+    batch.push(entry);
+    bytes += entry.bytes.length;
+    if (batch.length < BATCH_LIMITS.events && bytes < BATCH_LIMITS.bytes) continue;
+    yield batch;
+    [batch, bytes] = [[], 0];
   }
-  if (list.length > 0) yield list;
+  if (batch.length > 0) yield batch;
 }
 
-function createSender({ note }: Import, poster: ReloadingPoster): SendList {
+function createSender({ note }: ImportJob, poster: ReloadingPoster): SendList {
   const onFailure = ({ message }: ColonnadeError, attempt: number) => {
-    if (attempt >= TRIES)
+    if (attempt >= MAX_ATTEMPTS)
       throw new ColonnadeError(
         'unavailable',
         `${message}. Check the address and credentials in --webhook-config, then repeat the import`,
@@ -216,12 +227,12 @@ function createSender({ note }: Import, poster: ReloadingPoster): SendList {
  * Waits for the events to appear in the log. A successful send is not proof enough, because the kubeconfig might point
  * to a different audit-sink.
  */
-async function waitForLog(job: Import, startMs: number, waitMs: number): Promise<void> {
+async function waitForLog(job: ImportJob, startMs: number, waitMs: number): Promise<void> {
   const isLogged = async (): Promise<boolean> => {
     job.signal.throwIfAborted();
     // A file can be rotated or compressed while we read it. The next pass finds it under its new name.
-    await removeLoggedEvents(job, { writtenSinceMs: startMs - 60_000 }).catch((thrown: { code?: string }) => {
-      if (thrown.code !== 'not_found' && thrown.code !== 'ENOENT') throw thrown;
+    await removeLoggedEvents(job, { writtenSinceMs: startMs - 60_000 }).catch((error: { code?: string }) => {
+      if (error.code !== 'not_found' && error.code !== 'ENOENT') throw error;
     });
     return job.missing.size === 0;
   };
@@ -232,7 +243,7 @@ async function waitForLog(job: Import, startMs: number, waitMs: number): Promise
     );
 }
 
-function rowOf({ event }: LoggedEvent): Row {
+function toRow({ event }: LoggedEvent): Row {
   const user = String((event.user as { username?: unknown } | undefined)?.username ?? '-');
   const { stageTimestamp, auditID, stage, verb, requestURI } = event;
   return {
@@ -245,7 +256,11 @@ function rowOf({ event }: LoggedEvent): Row {
   };
 }
 
-async function show(out: Output, rows: readonly Row[], result: { missing: number }): Promise<void> {
+async function printImportSummary(
+  out: Output,
+  rows: readonly Row[],
+  result: { missing: number },
+): Promise<void> {
   const columns = (['time', 'audit_id', 'stage', 'user', 'verb', 'uri'] as const).map((name) => ({
     title: name.toUpperCase().replace('_', ' '),
     of: (row: Row) => row[name],

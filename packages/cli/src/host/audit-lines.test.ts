@@ -5,7 +5,7 @@ import { REQUEST_COLUMNS, SENTENCE_COLUMNS } from './audit-lines.ts';
 
 const NGINX = { resource: 'pillars', namespace: 'collection:web', name: 'nginx' };
 
-function eventOf(
+function buildEvent(
   verb: string,
   objectRef: object,
   code: number,
@@ -19,7 +19,8 @@ function eventOf(
   return event as ParsedEvent;
 }
 
-const tell = (...given: Parameters<typeof eventOf>) => SENTENCE_COLUMNS.at(-1)?.of(eventOf(...given));
+const describeEvent = (...args: Parameters<typeof buildEvent>) =>
+  SENTENCE_COLUMNS.at(-1)?.of(buildEvent(...args));
 
 test('a terminal says what became of a write', () => {
   for (const [code, notes, expected] of [
@@ -38,49 +39,55 @@ test('a terminal says what became of a write', () => {
       "applied ed's proposal to change nginx in web (proposal p1)",
     ],
   ] as const)
-    assert.equal(tell('update', NGINX, code, notes), expected);
+    assert.equal(describeEvent('update', NGINX, code, notes), expected);
 });
 
 test('a terminal names both ends of a move or a rename', () => {
   const from = { 'from-scope': 'collection:db;user:ann', 'from-name': 'pg' };
   const to = (scope: string, name: string) => ({ ...from, 'to-scope': scope, 'to-name': name });
-  assert.equal(tell('update', NGINX, 200, to('minion_id:web-9;master:m', 'pg')), 'moved pg from db to web-9');
-  assert.equal(tell('create', NGINX, 200, to(from['from-scope'], 'sql')), 'renamed pg to sql in db');
+  assert.equal(
+    describeEvent('update', NGINX, 200, to('minion_id:web-9;master:m', 'pg')),
+    'moved pg from db to web-9',
+  );
+  assert.equal(describeEvent('create', NGINX, 200, to(from['from-scope'], 'sql')), 'renamed pg to sql in db');
 });
 
 test('a terminal says what a request did, whatever its HTTP method', () => {
   const close = { resource: 'proposals', name: 'p1', subresource: 'close' };
   const motd = (namespace: string) => ({ resource: 'pillars', namespace, name: 'motd' });
   const files = { repository: 'main', commit: '0123456789abcdef', summary: 'no changes' };
-  for (const [told, expected] of [
-    [tell('update', { resource: 'protections', name: 'prod' }, 201), 'created protection prod'],
-    [tell('create', close, 200, { result: 'rejected', proposal: 'p1' }), 'rejected proposal p1'],
-    [tell('create', close, 200, { result: 'withdrawn', proposal: 'p1' }), 'withdrew proposal p1'],
-    [tell('create', close, 200), 'closed proposal p1'],
-    [tell('create', motd('minion'), 201, { minion: 'east/db-1' }), 'created motd in east/db-1'],
-    [tell('delete', motd('root'), 204, { environment: 'dev' }), 'deleted motd in environment dev'],
-    [tell('get', motd('root'), 404), 'failed to read motd in base'],
+  for (const [actual, expected] of [
+    [describeEvent('update', { resource: 'protections', name: 'prod' }, 201), 'created protection prod'],
+    [describeEvent('create', close, 200, { result: 'rejected', proposal: 'p1' }), 'rejected proposal p1'],
+    [describeEvent('create', close, 200, { result: 'withdrawn', proposal: 'p1' }), 'withdrew proposal p1'],
+    [describeEvent('create', close, 200), 'closed proposal p1'],
+    [describeEvent('create', motd('minion'), 201, { minion: 'east/db-1' }), 'created motd in east/db-1'],
+    [describeEvent('delete', motd('root'), 204, { environment: 'dev' }), 'deleted motd in environment dev'],
+    [describeEvent('get', motd('root'), 404), 'failed to read motd in base'],
     [
-      tell('reveal', motd('root'), 200, {}, 'nats:colonnade.kms.v1.open.api'),
+      describeEvent('reveal', motd('root'), 200, {}, 'nats:colonnade.kms.v1.open.api'),
       'revealed motd in base or another environment (in crypto-kms)',
     ],
     [
-      tell('create', { resource: 'tokens' }, 201, { location: '/tokens/t1', summary: 'user: ed' }),
+      describeEvent('create', { resource: 'tokens' }, 201, { location: '/tokens/t1', summary: 'user: ed' }),
       'created token t1 (user: ed)',
     ],
-    [tell('update', { resource: 'review' }, 200, { summary: 'enabled' }), 'enabled reviews'],
+    [describeEvent('update', { resource: 'review' }, 200, { summary: 'enabled' }), 'enabled reviews'],
     [
-      tell('create', { resource: 'pillars', subresource: 'apply' }, 200, files),
+      describeEvent('create', { resource: 'pillars', subresource: 'apply' }, 200, files),
       'applied the files (repository: main, commit: 0123456789ab, no changes)',
     ],
-    [tell('gap', { resource: 'auditevents', name: '5-9' }, 500), 'recorded a gap in the audit log (5-9)'],
+    [
+      describeEvent('gap', { resource: 'auditevents', name: '5-9' }, 500),
+      'recorded a gap in the audit log (5-9)',
+    ],
   ])
-    assert.equal(told, expected);
+    assert.equal(actual, expected);
 });
 
 test('a pipe and CSV get the plain verb, object and result, which scripts compare', () => {
   const notes = { result: 'applied', author: 'ed', 'part-of': 'a1' };
-  const event = eventOf('update', NGINX, 200, notes, '/proposals/p1/apply');
+  const event = buildEvent('update', NGINX, 200, notes, '/proposals/p1/apply');
   assert.deepEqual(
     REQUEST_COLUMNS.slice(2).map(({ of }) => of(event)),
     ['update', 'pillars/collection:web/nginx', '200 by /proposals/p1/apply', 'a1'],

@@ -5,65 +5,65 @@ import { escapeLine } from '../terminal/escape.ts';
 import type { Output } from '../terminal/output.ts';
 import type { Column } from '../terminal/table.ts';
 
-const WRITES: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
+const WRITE_VERBS: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
 /** Subresources that accept a POST but change nothing. */
 const READ_ONLY_SUBRESOURCES: readonly unknown[] = ['reveal', 'explain'];
 /** The maximum number of unfinished requests to track. Beyond that, the oldest is shown without its result. */
-const MAX_OPEN = 10_000;
+const MAX_OPEN_REQUESTS = 10_000;
 
-const fieldsOf = (part: unknown) => (part ?? {}) as Readonly<Record<string, unknown>>;
-const userOf = ({ user, impersonatedUser }: ParsedEvent) =>
-  [fieldsOf(user).username ?? '-', fieldsOf(impersonatedUser).username].filter(Boolean).join(' as ');
-const pathOf = ({ requestURI }: ParsedEvent) => String(requestURI).split('?')[0];
-const isEnd = ({ stage }: ParsedEvent) => stage === 'ResponseComplete' || stage === 'Panic';
+const asRecord = (value: unknown) => (value ?? {}) as Readonly<Record<string, unknown>>;
+const formatUser = ({ user, impersonatedUser }: ParsedEvent) =>
+  [asRecord(user).username ?? '-', asRecord(impersonatedUser).username].filter(Boolean).join(' as ');
+const getRequestPath = ({ requestURI }: ParsedEvent) => String(requestURI).split('?')[0];
+const isFinalStage = ({ stage }: ParsedEvent) => stage === 'ResponseComplete' || stage === 'Panic';
 
-function objectOf({ objectRef, requestURI }: ParsedEvent): string {
-  const { resource, namespace, name, subresource } = fieldsOf(objectRef);
+function formatObject({ objectRef, requestURI }: ParsedEvent): string {
+  const { resource, namespace, name, subresource } = asRecord(objectRef);
   return [resource, namespace, name, subresource].filter(Boolean).join('/') || String(requestURI);
 }
 
 /** Whether an import was a dry run. In records from earlier releases, only the URI shows this. */
 function isDryRun({ annotations, requestURI }: ParsedEvent): boolean {
   return (
-    fieldsOf(annotations)[AUDIT_DRY_RUN] === 'true' ||
+    asRecord(annotations)[AUDIT_DRY_RUN] === 'true' ||
     /^\/import\?(?:[^#]*&)?dry_run=true(?:&|$)/u.test(String(requestURI))
   );
 }
 
-function ownedObjectOf(event: ParsedEvent): string {
-  return [objectOf(event), fieldsOf(event.annotations)[AUDIT_MINION]].filter(Boolean).join(' of ');
+function formatObjectWithMinion(event: ParsedEvent): string {
+  return [formatObject(event), asRecord(event.annotations)[AUDIT_MINION]].filter(Boolean).join(' of ');
 }
 
-function sentenceOf(event: ParsedEvent): string {
+function describeEvent(event: ParsedEvent): string {
   const entry = { ...summarise(event), notes: notesOf(event), ...outcomeOf(event) };
   const sentence = tellAction(
     isDryRun(event) && entry.kind === 'change' ? { ...entry, kind: 'read' } : entry,
   );
-  const isPart = AUDIT_PART_OF in fieldsOf(event.annotations) && entry.outcome?.result !== 'applied';
-  return isPart ? `${sentence}, as part of ${pathOf(event)}` : sentence;
+  const isPart = AUDIT_PART_OF in asRecord(event.annotations) && entry.outcome?.result !== 'applied';
+  return isPart ? `${sentence}, as part of ${getRequestPath(event)}` : sentence;
 }
 
-function statusOf({ annotations, responseStatus }: ParsedEvent): string {
-  return 'colonnade/aborted' in fieldsOf(annotations)
+function formatStatus({ annotations, responseStatus }: ParsedEvent): string {
+  return 'colonnade/aborted' in asRecord(annotations)
     ? 'aborted'
-    : String(fieldsOf(responseStatus).code ?? 'no end');
+    : String(asRecord(responseStatus).code ?? 'no end');
 }
 
-function resultOf(event: ParsedEvent): string {
-  const { code, reason } = fieldsOf(event.responseStatus);
-  const notes = fieldsOf(event.annotations);
-  if (AUDIT_PART_OF in notes) return `${code} by ${pathOf(event)}`;
-  if ('colonnade/aborted' in notes) return 'aborted';
+function formatResult(event: ParsedEvent): string {
+  const { code, reason } = asRecord(event.responseStatus);
+  const annotations = asRecord(event.annotations);
+  if (AUDIT_PART_OF in annotations) return `${code} by ${getRequestPath(event)}`;
+  if ('colonnade/aborted' in annotations) return 'aborted';
   return [code ?? 'no end', reason, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
 }
 
 /** Whether a request may have changed something, meaning that it was not a read or a dry run and was not refused. */
 export function isWrite(event: ParsedEvent): boolean {
-  const code = Number(fieldsOf(event.responseStatus).code);
+  const code = Number(asRecord(event.responseStatus).code);
   const isRefused = code >= 400 && code < 500;
   return (
-    WRITES.includes(event.verb) &&
-    !READ_ONLY_SUBRESOURCES.includes(fieldsOf(event.objectRef).subresource) &&
+    WRITE_VERBS.includes(event.verb) &&
+    !READ_ONLY_SUBRESOURCES.includes(asRecord(event.objectRef).subresource) &&
     !isRefused &&
     !isDryRun(event)
   );
@@ -73,10 +73,10 @@ const TIME: Column<ParsedEvent> = {
   title: 'TIME',
   of: ({ stageTimestamp }) => String(stageTimestamp).replace(/\.\d+/u, ''),
 };
-const USER: Column<ParsedEvent> = { title: 'USER', of: userOf };
+const USER: Column<ParsedEvent> = { title: 'USER', of: formatUser };
 const AUDIT_ID: Column<ParsedEvent> = {
   title: 'AUDIT ID',
-  of: ({ annotations, auditID }) => String(fieldsOf(annotations)[AUDIT_PART_OF] ?? auditID),
+  of: ({ annotations, auditID }) => String(asRecord(annotations)[AUDIT_PART_OF] ?? auditID),
 };
 
 /** The table for a pipe and for CSV. Scripts compare its cells. */
@@ -84,8 +84,8 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
   TIME,
   USER,
   { title: 'VERB', of: ({ verb }) => String(verb) },
-  { title: 'OBJECT', of: ownedObjectOf },
-  { title: 'RESULT', of: resultOf },
+  { title: 'OBJECT', of: formatObjectWithMinion },
+  { title: 'RESULT', of: formatResult },
   AUDIT_ID,
 ];
 
@@ -93,9 +93,9 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
 export const SENTENCE_COLUMNS: readonly Column<ParsedEvent>[] = [
   TIME,
   USER,
-  { title: 'STATUS', of: statusOf },
+  { title: 'STATUS', of: formatStatus },
   AUDIT_ID,
-  { title: 'WHAT', of: sentenceOf },
+  { title: 'WHAT', of: describeEvent },
 ];
 
 /**
@@ -104,35 +104,36 @@ export const SENTENCE_COLUMNS: readonly Column<ParsedEvent>[] = [
  */
 export async function showStage(out: Output, event: ParsedEvent): Promise<void> {
   const { stageTimestamp, stage, verb, responseStatus, auditID } = event;
-  const words = [
+  const fields = [
     stageTimestamp,
     stage,
-    fieldsOf(event.user).username ?? '-',
+    asRecord(event.user).username ?? '-',
     verb,
-    objectOf(event) + (isDryRun(event) ? '(dry-run)' : ''),
-    fieldsOf(responseStatus).code ?? '-',
+    formatObject(event) + (isDryRun(event) ? '(dry-run)' : ''),
+    asRecord(responseStatus).code ?? '-',
     auditID,
   ];
-  await out.line(escapeLine(words.map(String).join('  ')));
-  if (isEnd(event) && event.impersonatedUser) out.note(`request ${auditID} was made by ${userOf(event)}`);
+  await out.line(escapeLine(fields.map(String).join('  ')));
+  if (isFinalStage(event) && event.impersonatedUser)
+    out.note(`request ${auditID} was made by ${formatUser(event)}`);
 }
 
 /** Yields the last record of each request. Unfinished requests come last. */
 export async function* lastStages<T extends { event: ParsedEvent }>(
   records: AsyncIterable<T>,
 ): AsyncGenerator<T> {
-  const open = new Map<string, T>();
+  const openRequests = new Map<string, T>();
   for await (const record of records) {
     const { auditID, requestURI, requestReceivedTimestamp } = record.event;
     const key = [auditID, requestURI, requestReceivedTimestamp].join(' ');
-    open.delete(key);
-    if (isEnd(record.event)) yield record;
-    else open.set(key, record);
-    for (const [oldest, waiting] of open) {
-      if (open.size <= MAX_OPEN) break;
-      open.delete(oldest);
-      yield waiting;
+    openRequests.delete(key);
+    if (isFinalStage(record.event)) yield record;
+    else openRequests.set(key, record);
+    for (const [oldestKey, oldestRecord] of openRequests) {
+      if (openRequests.size <= MAX_OPEN_REQUESTS) break;
+      openRequests.delete(oldestKey);
+      yield oldestRecord;
     }
   }
-  yield* open.values();
+  yield* openRequests.values();
 }

@@ -31,7 +31,7 @@ export const LOG_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 /** The first batch of rows determines the column widths. */
-const ROWS_AT_ONCE = 500;
+const ROWS_PER_BATCH = 500;
 
 export const auditFind = defineCommand({
   path: 'audit find',
@@ -52,11 +52,11 @@ export const auditFind = defineCommand({
   ],
   async run({ out, env, json, csv, isForPerson, signal }, { options }) {
     using progress = createProgress();
-    let found = 0;
-    let skipped = false;
-    const onSkipped = (what: Skipped) => {
-      skipped = true;
-      out.note(skippedNote(what));
+    let matchCount = 0;
+    let hasSkipped = false;
+    const onSkipped = (skippedLines: Skipped) => {
+      hasSkipped = true;
+      out.note(skippedNote(skippedLines));
     };
     const query = readQuery(options, Date.now());
     const records = findEvents(logPath(options, env), query, { onSkipped });
@@ -67,17 +67,17 @@ export const auditFind = defineCommand({
       for await (const { file, line, event } of isTable || options.writes ? lastStages(records) : records) {
         signal.throwIfAborted();
         if (options.writes && !isWrite(event)) continue;
-        found += 1;
-        if (!out.isTerminal) progress.say(`${found} records, now in ${file}`);
+        matchCount += 1;
+        if (!out.isTerminal) progress.say(`${matchCount} records, now in ${file}`);
         if (!isTable) await (json ? out.line(line) : showStage(out, event));
-        else if (rows.push(event) === ROWS_AT_ONCE) await table.add(rows.splice(0));
+        else if (rows.push(event) === ROWS_PER_BATCH) await table.add(rows.splice(0));
       }
     } finally {
       // Print the rows found so far, even if a damaged file stopped the search.
       if (rows.length > 0) await table.add(rows);
     }
-    if (isTable && found === 0) out.note('no record matches');
-    return skipped ? EXIT.differs : EXIT.ok;
+    if (isTable && matchCount === 0) out.note('no record matches');
+    return hasSkipped ? EXIT.differs : EXIT.ok;
   },
 });
 
@@ -99,21 +99,21 @@ export const auditTail = defineCommand({
     const last = options.lines ?? '10';
     if (!/^\d{1,6}$/u.test(last)) throw usageError(`--lines: "${last}" is not a number`);
     const matches = createMatcher(readQuery(options, Date.now()));
-    const wanted = (line: string) => {
-      const read = readEvent(Buffer.from(line));
-      return read.ok && matches(read.event) ? read.event : undefined;
+    const parseIfMatching = (line: string) => {
+      const result = readEvent(Buffer.from(line));
+      return result.ok && matches(result.event) ? result.event : undefined;
     };
     const follow = !options.once;
     const settings = {
       last: Number(last),
       follow,
       signal,
-      matches: (line: string) => wanted(line) !== undefined,
+      matches: (line: string) => parseIfMatching(line) !== undefined,
     };
     const log = logPath(options, env);
     await listReadable(log);
     for await (const line of followLog(log, settings)) {
-      const event = wanted(line);
+      const event = parseIfMatching(line);
       if (event !== undefined) await (json ? out.line(line) : showStage(out, event));
     }
     signal.throwIfAborted();
@@ -143,7 +143,7 @@ export function logPath(options: { log: string | undefined }, env: NodeJS.Proces
 
 /** Describes lines that were skipped because they are not part of the log. */
 export function skippedNote({ file, lines }: Skipped): string {
-  const what =
+  const problem =
     lines === undefined ? 'has no journal, so it' : `has ${lines} lines that are not in its journal, which`;
-  return `${file} ${what} was skipped; run "audit verify"`.replace('which was', 'which were');
+  return `${file} ${problem} was skipped; run "audit verify"`.replace('which was', 'which were');
 }

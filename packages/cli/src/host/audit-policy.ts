@@ -31,7 +31,7 @@ const REQUEST_OPTIONS = {
   group: { value: 'NAME', repeat: true, help: 'one of the user’s groups, such as system:authenticated' },
 } as const;
 
-const check = defineCommand({
+const checkCommand = defineCommand({
   path: 'audit policy check',
   group: 'test an audit policy before you roll it out',
   summary: 'check an audit policy, and count the events that each rule matches',
@@ -44,24 +44,24 @@ const check = defineCommand({
     ['audit policy check policy.yaml --event audit.log', 'see what it would keep from this log'],
   ],
   async run({ out, json, signal }, { args, options }) {
-    const { policy, warnings: ofFile } = await readPolicy(args.file);
-    const warnings = [...ofFile, ...reviewPolicy(policy)];
+    const { policy, warnings: fileWarnings } = await readPolicy(args.file);
+    const warnings = [...fileWarnings, ...reviewPolicy(policy)];
     const decide = createDecider(policy);
-    const rules = [...policy.rules.keys(), -1].map((at) => ({
-      ...describeRule(policy, at),
+    const rules = [...policy.rules.keys(), -1].map((ruleIndex) => ({
+      ...describeRule(policy, ruleIndex),
       events: 0,
       recorded: 0,
     }));
     using progress = createProgress();
-    let read = 0;
+    let eventCount = 0;
     for await (const { event } of readEventFiles(options.event, out.note)) {
       signal.throwIfAborted();
-      const { at, stages } = decide(requestOf(event));
+      const { at, stages } = decide(toAuditRequest(event));
       const row = rules.at(at) as (typeof rules)[number];
       row.events += 1;
       if (stages.includes(event.stage)) row.recorded += 1;
-      read += 1;
-      progress.say(`${read} events`);
+      eventCount += 1;
+      progress.say(`${eventCount} events`);
     }
     progress[Symbol.dispose]();
     if (json) await out.json(fromPlain({ warnings, rules }));
@@ -78,7 +78,7 @@ const check = defineCommand({
   },
 });
 
-const explain = defineCommand({
+const explainCommand = defineCommand({
   path: 'audit policy explain',
   summary: 'show which rule of an audit policy applies to a request',
   details:
@@ -93,27 +93,30 @@ const explain = defineCommand({
     const { policy, warnings } = await readPolicy(args.file);
     for (const warning of warnings) out.note(`warning: ${warning}`);
     const decide = createDecider(policy);
-    const show = (request: AuditAttributes, about = {}) => {
+    const printDecision = (request: AuditAttributes, extraFields = {}) => {
       const { at, stages } = decide(request);
-      const result = { ...about, ...describeRule(policy, at), stages };
+      const result = { ...extraFields, ...describeRule(policy, at), stages };
       if (json) return out.json(fromPlain(result));
       return out.fields(
         Object.entries(result).map(([name, value]) => [name, [value].flat().join(', ') || '-']),
       );
     };
-    if (options.event.length === 0) return show(describedRequest(options));
+    if (options.event.length === 0) return printDecision(buildRequestFromOptions(options));
     const extra = Object.entries(options).find(([name, value]) => name in REQUEST_OPTIONS && value?.length);
     if (extra !== undefined)
       throw usageError(`--${extra[0]} describes a request, so it cannot be used with --event`);
     for await (const { event } of readEventFiles(options.event, out.note)) {
       signal.throwIfAborted();
-      await show(requestOf(event), { audit_id: event.auditID, request: `${event.verb} ${event.requestURI}` });
+      await printDecision(toAuditRequest(event), {
+        audit_id: event.auditID,
+        request: `${event.verb} ${event.requestURI}`,
+      });
       if (!json) await out.line('');
     }
   },
 });
 
-export const AUDIT_POLICY = [check, explain];
+export const AUDIT_POLICY = [checkCommand, explainCommand];
 
 /** Returns a function that finds a request's rule index (-1 if none matches) and the stages that are recorded. */
 function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at: number; stages: string[] } {
@@ -131,14 +134,14 @@ function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at:
  * Reconstructs the request as the policy saw it. kube-apiserver applies the policy before it reads a new object's name
  * from the body.
  */
-function requestOf(event: ParsedEvent): AuditAttributes {
+function toAuditRequest(event: ParsedEvent): AuditAttributes {
   const request = attributesOf(event);
-  const isNameOfBody =
+  const isNameFromBody =
     request.verb === 'create' && request.subresource === '' && request.apiGroup !== AUDIT_API_GROUP;
-  return isNameOfBody ? { ...request, name: '' } : request;
+  return isNameFromBody ? { ...request, name: '' } : request;
 }
 
-function describedRequest(options: Options<typeof REQUEST_OPTIONS>): AuditAttributes {
+function buildRequestFromOptions(options: Options<typeof REQUEST_OPTIONS>): AuditAttributes {
   const { verb, path, namespace = '', name = '', user = '', group: groups } = options;
   if (verb === undefined || (path === undefined) === (options.resource === undefined))
     throw usageError('specify --verb with either --resource or --path, or use --event');
@@ -158,13 +161,20 @@ function describedRequest(options: Options<typeof REQUEST_OPTIONS>): AuditAttrib
   };
 }
 
-function describeRule({ rules }: AuditPolicy, at: number): Record<'rule' | 'level' | 'matches', string> {
-  const rule = rules[at];
+function describeRule(
+  { rules }: AuditPolicy,
+  ruleIndex: number,
+): Record<'rule' | 'level' | 'matches', string> {
+  const rule = rules[ruleIndex];
   if (rule === undefined) return { rule: 'no rule', level: 'None', matches: 'requests that no rule matches' };
-  return { rule: `rules[${at}]`, level: rule.level, matches: conditionsOf(rule).join('; ') || 'everything' };
+  return {
+    rule: `rules[${ruleIndex}]`,
+    level: rule.level,
+    matches: describeConditions(rule).join('; ') || 'everything',
+  };
 }
 
-function conditionsOf({
+function describeConditions({
   users,
   userGroups,
   verbs,
@@ -173,8 +183,8 @@ function conditionsOf({
   ...rule
 }: PolicyRule): string[] {
   const resources = rule.resources.map(({ group, resources: kinds, resourceNames }) => {
-    const named = resourceNames.length === 0 ? '' : ` named ${resourceNames.join(', ')}`;
-    return `${kinds.join(', ') || 'all'}${named} (${group || 'core'})`;
+    const namesSuffix = resourceNames.length === 0 ? '' : ` named ${resourceNames.join(', ')}`;
+    return `${kinds.join(', ') || 'all'}${namesSuffix} (${group || 'core'})`;
   });
   return Object.entries({ users, userGroups, verbs, resources, namespaces, nonResourceURLs })
     .filter(([, list]) => list.length > 0)

@@ -29,7 +29,7 @@ const LIMITS = { maxEventBytes: 102_400, maxBatchEvents: 400, maxBatchBytes: 10 
 const BURST = 15;
 const INITIAL_BACKOFF_MS = 1000;
 
-type Replayed = Item & { auditID: string; time: string };
+type ReplayItem = Item & { auditID: string; time: string };
 export const auditReplay = defineCommand({
   path: 'audit replay',
   summary: 'resend audit log records to the webhook',
@@ -66,11 +66,11 @@ export const auditReplay = defineCommand({
     ['audit replay --log audit.log --webhook-config webhook.yaml --since 7d --dry-run', 'count the records'],
   ],
   async run({ out, env, json, isForPerson, signal }, { options }) {
-    const tries = countOf('tries', options.tries ?? '5');
+    const maxAttempts = countOf('tries', options.tries ?? '5');
     const limits = { ...LIMITS, truncate: options.truncate };
     using poster = createReloadingPoster(options['webhook-config'], () => {});
     const giveUp = new AbortController();
-    const stop = AbortSignal.any([signal, giveUp.signal]);
+    const stopSignal = AbortSignal.any([signal, giveUp.signal]);
     using progress = createProgress();
     const counts = { matching: 0, filtered: 0, sent: 0, refused: 0, too_large: 0 };
     const result = { ...counts, last: null as string | null };
@@ -83,34 +83,39 @@ export const auditReplay = defineCommand({
       onSuccess: () => {},
       onFailure: (error: ColonnadeError, attempt: number) => {
         out.note(`try ${attempt}: ${error.message}`);
-        if (attempt >= tries) giveUp.abort();
+        if (attempt >= maxAttempts) giveUp.abort();
       },
     });
     const filter = await readFilter(options.policy ?? (env.AUDIT_WEBHOOK_POLICY_FILE || undefined), out.note);
-    let skipped = false;
-    const onSkipped = (what: Skipped) => {
-      skipped = true;
-      out.note(skippedNote(what));
+    let hasSkipped = false;
+    const onSkipped = (skippedLines: Skipped) => {
+      hasSkipped = true;
+      out.note(skippedNote(skippedLines));
     };
-    const chosen = { query: readQuery(options, Date.now()), range: readRange(options), filter, onSkipped };
-    for await (const list of lists(logPath(options, env), chosen, limits, result)) {
+    const selection = {
+      query: readQuery(options, Date.now()),
+      range: parseSequenceRange(options),
+      filter,
+      onSkipped,
+    };
+    for await (const batch of readBatches(logPath(options, env), selection, limits, result)) {
       signal.throwIfAborted();
       if (options['dry-run']) continue;
-      const sent = await sendList(list, stop).catch((thrown: unknown) => {
+      const sendResult = await sendList(batch, stopSignal).catch((error: unknown) => {
         signal.throwIfAborted();
-        const last = `the last record sent was ${result.last}: pass its time to --since to continue`;
-        const why = thrown instanceof Error ? thrown.message : String(thrown);
-        const message = `${why}; ${result.last === null ? 'none was sent' : last}`;
-        throw new ColonnadeError('unavailable', message, { cause: thrown });
+        const resumeHint = `the last record sent was ${result.last}: pass its time to --since to continue`;
+        const reason = error instanceof Error ? error.message : String(error);
+        const message = `${reason}; ${result.last === null ? 'none was sent' : resumeHint}`;
+        throw new ColonnadeError('unavailable', message, { cause: error });
       });
-      result.refused += sent.refused.length;
-      result.sent += list.length - sent.refused.length;
-      const last = list.at(-1);
+      result.refused += sendResult.refused.length;
+      result.sent += batch.length - sendResult.refused.length;
+      const last = batch.at(-1);
       result.last = last === undefined ? result.last : `${last.time} ${last.auditID}`;
       progress.say(`${result.sent} records sent`);
     }
     progress[Symbol.dispose]();
-    const { range } = chosen;
+    const { range } = selection;
     const missing = range === undefined ? [] : await missingSequences(logPath(options, env), range);
     for (const { from, to } of missing) out.note(`sequences ${from} to ${to} are not in the log`);
     if (json) await out.json(fromPlain(result));
@@ -120,12 +125,14 @@ export const auditReplay = defineCommand({
       await printDescription(out, { sentences: [`Sent ${quantity(sent, 'record')}`], ...details });
     } else
       await out.fields(Object.entries(result).map(([name, value]) => [name, String(value ?? '-')] as const));
-    return result.refused + result.too_large + missing.length === 0 && !skipped ? EXIT.ok : EXIT.differs;
+    return result.refused + result.too_large + missing.length === 0 && !hasSkipped ? EXIT.ok : EXIT.differs;
   },
 });
 
 /** @throws ColonnadeError `misconfigured` for an invalid sequence number or a reversed range */
-function readRange(options: Record<'from-seq' | 'to-seq', string | undefined>): SequenceRange | undefined {
+function parseSequenceRange(
+  options: Record<'from-seq' | 'to-seq', string | undefined>,
+): SequenceRange | undefined {
   const [from, to] = (['from-seq', 'to-seq'] as const).map((name) => {
     const text = options[name];
     if (text === undefined) return undefined;
@@ -138,7 +145,7 @@ function readRange(options: Record<'from-seq' | 'to-seq', string | undefined>): 
   return range;
 }
 
-type Chosen = {
+type RecordSelection = {
   query: ReturnType<typeof readQuery>;
   range: SequenceRange | undefined;
   filter: EventFilter | undefined;
@@ -146,35 +153,35 @@ type Chosen = {
 };
 
 /** Yields one batch per request. Filtered and oversized records are counted and skipped. */
-async function* lists(
+async function* readBatches(
   log: string,
-  { query, range, filter, onSkipped }: Chosen,
+  { query, range, filter, onSkipped }: RecordSelection,
   limits: SizeLimits,
-  count: { matching: number; filtered: number; too_large: number },
-): AsyncGenerator<Replayed[]> {
-  let list: Replayed[] = [];
+  counts: { matching: number; filtered: number; too_large: number },
+): AsyncGenerator<ReplayItem[]> {
+  let batch: ReplayItem[] = [];
   let size = 0;
   for await (const { line, event } of findEvents(log, query, { range, onSkipped })) {
-    count.matching += 1;
-    const taken = applyFilter({ ok: true, event, text: line, bytes: Buffer.from(line) }, filter);
-    if (taken === undefined) {
-      count.filtered += 1;
+    counts.matching += 1;
+    const filtered = applyFilter({ ok: true, event, text: line, bytes: Buffer.from(line) }, filter);
+    if (filtered === undefined) {
+      counts.filtered += 1;
       continue;
     }
-    const bytes = fitEvent(taken.bytes, taken.event, limits);
+    const bytes = fitEvent(filtered.bytes, filtered.event, limits);
     if (bytes === undefined) {
-      count.too_large += 1;
+      counts.too_large += 1;
       continue;
     }
     if (
-      list.length >= limits.maxBatchEvents ||
-      (size + bytes.length > limits.maxBatchBytes && list.length > 0)
+      batch.length >= limits.maxBatchEvents ||
+      (size + bytes.length > limits.maxBatchBytes && batch.length > 0)
     ) {
-      yield list;
-      [list, size] = [[], 0];
+      yield batch;
+      [batch, size] = [[], 0];
     }
-    list.push({ bytes, auditID: event.auditID, time: String(event.stageTimestamp) });
+    batch.push({ bytes, auditID: event.auditID, time: String(event.stageTimestamp) });
     size += bytes.length;
   }
-  if (list.length > 0) yield list;
+  if (batch.length > 0) yield batch;
 }

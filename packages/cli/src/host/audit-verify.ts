@@ -27,9 +27,9 @@ export const auditVerify = defineCommand({
     // behind it.
     if (anchors === undefined || anchors.length === 0) await listReadable(file);
     progress.say(`checking the hash chain of ${file}`);
-    const found = await verifyLog(file, anchors ?? []);
-    const { lines, anchors: met, olderAnchors, withoutLog, begins, ends, earlier } = found;
-    const fault = found.fault ?? findDeletion(file, found);
+    const verification = await verifyLog(file, anchors ?? []);
+    const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier } = verification;
+    const fault = verification.fault ?? findDeletion(file, verification);
     progress[Symbol.dispose]();
     if (fault === undefined && earlier !== undefined)
       session.out.note(
@@ -37,13 +37,13 @@ export const auditVerify = defineCommand({
       );
     if (fault === undefined && lines === 0)
       session.out.note('warning: the log is empty, so nothing was verified');
-    const checked = anchors === undefined ? null : met;
+    const checkedAnchors = anchors === undefined ? null : matchedAnchors;
     if (session.json) {
       await session.out.json(
         fromPlain({
           lines,
-          anchors: checked,
-          older_anchors: checked === null ? null : olderAnchors,
+          anchors: checkedAnchors,
+          older_anchors: checkedAnchors === null ? null : olderAnchors,
           begins_after: begins ?? null,
           ends_with: ends ?? null,
           without_log: withoutLog,
@@ -53,12 +53,12 @@ export const auditVerify = defineCommand({
     } else {
       await session.out.fields([
         ['lines in their place', String(lines)],
-        ['begins after', showPoint(begins)],
-        ['ends with', showPoint(ends)],
-        ['anchors that agree', checked === null ? 'not asked for' : String(checked)],
-        ['anchors older than the log', checked === null ? 'not asked for' : String(olderAnchors)],
+        ['begins after', formatLogPoint(begins)],
+        ['ends with', formatLogPoint(ends)],
+        ['anchors that agree', checkedAnchors === null ? 'not asked for' : String(checkedAnchors)],
+        ['anchors older than the log', checkedAnchors === null ? 'not asked for' : String(olderAnchors)],
         ...withoutLog.map((name) => ['moved away or gone', name] as const),
-        ['first fault', fault === undefined ? 'none' : describe(fault)],
+        ['first fault', fault === undefined ? 'none' : describeViolation(fault)],
       ]);
     }
     return fault === undefined ? EXIT.ok : EXIT.differs;
@@ -75,13 +75,13 @@ function findDeletion(
   return { file: path.basename(file), line: 0, seq: begins?.seq ?? 0, what: 'beginning_missing', detail };
 }
 
-function showPoint(point: LogPoint | undefined): string {
+function formatLogPoint(point: LogPoint | undefined): string {
   return point === undefined ? '-' : `sequence ${point.seq}, ${point.time}`;
 }
 
-function describe({ what, file, line, seq, detail }: Fault): string {
-  const where = `${what} in ${file}, line ${line}, sequence ${seq}`;
-  return detail === undefined ? where : `${where}: ${detail}`;
+function describeViolation({ what, file, line, seq, detail }: Fault): string {
+  const summary = `${what} in ${file}, line ${line}, sequence ${seq}`;
+  return detail === undefined ? summary : `${summary}: ${detail}`;
 }
 
 /** Returns undefined if NATS is unavailable, because the hash chain is still worth checking without anchors. */
@@ -89,9 +89,9 @@ async function readAnchors(session: Session): Promise<AuditAnchor[] | undefined>
   try {
     await using inspector = await session.inspector();
     return await inspector.anchors();
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    session.out.note(`the anchors were not checked: ${thrown.message}`);
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    session.out.note(`the anchors were not checked: ${error.message}`);
     return undefined;
   }
 }

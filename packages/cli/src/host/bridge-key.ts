@@ -12,11 +12,11 @@ export const bridgeKey = defineCommand({
   args: { file: { help: 'the private key file; created with mode 0600 if it does not exist' } },
   examples: [['bridge-key bridge-key', 'a second run prints the same public key']],
   async run({ out, json }, { args: { file } }) {
-    const found = readPrivate(file, 'the bridge key');
-    const privateKey = found?.trim() ?? createBridgeKey();
-    if (found === undefined) {
-      await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch((thrown: Error) => {
-        throw usageError(`${file} cannot be written: ${thrown.message}`);
+    const existingKey = readPrivate(file, 'the bridge key');
+    const privateKey = existingKey?.trim() ?? createBridgeKey();
+    if (existingKey === undefined) {
+      await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch((error: Error) => {
+        throw usageError(`${file} cannot be written: ${error.message}`);
       });
       out.note(`the new private key is in ${file}`);
     }

@@ -7,7 +7,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { readPrivate } from './profiles.ts';
 
-type Creds = { user: BusUser; file: string; publicKey: string; made: boolean };
+type UserCredentials = { user: BusUser; file: string; publicKey: string; made: boolean };
 export const busCreds = defineCommand({
   path: 'bus creds',
   group: 'create the keys that services use to log in to NATS',
@@ -24,24 +24,24 @@ export const busCreds = defineCommand({
   ],
   async run({ out, json }, { args, options }) {
     const { publicKeysText } = await import('@colonnade/bus');
-    const named = usersOf(args.user);
-    if (options.new && named.length === 0)
+    const namedUsers = parseBusUsers(args.user);
+    if (options.new && namedUsers.length === 0)
       throw usageError('--new: name the users whose nkeys you want to replace');
     const dir = path.resolve(options.dir);
     await mkdir(dir, { recursive: true, mode: 0o700 });
-    const wanted = named.length > 0 ? named : BUS_USERS;
-    const creds: Creds[] = [];
-    for (const user of wanted) creds.push(await credsOf(user, dir, options.new));
+    const selectedUsers = namedUsers.length > 0 ? namedUsers : BUS_USERS;
+    const creds: UserCredentials[] = [];
+    for (const user of selectedUsers) creds.push(await ensureCredentials(user, dir, options.new));
     const file = path.join(dir, 'nkeys.conf');
-    await replaceFile(file, publicKeysText(await knownKeys(dir)), { mode: 0o644 });
+    await replaceFile(file, publicKeysText(await readPublicKeys(dir)), { mode: 0o644 });
     if (json) {
-      const users = creds.map(({ publicKey, ...one }) => ({ ...one, public_key: publicKey }));
+      const users = creds.map(({ publicKey, ...rest }) => ({ ...rest, public_key: publicKey }));
       return await out.json(fromPlain({ users, nkeys_conf: file }));
     }
-    const table = out.table<Creds>([
+    const table = out.table<UserCredentials>([
       { title: 'USER', of: ({ user }) => user },
       { title: 'PUBLIC KEY', of: ({ publicKey }) => publicKey },
-      { title: 'SEED', of: (one) => one.file },
+      { title: 'SEED', of: (row) => row.file },
       { title: 'MADE', of: ({ made }) => (made ? 'now' : 'before') },
     ]);
     await table.add(creds);
@@ -49,7 +49,7 @@ export const busCreds = defineCommand({
   },
 });
 
-function usersOf(names: readonly string[]): BusUser[] {
+function parseBusUsers(names: readonly string[]): BusUser[] {
   for (const name of names) {
     if (!(BUS_USERS as readonly string[]).includes(name))
       throw usageError(`"${name}" is not a NATS user; the users are ${BUS_USERS.join(', ')}`);
@@ -57,25 +57,25 @@ function usersOf(names: readonly string[]): BusUser[] {
   return [...new Set(names)] as BusUser[];
 }
 
-async function credsOf(user: BusUser, dir: string, regenerate: boolean): Promise<Creds> {
+async function ensureCredentials(user: BusUser, dir: string, regenerate: boolean): Promise<UserCredentials> {
   const { createUserNkey, readUserNkey } = await import('@colonnade/bus');
   const file = path.join(dir, `${user}.nk`);
-  const kept = readPrivate(file, 'the nkey file')?.trim();
-  if (kept !== undefined && !regenerate)
-    return { user, file, publicKey: readUserNkey(kept).publicKey, made: false };
+  const existingSeed = readPrivate(file, 'the nkey file')?.trim();
+  if (existingSeed !== undefined && !regenerate)
+    return { user, file, publicKey: readUserNkey(existingSeed).publicKey, made: false };
   const { seed, publicKey } = createUserNkey();
   await replaceFile(file, `${seed}\n`, { mode: 0o600 });
   return { user, file, publicKey, made: true };
 }
 
 /** Returns the public key of every user whose seed is in the folder. */
-async function knownKeys(dir: string): Promise<Partial<Record<BusUser, string>>> {
+async function readPublicKeys(dir: string): Promise<Partial<Record<BusUser, string>>> {
   const { readUserNkey } = await import('@colonnade/bus');
   const files = new Set(await readdir(dir));
-  const known: Partial<Record<BusUser, string>> = {};
-  for (const user of BUS_USERS.filter((one) => files.has(`${one}.nk`))) {
+  const publicKeys: Partial<Record<BusUser, string>> = {};
+  for (const user of BUS_USERS.filter((candidate) => files.has(`${candidate}.nk`))) {
     const seed = readPrivate(path.join(dir, `${user}.nk`), 'the nkey file') ?? '';
-    known[user] = readUserNkey(seed.trim()).publicKey;
+    publicKeys[user] = readUserNkey(seed.trim()).publicKey;
   }
-  return known;
+  return publicKeys;
 }

@@ -20,9 +20,9 @@ export const busExchange = defineCommand({
       key_file: path.resolve(dir, 'exchange.key'),
       accounts_file: path.resolve(dir, 'exchange-accounts.conf'),
     };
-    const kept = readPrivate(files.key_file, 'the exchange key')?.replace(/\r?\n$/u, '');
-    const key = kept ?? randomBytes(32).toString('base64url');
-    if (kept === undefined) await replaceFile(files.key_file, `${key}\n`, { mode: 0o600 });
+    const existingKey = readPrivate(files.key_file, 'the exchange key')?.replace(/\r?\n$/u, '');
+    const key = existingKey ?? randomBytes(32).toString('base64url');
+    if (existingKey === undefined) await replaceFile(files.key_file, `${key}\n`, { mode: 0o600 });
     await replaceFile(files.accounts_file, renderExchangeAccounts(key), { mode: 0o644 });
     await show(session, files, allFields);
   },

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { csvLine } from '../terminal/csv.ts';
 import { recordsFromCsv } from './csv-records.ts';
 
-const valuesOf = (text: string) => recordsFromCsv(text).records.map(({ record }) => record.value);
+const parseValues = (text: string) => recordsFromCsv(text).records.map(({ record }) => record.value);
 
 test('ignores separators, line endings, title rows, empty rows and header case', () => {
   for (const text of [
@@ -12,14 +12,14 @@ test('ignores separators, line endings, title rows, empty rows and header case',
     'Our pillars\r\n\r\n Name ;TARGET;Value;\r\na;root;80;\r\n;;;\r\nb;Root;x,y;\r\n',
     'target\tname\tvalue\tcomment\rroot\ta\t80\tthe port\rroot\tb\tx,y',
   ])
-    assert.deepEqual(valuesOf(text), [80n, 'x,y'], text);
+    assert.deepEqual(parseValues(text), [80n, 'x,y'], text);
 });
 
 test('a formula is exported with an apostrophe and imported as the same string', () => {
   const texts = ['=1+1', '@SUM(A1)', '+49 30', '-x', "'=quoted", "'plain", 'two\n"lines"'];
   assert.equal(csvLine(['=1+1', '-5', '-']), "'=1+1,-5,");
   const rows = texts.map((text) => csvLine(['root', 'a', text]));
-  assert.deepEqual(valuesOf(['target,name,value', ...rows].join('\n')), texts);
+  assert.deepEqual(parseValues(['target,name,value', ...rows].join('\n')), texts);
 });
 
 test('an ambiguous value is refused with its line number, unless its type is given', () => {
@@ -30,13 +30,13 @@ test('an ambiguous value is refused with its line number, unless its type is giv
       [3],
       cell,
     );
-    assert.deepEqual(valuesOf(`target;name;value;type\nroot;a;${cell};text`), [cell]);
+    assert.deepEqual(parseValues(`target;name;value;type\nroot;a;${cell};text`), [cell]);
   }
 });
 
 test('a secret is a string, a masked one is skipped, and a typo cannot make it plain', () => {
-  assert.deepEqual(valuesOf('target,name,value,secret\nroot,a,1234,Yes\nroot,b,*******,yes'), ['1234']);
-  assert.throws(() => valuesOf('target,name,value,secrte\nroot,a,b,yes'), /did you mean "secret"/u);
+  assert.deepEqual(parseValues('target,name,value,secret\nroot,a,1234,Yes\nroot,b,*******,yes'), ['1234']);
+  assert.throws(() => parseValues('target,name,value,secrte\nroot,a,b,yes'), /did you mean "secret"/u);
   assert.equal(recordsFromCsv('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
 });
 
@@ -50,7 +50,7 @@ test('warns about a number that may be a spreadsheet date', () => {
 
 test('line breaks inside a cell are kept and count toward line numbers', () => {
   const text = 'target,name,value,secret\r\nroot,a,"x\r\ny\r\n",yes\r\nroot,b,,\r\n';
-  assert.deepEqual(valuesOf(text), ['x\r\ny\r\n']);
+  assert.deepEqual(parseValues(text), ['x\r\ny\r\n']);
   assert.equal(recordsFromCsv(text).problems[0]?.line, 5);
 });
 
@@ -70,7 +70,7 @@ test('a name from `pillar list` keeps its space, and a cell that is not read as 
 
 test('a secret that loses its apostrophe gets a warning', () => {
   const text = "target,name,value,secret\nroot,a,'-Xy9,yes\nroot,b,'-Xy9,no\nroot,c,'Xy9,yes";
-  assert.deepEqual(valuesOf(text), ['-Xy9', '-Xy9', "'Xy9"]);
+  assert.deepEqual(parseValues(text), ['-Xy9', '-Xy9', "'Xy9"]);
   assert.deepEqual(
     recordsFromCsv(text).notes.map(({ line }) => line),
     [2],
@@ -78,17 +78,17 @@ test('a secret that loses its apostrophe gets a warning', () => {
 });
 
 test('a cell with !secret is refused unless it is secret or text, and other markers get a warning', () => {
-  const read = (row: string) => recordsFromCsv(`target;name;value;secret;type\nroot;smtp;${row}`);
+  const parseRow = (row: string) => recordsFromCsv(`target;name;value;secret;type\nroot;smtp;${row}`);
   for (const cell of ['!secret hunter2', 'password: !secret hunter2']) {
-    const { records, problems } = read(cell);
+    const { records, problems } = parseRow(cell);
     assert.deepEqual(records, []);
     assert.match(problems[0]?.reason ?? '', /would stay readable.*"secret" column/u);
     assert.doesNotMatch(JSON.stringify(problems), /hunter2/u);
   }
   for (const row of ['!secret hunter2;;text', 'Hello!'])
-    assert.deepEqual([read(row).problems, read(row).notes], [[], []]);
+    assert.deepEqual([parseRow(row).problems, parseRow(row).notes], [[], []]);
   for (const row of ['!ref db:host', '!secret hunter2;yes']) {
-    assert.equal(read(row).records.length, 1);
-    assert.match(read(row).notes[0]?.reason ?? '', /^warning: .* is stored as text/u);
+    assert.equal(parseRow(row).records.length, 1);
+    assert.match(parseRow(row).notes[0]?.reason ?? '', /^warning: .* is stored as text/u);
   }
 });

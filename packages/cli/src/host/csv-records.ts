@@ -14,18 +14,18 @@ import { given } from '../terminal/option-values.ts';
 import { readCsvTable } from './csv-table.ts';
 
 type Cells = Readonly<Record<string, string | undefined>>;
-type Remark = { line: number; reason: string };
+type LineFinding = { line: number; reason: string };
 type Warn = (reason: string) => void;
 /** A type of table. `recordOf` returns undefined to skip a row. */
-type Kind = {
+type TableKind = {
   needs: readonly string[];
   takes: readonly string[];
   recordOf(cells: Cells, warn: Warn): ValueObject | undefined;
 };
 
 /** The columns match the output of `pillar list`, `minion list` and `collection list`. */
-const KINDS: readonly Kind[] = [
-  { needs: ['target', 'name', 'value'], takes: ['secret', 'type'], recordOf: pillarOf },
+const TABLE_KINDS: readonly TableKind[] = [
+  { needs: ['target', 'name', 'value'], takes: ['secret', 'type'], recordOf: toPillarRecord },
   {
     needs: ['master', 'id'],
     takes: ['collections'],
@@ -36,7 +36,7 @@ const KINDS: readonly Kind[] = [
         id,
         collections: collections
           ?.split(/[,;\n]/u)
-          .map((one) => one.trim())
+          .map((collection) => collection.trim())
           .filter(Boolean),
       }),
   },
@@ -54,7 +54,7 @@ const KINDS: readonly Kind[] = [
   },
 ];
 /** Read-only columns from the list commands, and columns for the user's own notes. */
-const IGNORED = [
+const IGNORED_COLUMNS = [
   'pid',
   'pillarenv',
   'by',
@@ -73,42 +73,42 @@ const IGNORED = [
  * @throws ColonnadeError `value_invalid` for an invalid header
  */
 export function recordsFromCsv(text: string) {
-  const kindOf = (titles: readonly string[]) =>
-    KINDS.find(({ needs }) => needs.every((one) => titles.includes(one)));
-  const table = readCsvTable(text, (titles) => kindOf(titles) !== undefined);
-  const kind = kindOf(table?.head.cells ?? []);
+  const findTableKind = (titles: readonly string[]) =>
+    TABLE_KINDS.find(({ needs }) => needs.every((column) => titles.includes(column)));
+  const table = readCsvTable(text, (titles) => findTableKind(titles) !== undefined);
+  const kind = findTableKind(table?.head.cells ?? []);
   if (table === undefined || kind === undefined)
-    throw invalid(
+    throw invalidValueError(
       'the CSV has no header row with target, name, value (pillars), or master, id (minions), or id, name, parent (collections)',
     );
   const titles = table.head.cells;
   checkTitles(titles, [...kind.needs, ...kind.takes]);
   const records: { line: number; record: ValueObject }[] = [];
-  const problems: Remark[] = [];
-  const notes: Remark[] = table.above.map(({ line }) => ({
+  const problems: LineFinding[] = [];
+  const notes: LineFinding[] = table.above.map(({ line }) => ({
     line,
     reason: 'skipped: it is above the header',
   }));
   for (const { line, cells, written } of table.rows) {
     try {
-      const row = byTitle(titles, cells);
-      const record = kind.recordOf(row, (why) => notes.push({ line, reason: `warning: ${why}` }));
+      const row = mapCellsByTitle(titles, cells);
+      const record = kind.recordOf(row, (reason) => notes.push({ line, reason: `warning: ${reason}` }));
       if (titles.includes('value') && row.name !== (cells[titles.indexOf('name')] ?? ''))
         notes.push({ line, reason: 'warning: spaces around the name were removed' });
       if (record?.is_secret === true && row.value !== (written[titles.indexOf('value')] ?? ''))
         notes.push({ line, reason: APOSTROPHE_WARNING });
-      if (mayBeDate(row)) notes.push({ line, reason: DATE_WARNING });
-      if (record === undefined) notes.push({ line, reason: whySkipped(row) });
+      if (looksLikeDate(row)) notes.push({ line, reason: DATE_WARNING });
+      if (record === undefined) notes.push({ line, reason: describeSkipReason(row) });
       else records.push({ line, record });
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      problems.push({ line, reason: thrown.message });
+    } catch (error) {
+      if (!(error instanceof ColonnadeError)) throw error;
+      problems.push({ line, reason: error.message });
     }
   }
   return { records, problems, notes };
 }
 
-function whySkipped({ secret }: Cells): string {
+function describeSkipReason({ secret }: Cells): string {
   return secret === 'outline'
     ? 'skipped: a table cannot hold a value with markers; "colonnade export" writes it as YAML or JSON'
     : 'skipped: the secret is masked';
@@ -120,62 +120,70 @@ const DATE_WARNING =
   'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or put "json" in a "type" column';
 
 /** Spreadsheets store dates as days since 1900, so numbers from 30000 to 59999 could be dates from 1982 to 2064. */
-function mayBeDate({ name = '', value = '', type }: Cells): boolean {
+function looksLikeDate({ name = '', value = '', type }: Cells): boolean {
   const isQuantity = /(?:port|[ug]id|size|bytes|count|timeout|seconds|_m?s)$|^max|max$/iu.test(name);
   return !type && !isQuantity && /^[345]\d{4}(?:\.\d+)?$/u.test(value.trim());
 }
 
-const invalid = (why: string) => new ColonnadeError('value_invalid', why);
+const invalidValueError = (reason: string) => new ColonnadeError('value_invalid', reason);
 
 /** Refuses unknown columns, because a typo in "secret" would otherwise store secrets unencrypted. */
-function checkTitles(titles: readonly string[], known: readonly string[]): void {
-  for (const [at, title] of titles.entries()) {
-    if (title === '' || IGNORED.includes(title)) continue;
-    if (titles.indexOf(title) < at) throw invalid(`the CSV has the column "${title}" twice`);
-    if (known.includes(title)) continue;
-    const near = closest(title, known);
+function checkTitles(titles: readonly string[], knownTitles: readonly string[]): void {
+  for (const [index, title] of titles.entries()) {
+    if (title === '' || IGNORED_COLUMNS.includes(title)) continue;
+    if (titles.indexOf(title) < index) throw invalidValueError(`the CSV has the column "${title}" twice`);
+    if (knownTitles.includes(title)) continue;
+    const suggestion = closest(title, knownTitles);
     const hint =
-      near === undefined ? `the columns are ${known.join(', ')} and comment` : `did you mean "${near}"?`;
-    throw invalid(`the CSV has an unknown column "${title}"; ${hint}`);
+      suggestion === undefined
+        ? `the columns are ${knownTitles.join(', ')} and comment`
+        : `did you mean "${suggestion}"?`;
+    throw invalidValueError(`the CSV has an unknown column "${title}"; ${hint}`);
   }
 }
 
-function byTitle(titles: readonly string[], cells: readonly string[]): Cells {
-  const stray = cells.findIndex((cell, at) => !titles[at] && cell.trim() !== '');
-  if (stray >= 0)
-    throw invalid(`column ${stray + 1} has no title; if a cell contains the separator, put it in quotes`);
+function mapCellsByTitle(titles: readonly string[], cells: readonly string[]): Cells {
+  const strayIndex = cells.findIndex((cell, index) => !titles[index] && cell.trim() !== '');
+  if (strayIndex >= 0)
+    throw invalidValueError(
+      `column ${strayIndex + 1} has no title; if a cell contains the separator, put it in quotes`,
+    );
   // A row with a pid came from `pillar list`, so its name is exact and must not be trimmed.
-  const exact = cells[titles.indexOf('pid')] ? ['value', 'name'] : ['value'];
+  const untrimmedTitles = cells[titles.indexOf('pid')] ? ['value', 'name'] : ['value'];
   return Object.fromEntries(
-    titles.map((title, at) => [title, (exact.includes(title) ? cells[at] : cells[at]?.trim()) ?? '']),
+    titles.map((title, index) => [
+      title,
+      (untrimmedTitles.includes(title) ? cells[index] : cells[index]?.trim()) ?? '',
+    ]),
   );
 }
 
-function pillarOf(
+function toPillarRecord(
   { target = '', name = '', value = '', secret = '', type = '' }: Cells,
   warn: Warn,
 ): ValueObject | undefined {
   if (secret === 'outline') return undefined;
   const isSecret = /^(?:yes|y|true|1|x)$/iu.test(secret);
-  if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret)) throw invalid('secret: must be "yes" or "no"');
+  if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret))
+    throw invalidValueError('secret: must be "yes" or "no"');
   if (value.trim() === SECRET_MASK) return undefined;
   return {
     kind: 'pillar',
-    ...targetOf(target),
+    ...parseTarget(target),
     name,
-    value: cellValue(value, type.toLowerCase(), isSecret, warn),
+    value: parseCellValue(value, type.toLowerCase(), isSecret, warn),
     is_secret: isSecret,
   };
 }
 
-function targetOf(text: string): ValueObject {
+function parseTarget(text: string): ValueObject {
   if (/^(?:base|root)$/iu.test(text)) return { tgt_type: 'root' };
   if (/^env:/iu.test(text)) return { tgt_type: 'root', env: text.slice('env:'.length).trim() };
   const [, minion_id, master] = /^minion(?:_id)?:\s*([^;]+);\s*master:\s*(.+)$/iu.exec(text) ?? [];
   if (minion_id !== undefined) return given({ tgt_type: 'minion', minion_id, master });
   const [, type, tgt_id] = /^(collection|task):\s*(.+)$/iu.exec(text) ?? [];
   if (type !== undefined) return given({ tgt_type: type.toLowerCase(), tgt_id });
-  throw invalid('target: write base, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
+  throw invalidValueError('target: write base, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
 }
 
 /** Patterns for cells that look like a typo, or like a number or boolean that a spreadsheet has reformatted. */
@@ -194,18 +202,19 @@ const AMBIGUOUS_CELLS: readonly (readonly [RegExp, string])[] = [
  * Parses a cell like `--value`: as JSON if possible, otherwise as a string. Secrets default to strings, and ambiguous
  * cells need an explicit type.
  */
-function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): Value {
-  if (!['', 'text', 'json'].includes(type)) throw invalid('type: must be "text", "json" or empty');
+function parseCellValue(cell: string, type: string, isSecret: boolean, warn: Warn): Value {
+  if (!['', 'text', 'json'].includes(type)) throw invalidValueError('type: must be "text", "json" or empty');
   if (type === 'text') return cell;
-  const doubt = (why: string) => invalid(`value: ${why}; to keep it as is, put "text" in a "type" column`);
-  if (cell === '') throw doubt('is empty');
+  const ambiguityError = (reason: string) =>
+    invalidValueError(`value: ${reason}; to keep it as is, put "text" in a "type" column`);
+  if (cell === '') throw ambiguityError('is empty');
   if (type === '' && (isSecret || isPlainText(cell))) {
-    if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a space');
-    const [, why] = AMBIGUOUS_CELLS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
-    if (why !== undefined) throw doubt(why);
+    if (!cell.includes('\n') && cell !== cell.trim()) throw ambiguityError('begins or ends with a space');
+    const [, reason] = AMBIGUOUS_CELLS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
+    if (reason !== undefined) throw ambiguityError(reason);
     const tags = tagsIn(cell);
     if (tags.includes('!secret') && !isSecret)
-      throw doubt(
+      throw ambiguityError(
         'has a !secret that would stay readable, so remove the tag and put "yes" in a "secret" column',
       );
     if (tags.length > 0)
@@ -215,10 +224,10 @@ function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): V
   try {
     const { value, respellings } = readTyped(cell, asJson);
     if (type === '' && typeof value === 'number' && respellings.length > 0)
-      throw doubt('would be spelled differently as a number, as 1.10 becomes 1.1');
-    for (const one of respellings) warn(describeRespelling(one, isSecret));
+      throw ambiguityError('would be spelled differently as a number, as 1.10 becomes 1.1');
+    for (const respelling of respellings) warn(describeRespelling(respelling, isSecret));
     return value;
-  } catch (thrown) {
-    throw thrown instanceof ValueError ? doubt(`is not valid JSON: ${thrown.message}`) : thrown;
+  } catch (error) {
+    throw error instanceof ValueError ? ambiguityError(`is not valid JSON: ${error.message}`) : error;
   }
 }

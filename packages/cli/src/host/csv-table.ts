@@ -10,7 +10,7 @@ export type CsvTable = { head: Row; rows: Row[]; above: Row[] };
 const EMPTY_OR_FENCE = /^(?:```\w*)?$/u;
 const DELIMITERS = [',', ';', '\t', '|'];
 /** The number of rows to search for the header. */
-const TOP_ROWS = 20;
+const HEADER_SEARCH_ROWS = 20;
 
 /**
  * Reads CSV the way spreadsheets save it, with any common separator, title rows above the header, and empty rows.
@@ -21,7 +21,7 @@ export function readCsvTable(
   text: string,
   isHeader: (titles: readonly string[]) => boolean,
 ): CsvTable | undefined {
-  const titlesOf = ({ cells }: Row) =>
+  const normalizeTitles = ({ cells }: Row) =>
     cells.map((cell) =>
       cell
         .trim()
@@ -29,21 +29,25 @@ export function readCsvTable(
         .replace(/[\s-]+/gu, '_'),
     );
   for (const delimiter of DELIMITERS) {
-    const top = readRows(text, {
+    const topRows = readRows(text, {
       delimiter,
-      to: TOP_ROWS,
+      to: HEADER_SEARCH_ROWS,
       relax_quotes: true,
       skip_records_with_error: true,
     });
-    const header = top.find((row) => isHeader(titlesOf(row)));
+    const header = topRows.find((row) => isHeader(normalizeTitles(row)));
     if (header === undefined) continue;
     // In "a, b, c", the space is part of the separator.
     const isSpaced = header.cells.slice(1).every((cell) => cell.startsWith(' '));
     const rows = readRows(text, { delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter });
-    const at = rows.findIndex((row) => isHeader(titlesOf(row)));
-    const head = rows[at];
-    if (head !== undefined)
-      return { head: { ...head, cells: titlesOf(head) }, rows: rows.slice(at + 1), above: rows.slice(0, at) };
+    const headerIndex = rows.findIndex((row) => isHeader(normalizeTitles(row)));
+    const headerRow = rows[headerIndex];
+    if (headerRow !== undefined)
+      return {
+        head: { ...headerRow, cells: normalizeTitles(headerRow) },
+        rows: rows.slice(headerIndex + 1),
+        above: rows.slice(0, headerIndex),
+      };
   }
   return undefined;
 }
@@ -68,10 +72,11 @@ function readRows(
       },
     });
     return rows;
-  } catch (thrown) {
-    if (!(thrown instanceof CsvError)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
     // Don't use the library's message: it quotes the cell, which may be a secret.
-    const how = 'put the whole cell in quotes, with no spaces around them, and double each quote inside it';
-    throw new ColonnadeError('value_invalid', `line ${line} of the CSV has a stray quote: ${how}`);
+    const advice =
+      'put the whole cell in quotes, with no spaces around them, and double each quote inside it';
+    throw new ColonnadeError('value_invalid', `line ${line} of the CSV has a stray quote: ${advice}`);
   }
 }

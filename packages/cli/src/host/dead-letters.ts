@@ -28,11 +28,15 @@ export const DEAD_LETTERS = [
       ['audit dead --backend webhook --json', 'the full records that the webhook refused'],
     ],
     async run(session, { options }) {
-      for await (const { letter, of, storedAt } of readDeadLetters(session, 'AUDIT_DEAD', options.backend)) {
+      for await (const { letter, of: backend, storedAt } of readDeadLetters(
+        session,
+        'AUDIT_DEAD',
+        options.backend,
+      )) {
         const { reason, detail, seq, payload_b64 } = letter;
-        const words = [storedAt, of, reason, detail || '-', `seq ${seq}`, auditIdIn(payload_b64)];
-        if (session.json) await session.out.json(fromPlain({ time: storedAt, backend: of, ...letter }));
-        else await session.out.line(escapeLine(words.join('  ')));
+        const fields = [storedAt, backend, reason, detail || '-', `seq ${seq}`, extractAuditId(payload_b64)];
+        if (session.json) await session.out.json(fromPlain({ time: storedAt, backend, ...letter }));
+        else await session.out.line(escapeLine(fields.join('  ')));
       }
     },
   }),
@@ -76,30 +80,35 @@ export const DEAD_LETTERS = [
  * event's earlier letters as retried.
  */
 async function showServiceLetters(session: Session, letters: readonly StoredDeadLetter[]): Promise<void> {
-  const rows = letters.flatMap((one, at) => {
-    if (one.hooksSucceeded) return [];
-    const mark = letters
-      .slice(at)
-      .find((later) => later.hooksSucceeded && later.letter.seq === one.letter.seq);
+  const rows = letters.flatMap((entry, index) => {
+    if (entry.hooksSucceeded) return [];
+    const retryMarker = letters
+      .slice(index)
+      .find((later) => later.hooksSucceeded && later.letter.seq === entry.letter.seq);
     return [
-      { time: one.storedAt, service: one.of, ...one.letter, ...(mark && { retried_at: mark.storedAt }) },
+      {
+        time: entry.storedAt,
+        service: entry.of,
+        ...entry.letter,
+        ...(retryMarker && { retried_at: retryMarker.storedAt }),
+      },
     ];
   });
   if (session.json) {
     for (const row of rows) await session.out.json(fromPlain(row));
     return;
   }
-  if (session.isForPerson) return await tellServiceLetters(session, rows);
+  if (session.isForPerson) return await printLetterDetails(session, rows);
   const columns = Object.entries<(row: (typeof rows)[number]) => string>({
     TIME: ({ time }) => time,
     SERVICE: ({ service }) => service,
     REASON: ({ reason }) => reason,
     DETAIL: ({ detail }) => detail || '-',
     REFERENCE: ({ audit_id, seq }) => audit_id ?? (seq > 0 ? `number ${seq}` : '-'),
-    TYPE: ({ payload_b64 }) => attributeIn(payload_b64, 'type'),
-    ID: ({ payload_b64 }) => attributeIn(payload_b64, 'id'),
+    TYPE: ({ payload_b64 }) => extractAttribute(payload_b64, 'type'),
+    ID: ({ payload_b64 }) => extractAttribute(payload_b64, 'id'),
     RETRIED: ({ retried_at }) => retried_at ?? '-',
-  }).map(([title, of]) => ({ title, of }));
+  }).map(([title, getCell]) => ({ title, of: getCell }));
   const table = createTable(columns, { width: undefined, bold: (text) => text });
   if (rows.length > 0) for (const line of table.render(rows)) await session.out.line(line);
 }
@@ -107,14 +116,14 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
 type ServiceLetter = StoredDeadLetter['letter'] & { time: string; service: string; retried_at?: string };
 
 /** Gives each letter a paragraph, because a table would truncate the detail that users are looking for. */
-async function tellServiceLetters({ out }: Session, letters: readonly ServiceLetter[]): Promise<void> {
+async function printLetterDetails({ out }: Session, letters: readonly ServiceLetter[]): Promise<void> {
   for (const { time, service, reason, detail, audit_id, seq, payload_b64, retried_at } of letters) {
     const fields = {
-      event: `${attributeIn(payload_b64, 'type')} from ${service}`,
+      event: `${extractAttribute(payload_b64, 'type')} from ${service}`,
       reason: detail ? `${reason}: ${detail}` : reason,
       failed: timeText(time),
       retried: timeText(retried_at),
-      'event ID': attributeIn(payload_b64, 'id'),
+      'event ID': extractAttribute(payload_b64, 'id'),
       number: seq > 0 ? String(seq) : undefined,
       'audit ID': audit_id,
     };
@@ -124,7 +133,7 @@ async function tellServiceLetters({ out }: Session, letters: readonly ServiceLet
 }
 
 /** Extracts an attribute from a rejected payload, which may be truncated or may not be an event at all. */
-function attributeIn(payload: string, name: 'type' | 'id'): string {
+function extractAttribute(payload: string, name: 'type' | 'id'): string {
   try {
     return String(JSON.parse(Buffer.from(payload, 'base64').toString())[name] ?? '-');
   } catch {
@@ -133,27 +142,27 @@ function attributeIn(payload: string, name: 'type' | 'id'): string {
 }
 
 /** Extracts the audit ID from a payload, which may be truncated, or may not be an event or even JSON. */
-function auditIdIn(payload: string): string {
-  const read = readEvent(Buffer.from(payload, 'base64'));
-  return read.ok ? read.event.auditID : '-';
+function extractAuditId(payload: string): string {
+  const result = readEvent(Buffer.from(payload, 'base64'));
+  return result.ok ? result.event.auditID : '-';
 }
 
 /**
  * Yields dead letters, oldest first.
- * @param only limits them to one backend or service
+ * @param sourceFilter limits them to one backend or service
  */
 async function* readDeadLetters(
   session: Session,
   stream: 'AUDIT_DEAD' | 'EVENTS_DEAD',
-  only: string | undefined,
+  sourceFilter: string | undefined,
 ): AsyncGenerator<StoredDeadLetter> {
   await using inspector = await session.inspector();
-  let found = 0;
-  for await (const one of inspector.deadLetters(stream)) {
-    if (only !== undefined && one.of !== only) continue;
-    found += 1;
-    yield one;
+  let count = 0;
+  for await (const entry of inspector.deadLetters(stream)) {
+    if (sourceFilter !== undefined && entry.of !== sourceFilter) continue;
+    count += 1;
+    yield entry;
   }
-  const of = stream === 'EVENTS_DEAD' ? ' from refused events or failed hooks' : '';
-  if (found === 0) session.out.note(`there are no dead letters${of}`);
+  const suffix = stream === 'EVENTS_DEAD' ? ' from refused events or failed hooks' : '';
+  if (count === 0) session.out.note(`there are no dead letters${suffix}`);
 }

@@ -13,10 +13,10 @@ import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
 import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
 
-const FILE = {
+const FILE_OPTION = {
   file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },
 } as const;
-const RECOVERY_KEY = {
+const RECOVERY_KEY_OPTION = {
   'recovery-key': { value: 'FILE', help: 'age private key, for a root key protected with "root_key"' },
 } as const;
 
@@ -28,8 +28,8 @@ export const DEPLOY = [
     details:
       'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. It also installs Node.js and nats-server on hosts that lack them, and prints the commands for any other missing program. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host or a bridge key that may be in use, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. Later runs need the recovery key only for a new host, TPM or HSM.',
     options: {
-      ...FILE,
-      ...RECOVERY_KEY,
+      ...FILE_OPTION,
+      ...RECOVERY_KEY_OPTION,
       'dry-run': { help: 'list what would change, and change nothing' },
       renew: {
         value: 'NAME',
@@ -43,9 +43,9 @@ export const DEPLOY = [
       ['deploy apply --dry-run', 'show what would change'],
     ],
     async run(session, { options }) {
-      const opened = await open(session, options, { createSecrets: true });
-      if (!options['dry-run']) return await apply(session, opened, options.renew, options.yes);
-      const { deploy, site } = opened;
+      const deployment = await openDeployment(session, options, { createSecrets: true });
+      if (!options['dry-run']) return await applyDeployment(session, deployment, options.renew, options.yes);
+      const { deploy, site } = deployment;
       const plan = await deploy.makePlan(site, options.renew);
       const changes = await deploy.listChanges(site, plan);
       for (const issuer of deploy.newIssuersOf(site, plan.installed))
@@ -60,19 +60,19 @@ export const DEPLOY = [
     summary: 'rebuild a lost "secrets" folder from the hosts',
     details:
       'Copies each missing file back from the hosts, including the root key and the contents of "files" and "hooks.d". The hosts don\'t have the CA keys or the operator\'s own keys and passwords, so the command asks, regenerates those, and applies colonnade.yaml, which restarts the servers. Salt masters keep their credentials.',
-    options: { ...FILE, ...YES_OPTION },
+    options: { ...FILE_OPTION, ...YES_OPTION },
     examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
     async run(session, { options }) {
-      const opened = await open(session, options, { createSecrets: true });
-      const { recovered, lost, changed } = await opened.deploy.recoverFiles(opened.site);
+      const deployment = await openDeployment(session, options, { createSecrets: true });
+      const { recovered, lost, changed } = await deployment.deploy.recoverFiles(deployment.site);
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
       // `changed` lists the files that an interrupted run created locally but did not copy to the hosts.
       if (lost.length + changed.length === 0)
-        return await report(session, 'The secrets folder is complete', {
-          secrets: opened.site.secrets.path(''),
+        return await printResult(session, 'The secrets folder is complete', {
+          secrets: deployment.site.secrets.path(''),
         });
       if (lost.length > 0) session.out.note(`no host holds ${lost.join(', ')}`);
-      await apply(session, opened, lost, options.yes);
+      await applyDeployment(session, deployment, lost, options.yes);
     },
   }),
   defineCommand({
@@ -82,30 +82,30 @@ export const DEPLOY = [
       'The files contain secrets, so delete them after use. For Kubernetes, the subfolder "gitops" has none and can be committed. Without a "secrets" folder, this creates a new installation. Keep that folder, which you need for every change and for a restore.',
     args: { dir: { help: 'a new folder, or one that this command wrote' } },
     options: {
-      ...FILE,
+      ...FILE_OPTION,
       renew: { value: 'NAME', repeat: true, help: 'regenerate this file in "secrets"; repeatable' },
-      ...RECOVERY_KEY,
+      ...RECOVERY_KEY_OPTION,
       'delete-plain-key': {
         help: 'delete secrets/root-key once crypto-kms is running with the protected key',
       },
     },
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options, { createSecrets: true });
-      const deletes = options['delete-plain-key'];
-      if (deletes && site.description.root_key === undefined)
+      const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
+      const shouldDeletePlainKey = options['delete-plain-key'];
+      if (shouldDeletePlainKey && site.description.root_key === undefined)
         throw new ColonnadeError(
           'misconfigured',
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
       await deploy.checkRetirement(site, options.renew);
       const { kubernetes } = site.description;
-      await report(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
+      await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
         folder: args.dir,
         files: deploy.writeFiles(site, args.dir, options.renew),
       });
-      for (const news of deploy.forgetAdminToken(site)) session.out.note(news);
-      if (deletes && deploy.plainKeysOf(site).length > 0) {
+      for (const notice of deploy.forgetAdminToken(site)) session.out.note(notice);
+      if (shouldDeletePlainKey && deploy.plainKeysOf(site).length > 0) {
         deploy.deletePlainKeys(site);
         session.out.note('The plain root key has been deleted from "secrets".');
       }
@@ -113,9 +113,9 @@ export const DEPLOY = [
         session.out.note(
           'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
         );
-      const sensitive = kubernetes ? `"${args.dir}/secrets.yaml"` : `the folder "${args.dir}"`;
+      const sensitiveOutput = kubernetes ? `"${args.dir}/secrets.yaml"` : `the folder "${args.dir}"`;
       session.out.note(
-        `Delete ${sensitive} after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
+        `Delete ${sensitiveOutput} after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
       );
     },
   }),
@@ -124,22 +124,22 @@ export const DEPLOY = [
     summary: 'sign in as an admin with the root key, once the bootstrap token is retired',
     details:
       'Works without an issuer or SSH, and changes nothing on the hosts. It decrypts the root key with --recovery-key, or else with "unwrap". The sign-in lasts an hour, is recorded in the audit log, and is saved in a profile, as with "login".',
-    options: { ...FILE, ...RECOVERY_KEY },
+    options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
     examples: [['deploy login --recovery-key recovery.txt', 'while the issuer is down']],
     async run(session, { options }) {
-      const { deploy, site } = await open(session, options);
+      const { deploy, site } = await openDeployment(session, options);
       const { name, before } = profileToSave(session.env, session.chosen);
-      const signedIn = await deploy.signInWithRootKey(site);
-      const own = before?.url === site.url ? before : undefined;
-      const ca_file = own?.ca_file ?? site.secrets.path('ca.crt');
+      const signInResult = await deploy.signInWithRootKey(site);
+      const matchingProfile = before?.url === site.url ? before : undefined;
+      const ca_file = matchingProfile?.ca_file ?? site.secrets.path('ca.crt');
       const file = await saveProfile(session.env, name, {
-        ...own,
+        ...matchingProfile,
         url: site.url,
-        token: signedIn.token,
+        token: signInResult.token,
         ca_file,
       });
       if (session.json) await session.out.json({ profile: name, url: site.url, file });
-      else await session.out.line(escapeLine(describeSignIn(signedIn)));
+      else await session.out.line(escapeLine(describeSignIn(signInResult)));
     },
   }),
   defineCommand({
@@ -148,11 +148,11 @@ export const DEPLOY = [
     details:
       'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has a colonnade.conf in "secrets" stays sealed or plain, as it was.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
-    options: FILE,
+    options: FILE_OPTION,
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options);
-      await report(session, `Wrote the files for master ${args.id}`, {
+      const { deploy, site } = await openDeployment(session, options);
+      await printResult(session, `Wrote the files for master ${args.id}`, {
         folder: await deploy.addMaster(site, args.id),
       });
       session.out.note(
@@ -166,14 +166,14 @@ export const DEPLOY = [
     details:
       '"deploy apply" and the provisioning pod in Kubernetes do this automatically, but without --shrink.',
     options: {
-      ...FILE,
+      ...FILE_OPTION,
       shrink: { help: 'allow shrinking streams and removing the audit webhook’s reader' },
     },
     examples: [['deploy provision', 'after installing the output of "deploy files" with your own tools']],
     async run(session, { options }) {
-      const { deploy, site } = await open(session, options);
+      const { deploy, site } = await openDeployment(session, options);
       await deploy.provision(site, options.shrink);
-      await report(session, 'Provisioning is complete', { provisioned: site.url });
+      await printResult(session, 'Provisioning is complete', { provisioned: site.url });
     },
   }),
   defineCommand({
@@ -182,25 +182,28 @@ export const DEPLOY = [
     details:
       'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, masters on an old or unknown bridge key, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, the root key’s protector, and the age of the last backup and the last tested backup. The problems that "health" reports appear as warnings. Changes nothing. Exits with 8 if a check fails.',
     options: {
-      ...FILE,
+      ...FILE_OPTION,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
     },
     examples: [['doctor', 'one line per check, with failures last']],
     async run(session, { options }) {
-      const { deploy, site } = await open(session, options);
+      const { deploy, site } = await openDeployment(session, options);
       const findings = await deploy.examine(
         site,
         Number(secondsIfGiven('timeout', options.timeout) ?? 15n) * 1000,
       );
-      const faults = findings.filter(({ ok }) => !ok);
-      const mark = ({ ok, warning }: Finding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
-      const row = (one: Finding) => [`${mark(one)} ${one.check}`, one.detail] as const;
+      const failures = findings.filter(({ ok }) => !ok);
+      const formatStatus = ({ ok, warning }: Finding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
+      const toRow = (finding: Finding) =>
+        [`${formatStatus(finding)} ${finding.check}`, finding.detail] as const;
       if (session.json) await session.out.json(fromPlain({ findings }));
       else
-        await session.out.fields([...findings.filter(({ ok }) => ok), ...faults].map(row), { wraps: true });
+        await session.out.fields([...findings.filter(({ ok }) => ok), ...failures].map(toRow), {
+          wraps: true,
+        });
       const checks = findings.filter(({ check }) => check !== 'health');
-      session.out.note(`${faults.length} of ${checks.length} checks failed`);
-      return faults.length === 0 ? EXIT.ok : EXIT.differs;
+      session.out.note(`${failures.length} of ${checks.length} checks failed`);
+      return failures.length === 0 ? EXIT.ok : EXIT.differs;
     },
   }),
   defineCommand({
@@ -210,12 +213,12 @@ export const DEPLOY = [
     details:
       'The API pauses while the estate and the streams are copied, but known minions keep getting their pillars. A cluster can be backed up with one host down. The backup does not contain the plain root key, so store the "secrets" folder separately. For Kubernetes, the command uses the current kubectl context.',
     args: { dir: { help: 'a new folder' } },
-    options: FILE,
+    options: FILE_OPTION,
     examples: [['backup create backups/monday', 'back up the installation in colonnade.yaml']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options);
+      const { deploy, site } = await openDeployment(session, options);
       const { created_at } = await deploy.createBackup(site, args.dir);
-      await report(session, 'Created the backup', { folder: args.dir, created_at });
+      await printResult(session, 'Created the backup', { folder: args.dir, created_at });
     },
   }),
   defineCommand({
@@ -224,11 +227,11 @@ export const DEPLOY = [
     details:
       'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server on the PATH and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
     args: { dir: { help: 'a folder written by "backup create"' } },
-    options: { ...FILE, ...RECOVERY_KEY },
+    options: { ...FILE_OPTION, ...RECOVERY_KEY_OPTION },
     examples: [['backup drill backups/monday', 'does not affect the running installation']],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options);
-      await report(session, 'The backup passed the drill', await deploy.drillBackup(site, args.dir));
+      const { deploy, site } = await openDeployment(session, options);
+      await printResult(session, 'The backup passed the drill', await deploy.drillBackup(site, args.dir));
     },
   }),
   defineCommand({
@@ -238,8 +241,8 @@ export const DEPLOY = [
       'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. All you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". If the protector is gone, remove "root_key", and the command offers to store the key as a plain file. It regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
     args: { dir: { help: 'a folder written by "backup create"' } },
     options: {
-      ...FILE,
-      ...RECOVERY_KEY,
+      ...FILE_OPTION,
+      ...RECOVERY_KEY_OPTION,
       replace: { help: 'stop the services on the hosts, and move their data aside' },
       verify: { help: 'run "backup drill" first, and count the messages in each restored stream' },
       ...YES_OPTION,
@@ -249,14 +252,14 @@ export const DEPLOY = [
       ['backup restore backups/monday --replace', 'roll an installation back to the backup'],
     ],
     async run(session, { args, options }) {
-      const { deploy, site } = await open(session, options, { createSecrets: true });
+      const { deploy, site } = await openDeployment(session, options, { createSecrets: true });
       if (options.replace && site.hosts.length > 0)
         await confirm(`replace all data on ${site.hosts.join(', ')}`, options.yes);
       const restored = await deploy.restoreBackup(site, args.dir, {
         ...options,
         confirm: (effect) => confirmEffect(effect, options.yes),
       });
-      await report(session, 'Restored the backup', { url: site.url, ...restored });
+      await printResult(session, 'Restored the backup', { url: site.url, ...restored });
     },
   }),
   defineCommand({
@@ -267,7 +270,7 @@ export const DEPLOY = [
     async run(session, { args }) {
       const { verifyBackup } = await import('@colonnade/deploy');
       const { created_at, version, files } = await verifyBackup(args.dir);
-      await report(session, 'The backup is intact', {
+      await printResult(session, 'The backup is intact', {
         created_at,
         version,
         intact_files: Object.keys(files).length,
@@ -276,17 +279,17 @@ export const DEPLOY = [
   }),
 ];
 
-async function apply(
+async function applyDeployment(
   session: Session,
-  { deploy, site }: Awaited<ReturnType<typeof open>>,
-  renewed: readonly string[],
+  { deploy, site }: Awaited<ReturnType<typeof openDeployment>>,
+  filesToRenew: readonly string[],
   yes: boolean,
 ): Promise<void> {
-  const plan = await deploy.makePlan(site, renewed);
+  const plan = await deploy.makePlan(site, filesToRenew);
   const question = deploy.questionOf(plan);
   if (question !== undefined) await confirmEffect(`this would ${question}`, yes);
   const steps = await deploy.apply(site, plan);
-  await report(session, 'Colonnade is deployed', {
+  await printResult(session, 'Colonnade is deployed', {
     url: deploy.reachableUrlOf(site),
     secrets: site.secrets.path(''),
   });
@@ -296,7 +299,7 @@ async function apply(
   );
 }
 
-async function open(
+async function openDeployment(
   session: Session,
   options: { file?: string | undefined; 'recovery-key'?: string | undefined },
   { createSecrets = false } = {},
@@ -309,11 +312,11 @@ async function open(
     signal,
     say: out.note,
     recoveryKey: options['recovery-key'],
-    operatorToken: (opened) => operatorTokenOf(session, opened),
+    operatorToken: (installation) => resolveOperatorToken(session, installation),
     createSecrets,
   });
-  const { 'tls-rotator': _notDeployed, ...known } = deploy.SETTING_NAMES;
-  if (createSecrets) warnOfTypos(site.description.settings, known, out.note);
+  const { 'tls-rotator': _notDeployed, ...knownSettings } = deploy.SETTING_NAMES;
+  if (createSecrets) warnAboutTypos(site.description.settings, knownSettings, out.note);
   return { deploy, site };
 }
 
@@ -321,12 +324,12 @@ async function open(
  * Returns the operator's token. Ignores the retired bootstrap token, which an old `cli.env` may have left in the
  * environment.
  */
-function operatorTokenOf({ env, chosen }: Session, { secrets }: Installation) {
+function resolveOperatorToken({ env, chosen }: Session, { secrets }: Installation) {
   const isStale = env.COLONNADE_TOKEN_FILE === secrets.path('admin-token');
   return apiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
 }
 
-async function report(
+async function printResult(
   { json, out, isForPerson }: Session,
   sentence: string,
   result: Record<string, string | number>,
@@ -339,16 +342,17 @@ async function report(
 }
 
 /** Warns only about names that resemble a setting, because other variables may be meant for hooks or Node.js. */
-function warnOfTypos(
+function warnAboutTypos(
   settings: Record<string, Record<string, string>>,
-  known: Record<string, readonly string[]>,
-  say: (text: string) => void,
+  knownSettings: Record<string, readonly string[]>,
+  note: (text: string) => void,
 ): void {
-  const names = Object.values(known).flat();
+  const names = Object.values(knownSettings).flat();
   for (const name of Object.values(settings).flatMap(Object.keys)) {
-    const meant = names.includes(name) ? undefined : closest(name, names);
-    if (meant !== undefined) say(`warning: no service has the setting ${name}; did you mean ${meant}?`);
+    const suggestion = names.includes(name) ? undefined : closest(name, names);
+    if (suggestion !== undefined)
+      note(`warning: no service has the setting ${name}; did you mean ${suggestion}?`);
   }
   for (const { COMPATIBILITY } of Object.values(settings))
-    warnOfCompatibility(COMPATIBILITY, (message) => say(`warning: ${message}`));
+    warnOfCompatibility(COMPATIBILITY, (message) => note(`warning: ${message}`));
 }

@@ -30,7 +30,7 @@ export type ImportOptions = {
 };
 
 /** The number of records in each chunk of the upload. */
-const PIECE = 200;
+const RECORDS_PER_CHUNK = 200;
 
 /**
  * Opens a file of records, or converts other files into records.
@@ -43,7 +43,7 @@ export async function openSource(
   options: ImportOptions,
 ): Promise<ImportSource | undefined> {
   const { 'salt-tree': tree, 'minion-yaml': minions, master, collection, secret } = options;
-  if ([file, tree, minions].filter((one) => one !== undefined).length !== 1) {
+  if ([file, tree, minions].filter((source) => source !== undefined).length !== 1) {
     throw usageError('specify exactly one of FILE, --salt-tree or --minion-yaml');
   }
   if (file !== undefined) {
@@ -61,20 +61,20 @@ export async function openSource(
   if (master === undefined)
     throw usageError('--master is required: name the master that these minions belong to');
   if (tree === undefined && collection.length > 0) throw usageError('--collection is for --salt-tree');
-  const ask = { master, collections: collection, secrets: secret };
+  const conversionOptions = { master, collections: collection, secrets: secret };
   const converted = await (tree === undefined
-    ? readMinionFiles(minions ?? '', ask)
-    : readSaltTree(session, tree, ask));
+    ? readMinionFiles(minions ?? '', conversionOptions)
+    : readSaltTree(session, tree, conversionOptions));
   const { records, problems, notes } = converted;
-  if (tree !== undefined) notes.push(...(await rootNotes(session, master, records)));
-  if (!session.json || problems.length > 0) await tell(session, converted);
-  else for (const note of notes) session.out.note(placed(note));
+  if (tree !== undefined) notes.push(...(await buildBaseScopeNotes(session, master, records)));
+  if (!session.json || problems.length > 0) await printDiagnostics(session, converted);
+  else for (const note of notes) session.out.note(formatDiagnostic(note));
   if (problems.length > 0) return undefined;
   checkCount(tree ?? minions ?? '', records.length);
   await reviewSecrets(session.out, records, options, 'name them with --secret');
   return {
     format: 'json',
-    open: async () => Readable.from(piecesOf(records)),
+    open: async () => Readable.from(encodeChunks(records)),
     describe: (line) => describeRecord(records[line - 1]),
   };
 }
@@ -88,7 +88,10 @@ async function openCsv(
   const { records, problems, notes } = recordsFromCsv(await readTextFile(file));
   for (const { line, reason } of notes) session.out.note(`${file}:${line}: ${reason}`);
   if (problems.length > 0) {
-    await tell(session, { problems: problems.map((one) => ({ file, ...one })), notes: [] });
+    await printDiagnostics(session, {
+      problems: problems.map((problem) => ({ file, ...problem })),
+      notes: [],
+    });
     return undefined;
   }
   if (records.length === 0) throw usageError(`${file} contains no records`);
@@ -105,16 +108,16 @@ async function openCsv(
 }
 
 /** Warns that `'*'` in a master's tree means only that master's minions, whereas base applies to every master. */
-async function rootNotes(
+async function buildBaseScopeNotes(
   session: Session,
   master: string,
   records: readonly BulkRecord[],
 ): Promise<{ file: string; reason: string }[]> {
-  if (!records.some((one) => one.kind === 'pillar' && one.tgt_type === 'root')) return [];
+  if (!records.some((record) => record.kind === 'pillar' && record.tgt_type === 'root')) return [];
   const { items } = await session.api().call('GET /masters', { query: { limit: '2' } });
-  const other = items.find(({ id }) => id !== master)?.id;
-  if (other === undefined) return [];
-  const reason = `"*" is imported into base, which also applies to the minions of other masters (${other} …); to limit it to ${master}, name a collection (--collection '*=ID')`;
+  const otherMaster = items.find(({ id }) => id !== master)?.id;
+  if (otherMaster === undefined) return [];
+  const reason = `"*" is imported into base, which also applies to the minions of other masters (${otherMaster} …); to limit it to ${master}, name a collection (--collection '*=ID')`;
   return [{ file: 'top.sls', reason }];
 }
 
@@ -123,19 +126,19 @@ type Diagnostics = {
   notes: Diagnostics['problems'];
 };
 
-async function tell({ out, json }: Session, { problems, notes }: Diagnostics): Promise<void> {
+async function printDiagnostics({ out, json }: Session, { problems, notes }: Diagnostics): Promise<void> {
   if (json) return await out.json(fromPlain({ acceptable: false, problems, notes }));
-  for (const one of [...notes, ...problems]) out.note(placed(one));
+  for (const diagnostic of [...notes, ...problems]) out.note(formatDiagnostic(diagnostic));
   if (problems.length > 0) out.note(`${problems.length} refused; nothing was sent`);
 }
 
-function placed({ file, line, reason }: Diagnostics['notes'][number]): string {
+function formatDiagnostic({ file, line, reason }: Diagnostics['notes'][number]): string {
   return `${file}${line === undefined ? '' : `:${line}`}: ${reason}`;
 }
 
-function* piecesOf(records: readonly BulkRecord[]): Generator<Buffer> {
-  for (let start = 0; start < records.length; start += PIECE) {
-    yield Buffer.from([...linesOf(records.slice(start, start + PIECE))].join(''));
+function* encodeChunks(records: readonly BulkRecord[]): Generator<Buffer> {
+  for (let start = 0; start < records.length; start += RECORDS_PER_CHUNK) {
+    yield Buffer.from([...linesOf(records.slice(start, start + RECORDS_PER_CHUNK))].join(''));
   }
 }
 
@@ -164,48 +167,55 @@ async function readSaltTree(
 ): Promise<Converted> {
   // Salt itself accepts only a lowercase .sls extension.
   const { files, skipped } = await readFolder(folder, /\.sls$/u);
-  const named = collections.map((text): [string, string] => {
-    const at = text.lastIndexOf('=');
-    if (at <= 0 || at === text.length - 1) throw usageError(`--collection: ${text} is not TARGET=ID`);
-    return [text.slice(0, at), text.slice(at + 1)];
+  const targetMappings = collections.map((text): [string, string] => {
+    const separatorIndex = text.lastIndexOf('=');
+    if (separatorIndex <= 0 || separatorIndex === text.length - 1)
+      throw usageError(`--collection: ${text} is not TARGET=ID`);
+    return [text.slice(0, separatorIndex), text.slice(separatorIndex + 1)];
   });
-  const stored = await readCollections(session, new Set(named.map(([, id]) => id)));
-  const options = { master, secrets, stored, collections: Object.fromEntries(named) };
+  const stored = await readCollections(session, new Set(targetMappings.map(([, id]) => id)));
+  const options = { master, secrets, stored, collections: Object.fromEntries(targetMappings) };
   return checkSecrets(withSkipped(recordsFromSaltTree(files, options), skipped, '.sls'), secrets);
 }
 
 /** Skips missing collections, because the import will refuse their pillars anyway. */
 async function readCollections(session: Session, ids: Iterable<string>): Promise<StoredCollection[]> {
-  const stored: StoredCollection[] = [];
+  const collections: StoredCollection[] = [];
   for (const id of ids) {
     try {
       const { name, parent_id, rule } = await session.api().call('GET /collections/:id', { params: { id } });
-      stored.push({ id, name, parent_id, rule });
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError && thrown.code === 'not_found')) throw thrown;
+      collections.push({ id, name, parent_id, rule });
+    } catch (error) {
+      if (!(error instanceof ColonnadeError && error.code === 'not_found')) throw error;
     }
   }
-  return stored;
+  return collections;
 }
 
 /**
  * Reads one minion's file, or a folder of such files.
  * @throws ColonnadeError `misconfigured`
  */
-async function readMinionFiles(place: string, { master, secrets }: ConversionOptions): Promise<Converted> {
-  const isFolder = await isDirectory(place);
+async function readMinionFiles(
+  inputPath: string,
+  { master, secrets }: ConversionOptions,
+): Promise<Converted> {
+  const isFolder = await isDirectory(inputPath);
   const { files, skipped } = isFolder
-    ? await readFolder(place, /\.(?:yaml|yml|sls)$/iu)
-    : { files: new Map([[path.basename(place), await readText(place, MAX_FILE_BYTES)]]), skipped: [] };
-  const endings = '.yaml, .yml or .sls';
-  if (files.size === 0) throw usageError(`${place} contains no file that ends in ${endings}`);
+    ? await readFolder(inputPath, /\.(?:yaml|yml|sls)$/iu)
+    : {
+        files: new Map([[path.basename(inputPath), await readText(inputPath, MAX_FILE_BYTES)]]),
+        skipped: [],
+      };
+  const extensions = '.yaml, .yml or .sls';
+  if (files.size === 0) throw usageError(`${inputPath} contains no file that ends in ${extensions}`);
   const converted = recordsFromMinionFiles(files, { master, secrets });
-  return checkSecrets(withSkipped(converted, skipped, endings), secrets);
+  return checkSecrets(withSkipped(converted, skipped, extensions), secrets);
 }
 
 /** Reports each skipped file, in case the user meant to include it. */
-function withSkipped(converted: Converted, skipped: readonly string[], endings: string): Converted {
-  const reason = `skipped: only files that end in ${endings} are read, and hidden folders are ignored`;
+function withSkipped(converted: Converted, skipped: readonly string[], extensions: string): Converted {
+  const reason = `skipped: only files that end in ${extensions} are read, and hidden folders are ignored`;
   return { ...converted, notes: [...converted.notes, ...skipped.map((file) => ({ file, reason }))] };
 }
 
@@ -240,60 +250,60 @@ function checkSecrets(converted: Converted, secrets: readonly string[]): Convert
  */
 async function readFolder(
   folder: string,
-  wanted: RegExp,
+  pattern: RegExp,
 ): Promise<{ files: Map<string, string>; skipped: string[] }> {
   if (!(await isDirectory(folder))) throw usageError(`${folder} is not a folder`);
   const files = new Map<string, string>();
   const skipped: string[] = [];
-  const nameOf = (place: string) => path.relative(folder, place).replaceAll(path.sep, '/');
+  const toRelativeName = (filePath: string) => path.relative(folder, filePath).replaceAll(path.sep, '/');
   let bytes = 0;
-  const walk = async (dir: string, above: readonly string[]): Promise<void> => {
-    const real = await realpath(dir).catch(refuseFile(dir));
-    if (above.includes(real) || above.length > MAX_DEPTH)
+  const walk = async (dir: string, ancestors: readonly string[]): Promise<void> => {
+    const realDir = await realpath(dir).catch(refuseFile(dir));
+    if (ancestors.includes(realDir) || ancestors.length > MAX_DEPTH)
       throw usageError(`${dir} contains itself or is nested too deeply: check for a loop of links`);
     const entries = await readdir(dir).catch(refuseFile(dir));
     for (const name of entries.sort()) {
-      const place = path.join(dir, name);
-      if (await isDirectory(place)) {
-        if (name.startsWith('.')) skipped.push(`${nameOf(place)}/`);
-        else await walk(place, [...above, real]);
+      const filePath = path.join(dir, name);
+      if (await isDirectory(filePath)) {
+        if (name.startsWith('.')) skipped.push(`${toRelativeName(filePath)}/`);
+        else await walk(filePath, [...ancestors, realDir]);
         continue;
       }
-      if (!wanted.test(name)) {
-        skipped.push(nameOf(place));
+      if (!pattern.test(name)) {
+        skipped.push(toRelativeName(filePath));
         continue;
       }
       if (files.size >= MAX_FILES) throw usageError(`${folder} contains more than ${MAX_FILES} files`);
-      const text = await readText(place, Math.min(MAX_FILE_BYTES, MAX_BYTES - bytes));
+      const text = await readText(filePath, Math.min(MAX_FILE_BYTES, MAX_BYTES - bytes));
       bytes += text.length;
-      files.set(nameOf(place), text);
+      files.set(toRelativeName(filePath), text);
     }
   };
   await walk(folder, []);
   return { files, skipped };
 }
 
-async function isDirectory(place: string): Promise<boolean> {
-  return (await stat(place).catch(refuseFile(place))).isDirectory();
+async function isDirectory(filePath: string): Promise<boolean> {
+  return (await stat(filePath).catch(refuseFile(filePath))).isDirectory();
 }
 
-async function readText(place: string, maxBytes: number): Promise<string> {
-  const handle = await open(place).catch(refuseFile(place));
+async function readText(filePath: string, maxBytes: number): Promise<string> {
+  const handle = await open(filePath).catch(refuseFile(filePath));
   try {
     const chunks: Buffer[] = [];
     let bytes = 0;
     for await (const chunk of handle.createReadStream({ autoClose: false })) {
       bytes += (chunk as Buffer).length;
-      if (bytes > maxBytes) throw usageError(`${place} is too large to import`);
+      if (bytes > maxBytes) throw usageError(`${filePath} is too large to import`);
       chunks.push(chunk as Buffer);
     }
     const content = Buffer.concat(chunks);
-    if (isUtf16(content)) throw refusal(`${place} is UTF-16; save it as UTF-8`);
+    if (isUtf16(content)) throw refusal(`${filePath} is UTF-16; save it as UTF-8`);
     return new TextDecoder('utf-8', { fatal: true }).decode(content);
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) throw thrown;
-    if (thrown instanceof TypeError) throw usageError(`${place} is not UTF-8`);
-    return refuseFile(place)(thrown as NodeJS.ErrnoException);
+  } catch (error) {
+    if (error instanceof ColonnadeError) throw error;
+    if (error instanceof TypeError) throw usageError(`${filePath} is not UTF-8`);
+    return refuseFile(filePath)(error as NodeJS.ErrnoException);
   } finally {
     await handle.close();
   }

@@ -4,35 +4,41 @@ import type { Output } from '../terminal/output.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 import { looksSecret } from './secret-guess.ts';
 
-type Imported = { kind?: unknown; name?: unknown; value?: unknown; outline?: unknown; is_secret?: unknown };
-type Suspected = { steps: Step[]; exact: Step[]; text: string };
+type ImportedRecord = {
+  kind?: unknown;
+  name?: unknown;
+  value?: unknown;
+  outline?: unknown;
+  is_secret?: unknown;
+};
+type SuspectedScalar = { steps: Step[]; exact: Step[]; text: string };
 
-const MOST_NAMED = 20;
+const MAX_NAMES_LISTED = 20;
 
 /**
  * Finds plain pillars that seem to contain a secret, and asks the user about each name. Sets `is_secret` on the chosen
  * records, or seals their outlines. For scripts, dry runs and long lists, it prints a warning instead.
- * @param how tells the user how to mark them as secrets, for the warning
+ * @param advice tells the user how to mark them as secrets, for the warning
  */
 export async function reviewSecrets(
   out: Pick<Output, 'note'>,
-  records: readonly Imported[],
+  records: readonly ImportedRecord[],
   options: { yes: boolean; 'dry-run': boolean },
-  how: string,
+  advice: string,
 ): Promise<void> {
-  const likely = records.filter(
-    (one) =>
-      one.kind === 'pillar' &&
-      one.is_secret !== true &&
-      suspectedIn([String(one.name)], readablePart(one)).length > 0,
+  const likelySecrets = records.filter(
+    (record) =>
+      record.kind === 'pillar' &&
+      record.is_secret !== true &&
+      collectSuspects([String(record.name)], toReadableValue(record)).length > 0,
   );
-  const byName = Map.groupBy(likely, ({ name }) => name);
+  const byName = Map.groupBy(likelySecrets, ({ name }) => name);
   if (byName.size === 0) return;
-  if (options.yes || options['dry-run'] || !canAsk() || byName.size > MOST_NAMED) {
-    const names = [...byName.keys()].slice(0, MOST_NAMED).join(', ');
-    const more = byName.size > MOST_NAMED ? ` and ${byName.size - MOST_NAMED} more` : '';
+  if (options.yes || options['dry-run'] || !canAsk() || byName.size > MAX_NAMES_LISTED) {
+    const names = [...byName.keys()].slice(0, MAX_NAMES_LISTED).join(', ');
+    const moreSuffix = byName.size > MAX_NAMES_LISTED ? ` and ${byName.size - MAX_NAMES_LISTED} more` : '';
     return out.note(
-      `warning: these pillars may hold secrets, and would be stored unencrypted: ${names}${more}. To encrypt them, ${how}`,
+      `warning: these pillars may hold secrets, and would be stored unencrypted: ${names}${moreSuffix}. To encrypt them, ${advice}`,
     );
   }
   for (const [name, pillars] of byName) {
@@ -45,7 +51,7 @@ export async function reviewSecrets(
 }
 
 /** Returns a record's value, with bytes decoded as text and non-scalar markers replaced by null. */
-function readablePart({ value, outline }: Imported): unknown {
+function toReadableValue({ value, outline }: ImportedRecord): unknown {
   if (outline === undefined) return value;
   return mapMarkers(outline as Value, ({ tag, marker }) => {
     if (!isScalarTag(tag)) return null;
@@ -59,17 +65,17 @@ function readablePart({ value, outline }: Imported): unknown {
  * `exact` has its position.
  * @param keys the path to the outline, starting with the pillar's name
  */
-export function suspectedScalars(keys: readonly string[], outline: Value): Suspected[] {
-  return suspectedIn(keys, readablePart({ outline }));
+export function suspectedScalars(keys: readonly string[], outline: Value): SuspectedScalar[] {
+  return collectSuspects(keys, toReadableValue({ outline }));
 }
 
-function suspectedIn(keys: readonly string[], value: unknown): Suspected[] {
+function collectSuspects(keys: readonly string[], value: unknown): SuspectedScalar[] {
   if (value === null || value === undefined) return [];
   if (typeof value !== 'object')
     return looksSecret(keys, String(value)) ? [{ steps: [], exact: [], text: String(value) }] : [];
   const isList = Array.isArray(value);
   return Object.entries(value).flatMap(([key, member]) =>
-    suspectedIn(isList ? keys : [...keys, key], member).map(({ steps, exact, text }) => ({
+    collectSuspects(isList ? keys : [...keys, key], member).map(({ steps, exact, text }) => ({
       steps: [isList ? '*' : key, ...steps],
       exact: [isList ? Number(key) : key, ...exact],
       text,

@@ -74,36 +74,41 @@ export const PROFILES = [
     async run(session, { options }) {
       const { env, out } = session;
       const { name, before } = profileToSave(env, session.chosen);
-      const url = await addressOf(session, before);
+      const url = await resolveApiUrl(session, before);
       if (url.protocol === 'http:' && !/^(?:localhost|127\..*|\[::1\])$/u.test(url.hostname)) {
         out.note(
           `warning: ${url.origin} is not encrypted; the token and every secret can be read in transit`,
         );
       }
-      const absolute = (file: string | undefined) => (file === undefined ? undefined : path.resolve(file));
-      const caFile = absolute(options['ca-file']) ?? before?.ca_file;
+      const toAbsolutePath = (file: string | undefined) =>
+        file === undefined ? undefined : path.resolve(file);
+      const caFile = toAbsolutePath(options['ca-file']) ?? before?.ca_file;
       trustAuthority(caFile);
       trustAuthority(variable(env, 'COLONNADE_CA_FILE'));
       const address = url.href.replace(/\/$/u, '');
-      const signedIn = await signIn(session, apiAt(session, address, ''), options);
+      const signInResult = await signIn(session, createApiForUrl(session, address, ''), options);
       const token =
-        signedIn?.token ??
-        (await tokenFrom(options['token-file'], 'To sign in without a terminal, use --device'));
-      if (signedIn === undefined) await tryToken(apiAt(session, address, token));
+        signInResult?.token ??
+        (await readToken(options['token-file'], 'To sign in without a terminal, use --device'));
+      if (signInResult === undefined) await verifyToken(createApiForUrl(session, address, token));
       const profile: Profile = {
         url: address,
         token,
         ca_file: caFile,
         nats_url: options['nats-url'] ?? before?.nats_url,
-        nats_nkey_file: absolute(options['nats-nkey-file']) ?? before?.nats_nkey_file,
-        nats_ca_file: absolute(options['nats-ca-file']) ?? before?.nats_ca_file,
+        nats_nkey_file: toAbsolutePath(options['nats-nkey-file']) ?? before?.nats_nkey_file,
+        nats_ca_file: toAbsolutePath(options['nats-ca-file']) ?? before?.nats_ca_file,
       };
       const file = await saveProfile(env, name, profile);
-      const winner = ['COLONNADE_TOKEN_FILE', 'COLONNADE_TOKEN'].find((one) => variable(env, one));
-      if (signedIn !== undefined && winner !== undefined)
-        out.note(`warning: commands will use ${winner} instead of this sign-in until you unset it`);
+      const overridingVariable = ['COLONNADE_TOKEN_FILE', 'COLONNADE_TOKEN'].find((variableName) =>
+        variable(env, variableName),
+      );
+      if (signInResult !== undefined && overridingVariable !== undefined)
+        out.note(
+          `warning: commands will use ${overridingVariable} instead of this sign-in until you unset it`,
+        );
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
-      if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
+      if (signInResult !== undefined) return await out.line(escapeLine(describeSignIn(signInResult)));
       if (session.isForPerson)
         return await out.line(
           escapeLine(`Logged in to ${profile.url}, and saved profile ${name} in ${file}`),
@@ -144,7 +149,7 @@ export const PROFILES = [
       chooseProfile(env, args.name);
       await confirm(`remove profile ${args.name}`, options.yes);
       const profiles = readProfiles(env);
-      const { [args.name]: _gone, ...rest } = profiles.profiles;
+      const { [args.name]: _removed, ...rest } = profiles.profiles;
       await writeProfiles(env, { ...profiles, profiles: rest });
       if (json) return await out.json({ deleted: args.name });
       out.note(`removed profile "${args.name}"`);
@@ -188,15 +193,15 @@ export const PROFILES = [
   }),
 ];
 
-async function addressOf({ chosen, env }: Session, before: Profile | undefined): Promise<URL> {
-  const known = chosen.url ?? variable(env, 'COLONNADE_URL') ?? before?.url;
-  if (known !== undefined) return checkUrl(known);
+async function resolveApiUrl({ chosen, env }: Session, existingProfile: Profile | undefined): Promise<URL> {
+  const configuredUrl = chosen.url ?? variable(env, 'COLONNADE_URL') ?? existingProfile?.url;
+  if (configuredUrl !== undefined) return checkUrl(configuredUrl);
   if (!canAsk()) throw usageError('no address was specified: use --url');
   return checkUrl((await ask('Address of pillar-api: ')).trim());
 }
 
 /** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
-function apiAt({ env, chosen, signal }: Session, url: string, token: string): Api {
+function createApiForUrl({ env, chosen, signal }: Session, url: string, token: string): Api {
   const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
   return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
 }
@@ -207,22 +212,24 @@ type SignInOptions = { device: boolean; token: boolean } & Record<
 >;
 
 /** @returns undefined if the user supplies an API token instead */
-async function signIn(session: Session, api: Api, way: SignInOptions): Promise<SignedIn | undefined> {
-  const { device, port, ci, 'token-file': file } = way;
-  const bringsToken = way.token || file !== undefined;
-  if ([device, port !== undefined, ci !== undefined || bringsToken].filter(Boolean).length > 1)
+async function signIn(session: Session, api: Api, options: SignInOptions): Promise<SignedIn | undefined> {
+  const { device, port, ci, 'token-file': file } = options;
+  const hasOwnToken = options.token || file !== undefined;
+  if ([device, port !== undefined, ci !== undefined || hasOwnToken].filter(Boolean).length > 1)
     throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
   if (ci !== undefined) {
-    const fetched = bringsToken ? undefined : await fetchGitHubToken(session, api);
-    const hint = variable(session.env, 'GITHUB_ACTIONS') && !bringsToken ? NO_GITHUB_TOKEN : undefined;
-    return await signInAsJob(api, ci, fetched ?? (await tokenFrom(file, hint)));
+    const gitHubToken = hasOwnToken ? undefined : await fetchGitHubToken(session, api);
+    const hint = variable(session.env, 'GITHUB_ACTIONS') && !hasOwnToken ? NO_GITHUB_TOKEN : undefined;
+    return await signInAsJob(api, ci, gitHubToken ?? (await readToken(file, hint)));
   }
   if (device) return await signInByDevice(session, api);
   if (port !== undefined) return await signInByBrowser(session, api, countOf('port', port, 1, 65_535));
-  if (bringsToken || !canAsk()) return undefined;
+  if (hasOwnToken || !canAsk()) return undefined;
   // An older pillar-api refuses this request.
-  const offer = await api.tryCall('GET /sign-in');
-  return offer?.methods.includes('browser') ? await signInByBrowser(session, api, CALLBACK_PORT) : undefined;
+  const signInInfo = await api.tryCall('GET /sign-in');
+  return signInInfo?.methods.includes('browser')
+    ? await signInByBrowser(session, api, CALLBACK_PORT)
+    : undefined;
 }
 
 /**
@@ -233,17 +240,17 @@ async function endSignIn(session: Session, { url, token = '', ca_file }: Profile
   const { out, env } = session;
   if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
   trustAuthority(variable(env, 'COLONNADE_CA_FILE') ?? ca_file);
-  await apiAt(session, url, token)
+  await createApiForUrl(session, url, token)
     .call('DELETE /sign-in')
-    .catch((thrown: unknown) => {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      if (thrown.code !== 'unauthorized')
-        out.note(`warning: the sign-in may last until it expires: ${thrown.message}`);
+    .catch((error: unknown) => {
+      if (!(error instanceof ColonnadeError)) throw error;
+      if (error.code !== 'unauthorized')
+        out.note(`warning: the sign-in may last until it expires: ${error.message}`);
     });
 }
 
-/** @param ifNoInput advice for when standard input is empty */
-async function tokenFrom(file: string | undefined, ifNoInput: string | undefined): Promise<string> {
+/** @param noInputAdvice advice for when standard input is empty */
+async function readToken(file: string | undefined, noInputAdvice: string | undefined): Promise<string> {
   const token =
     file !== undefined
       ? readPrivate(file, 'the token file')
@@ -252,7 +259,7 @@ async function tokenFrom(file: string | undefined, ifNoInput: string | undefined
         : await readText(process.stdin);
   const trimmed = token?.trim() ?? '';
   if (trimmed === '') {
-    const hint = ifNoInput !== undefined && file === undefined && !canAsk() ? `. ${ifNoInput}` : '';
+    const hint = noInputAdvice !== undefined && file === undefined && !canAsk() ? `. ${noInputAdvice}` : '';
     throw usageError(
       `no token was provided: type it, or pass it on standard input or with --token-file${hint}`,
     );
@@ -263,8 +270,8 @@ async function tokenFrom(file: string | undefined, ifNoInput: string | undefined
 }
 
 /** Catches an invalid token right away. A token without permission to list collections is still valid. */
-async function tryToken(api: Api): Promise<void> {
-  await api.call('GET /collections', { query: { limit: '1' } }).catch((thrown: unknown) => {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'forbidden') throw thrown;
+async function verifyToken(api: Api): Promise<void> {
+  await api.call('GET /collections', { query: { limit: '1' } }).catch((error: unknown) => {
+    if (!(error instanceof ColonnadeError) || error.code !== 'forbidden') throw error;
   });
 }

@@ -25,10 +25,10 @@ const zProfiles = z.strictObject({
 });
 export type Profiles = z.infer<typeof zProfiles>;
 
-const NONE: Profiles = { version: 1, current: 'default', profiles: {} };
+const EMPTY_PROFILES: Profiles = { version: 1, current: 'default', profiles: {} };
 
 /** `$XDG_CONFIG_HOME/colonnade/profiles.json` */
-function profilesPath(env: NodeJS.ProcessEnv): string {
+function getProfilesPath(env: NodeJS.ProcessEnv): string {
   const base = env.XDG_CONFIG_HOME;
   // The XDG specification says to ignore a relative path.
   const dir = base && path.isAbsolute(base) ? base : path.join(homedir(), '.config');
@@ -37,14 +37,14 @@ function profilesPath(env: NodeJS.ProcessEnv): string {
 
 /** @throws ColonnadeError `misconfigured` if the file is readable by others, owned by another user, or invalid */
 export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
-  const file = profilesPath(env);
+  const file = getProfilesPath(env);
   const text = readPrivate(file, 'the profile file');
-  if (text === undefined) return NONE;
+  if (text === undefined) return EMPTY_PROFILES;
   try {
     return decode(zProfiles, text);
-  } catch (thrown) {
-    const why = thrown instanceof Error ? thrown.message : '';
-    throw usageError(`${file} is broken (${why}): correct it, or remove it and log in again`);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : '';
+    throw usageError(`${file} is broken (${reason}): correct it, or remove it and log in again`);
   }
 }
 
@@ -53,7 +53,7 @@ export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
  * @returns the file's path
  */
 export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles): Promise<string> {
-  const file = profilesPath(env);
+  const file = getProfilesPath(env);
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
   await replaceFile(file, `${canonicalText(fromPlain(JSON.parse(JSON.stringify(profiles))))}\n`, {
     mode: 0o600,
@@ -67,10 +67,10 @@ export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles):
  */
 export function profileToSave(
   env: NodeJS.ProcessEnv,
-  chosen: Chosen,
+  selection: Chosen,
 ): { name: string; before: Profile | undefined } {
   const { current, profiles } = readProfiles(env);
-  const name = chosen.profile ?? variable(env, 'COLONNADE_PROFILE') ?? current;
+  const name = selection.profile ?? variable(env, 'COLONNADE_PROFILE') ?? current;
   if (!/^[A-Za-z0-9._-]{1,64}$/u.test(name))
     throw usageError(`"${name}" is not a valid profile name: use up to 64 characters from A–Z a–z 0–9 . _ -`);
   return { name, before: Object.hasOwn(profiles, name) ? profiles[name] : undefined };
@@ -89,26 +89,26 @@ export function saveProfile(env: NodeJS.ProcessEnv, name: string, profile: Profi
  * Reads a file that must be readable only by its owner. Returns undefined if it doesn't exist.
  * @throws ColonnadeError `misconfigured` if others can read it, or if it cannot be read
  */
-export function readPrivate(file: string, what: string): string | undefined {
+export function readPrivate(file: string, label: string): string | undefined {
   try {
     const { mode, uid } = lstatSync(file);
-    const ours = process.getuid?.();
+    const currentUid = process.getuid?.();
     if ((mode & 0o170000) === 0o100000) {
       if ((mode & 0o077) !== 0) {
-        const shown = (mode & 0o777).toString(8).padStart(3, '0');
-        throw usageError(`${what} ${file} has mode 0${shown}, so others can read it: chmod 600 ${file}`);
+        const octalMode = (mode & 0o777).toString(8).padStart(3, '0');
+        throw usageError(`${label} ${file} has mode 0${octalMode}, so others can read it: chmod 600 ${file}`);
       }
-      if (ours !== undefined && ours !== 0 && uid !== ours) {
-        throw usageError(`${what} ${file} belongs to another user`);
+      if (currentUid !== undefined && currentUid !== 0 && uid !== currentUid) {
+        throw usageError(`${label} ${file} belongs to another user`);
       }
     }
     return readFileSync(file, 'utf8');
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    if (thrown instanceof Error && 'syscall' in thrown) {
-      refuseFile(`${what} ${file}`)(thrown as NodeJS.ErrnoException);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (error instanceof Error && 'syscall' in error) {
+      refuseFile(`${label} ${file}`)(error as NodeJS.ErrnoException);
     }
-    throw thrown;
+    throw error;
   }
 }
 
@@ -146,7 +146,7 @@ export type BusSettings = {
   keyFile: string | undefined;
 };
 
-const HOW = 'log in with "colonnade login", or set COLONNADE_URL and COLONNADE_TOKEN_FILE';
+const LOGIN_ADVICE = 'log in with "colonnade login", or set COLONNADE_URL and COLONNADE_TOKEN_FILE';
 
 /** Treats an empty variable as unset. */
 export function variable(env: NodeJS.ProcessEnv, name: string): string | undefined {
@@ -158,49 +158,49 @@ export function variable(env: NodeJS.ProcessEnv, name: string): string | undefin
  * addresses in COLONNADE_URLS if that list includes it.
  * @throws ColonnadeError `misconfigured`
  */
-export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings {
-  const ownToken = tokenOf(env);
-  const given = chosen.url ?? variable(env, 'COLONNADE_URL');
+export function apiSettings(env: NodeJS.ProcessEnv, selection: Chosen): ApiSettings {
+  const envToken = readEnvToken(env);
+  const explicitUrl = selection.url ?? variable(env, 'COLONNADE_URL');
   // Skip the profile when both the address and the token are given, so that it can be missing or unreadable.
   const { name, profile } =
-    given !== undefined && ownToken !== undefined && chosen.profile === undefined
+    explicitUrl !== undefined && envToken !== undefined && selection.profile === undefined
       ? { name: '', profile: undefined }
-      : chooseProfile(env, chosen.profile);
-  const url = given ?? profile?.url;
-  if (url === undefined) throw usageError(`there is no profile "${name}": ${HOW}`);
+      : chooseProfile(env, selection.profile);
+  const url = explicitUrl ?? profile?.url;
+  if (url === undefined) throw usageError(`there is no profile "${name}": ${LOGIN_ADVICE}`);
   checkUrl(url);
   const caFile = variable(env, 'COLONNADE_CA_FILE') ?? profile?.ca_file;
-  const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
-  const reach = { url, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
-  if (ownToken !== undefined) return { ...reach, token: ownToken };
-  if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${HOW}`);
+  const otherUrls = selection.url === undefined ? otherUrlsOf(env, url) : [];
+  const connection = { url, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
+  if (envToken !== undefined) return { ...connection, token: envToken };
+  if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${LOGIN_ADVICE}`);
   if (new URL(profile.url).origin !== new URL(url).origin) {
-    const why = `the token in profile "${name}" is for ${profile.url} and will not be sent to ${url}`;
-    throw usageError(`${why}: set COLONNADE_TOKEN_FILE, or log in there under another profile`);
+    const reason = `the token in profile "${name}" is for ${profile.url} and will not be sent to ${url}`;
+    throw usageError(`${reason}: set COLONNADE_TOKEN_FILE, or log in there under another profile`);
   }
-  return { ...reach, token: profile.token };
+  return { ...connection, token: profile.token };
 }
 
 /**
  * Ignores COLONNADE_URLS unless it includes the address in use. It may be left over from another installation, which
  * must not get this token.
  */
-export function otherUrlsOf(env: NodeJS.ProcessEnv, used: string): string[] {
+export function otherUrlsOf(env: NodeJS.ProcessEnv, currentUrl: string): string[] {
   const urls = variable(env, 'COLONNADE_URLS')?.split(',') ?? [];
-  if (!urls.includes(used)) return [];
+  if (!urls.includes(currentUrl)) return [];
   for (const url of urls) checkUrl(url);
-  return urls.filter((url) => url !== used);
+  return urls.filter((url) => url !== currentUrl);
 }
 
 /** @throws ColonnadeError `misconfigured` */
-export function busSettings(env: NodeJS.ProcessEnv, chosen: Chosen): BusSettings {
-  const { profile } = chooseProfile(env, chosen.profile);
+export function busSettings(env: NodeJS.ProcessEnv, selection: Chosen): BusSettings {
+  const { profile } = chooseProfile(env, selection.profile);
   const url = variable(env, 'COLONNADE_NATS_URL') ?? profile?.nats_url;
   const file = variable(env, 'COLONNADE_NATS_NKEY_FILE') ?? profile?.nats_nkey_file;
   if (url === undefined || file === undefined) {
-    const how = 'colonnade login --nats-url … --nats-nkey-file …';
+    const loginCommand = 'colonnade login --nats-url … --nats-nkey-file …';
     throw usageError(
-      `this command needs NATS: set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save them in the profile with "${how}"; npm start writes them to .colonnade/data/cli.env`,
+      `this command needs NATS: set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save them in the profile with "${loginCommand}"; npm start writes them to .colonnade/data/cli.env`,
     );
   }
   const nkeySeed = readPrivate(file, 'the nkey file')?.trim();
@@ -220,20 +220,20 @@ export function busSettings(env: NodeJS.ProcessEnv, chosen: Chosen): BusSettings
  */
 export function chooseProfile(
   env: NodeJS.ProcessEnv,
-  wanted: string | undefined,
+  requestedName: string | undefined,
 ): { name: string; profile: Profile | undefined } {
   const { current, profiles } = readProfiles(env);
-  const explicit = wanted ?? variable(env, 'COLONNADE_PROFILE');
-  const name = explicit ?? current;
+  const explicitName = requestedName ?? variable(env, 'COLONNADE_PROFILE');
+  const name = explicitName ?? current;
   const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
-  if (explicit !== undefined && profile === undefined) {
-    const known = Object.keys(profiles).sort().join(', ') || 'none';
-    throw usageError(`there is no profile "${name}" (available: ${known})`);
+  if (explicitName !== undefined && profile === undefined) {
+    const availableNames = Object.keys(profiles).sort().join(', ') || 'none';
+    throw usageError(`there is no profile "${name}" (available: ${availableNames})`);
   }
   return { name, profile };
 }
 
-function tokenOf(env: NodeJS.ProcessEnv): string | undefined {
+function readEnvToken(env: NodeJS.ProcessEnv): string | undefined {
   const file = variable(env, 'COLONNADE_TOKEN_FILE');
   if (!file) return variable(env, 'COLONNADE_TOKEN');
   const token = readPrivate(file, 'the token file')?.trim();

@@ -1,19 +1,19 @@
 /** Always bypass the proxy for loopback addresses, which it cannot reach. */
-const OWN_HOST = 'localhost,127.0.0.1,[::1]';
+const LOOPBACK_HOSTS = 'localhost,127.0.0.1,[::1]';
 
 /** Routes `fetch` requests through the proxy in HTTPS_PROXY or HTTP_PROXY, except for hosts in NO_PROXY. */
 export async function configureProxy(env: NodeJS.ProcessEnv): Promise<void> {
-  const given = (name: string) => env[name.toLowerCase()] || env[name] || '';
-  if (given('HTTPS_PROXY') === '' && given('HTTP_PROXY') === '') return;
+  const getVariable = (name: string) => env[name.toLowerCase()] || env[name] || '';
+  if (getVariable('HTTPS_PROXY') === '' && getVariable('HTTP_PROXY') === '') return;
   // Added in Node.js 24.14.
   const http = (await import('node:http')) as { setGlobalProxyFromEnv?(env: NodeJS.ProcessEnv): unknown };
   const withScheme = (url: string) => (url === '' || url.includes('://') ? url : `http://${url}`);
-  const direct = given('NO_PROXY');
+  const noProxy = getVariable('NO_PROXY');
   try {
     http.setGlobalProxyFromEnv?.({
-      HTTPS_PROXY: withScheme(given('HTTPS_PROXY')),
-      HTTP_PROXY: withScheme(given('HTTP_PROXY')),
-      NO_PROXY: direct === '*' ? direct : [OWN_HOST, direct].filter(Boolean).join(','),
+      HTTPS_PROXY: withScheme(getVariable('HTTPS_PROXY')),
+      HTTP_PROXY: withScheme(getVariable('HTTP_PROXY')),
+      NO_PROXY: noProxy === '*' ? noProxy : [LOOPBACK_HOSTS, noProxy].filter(Boolean).join(','),
     });
   } catch {
     // Leave the address out of the message, because it may contain a password.

@@ -36,26 +36,26 @@ export async function openRecords(
   format: ImportSource['format'],
 ): Promise<ImportSource> {
   const chunks = (await openFile(file))[Symbol.asyncIterator]();
-  const begun: Uint8Array[] = [];
+  const peekedChunks: Uint8Array[] = [];
   let text = '';
   while (isBlank(text, format)) {
     const next = await chunks.next().catch(refuseFile(file));
     if (next.done) throw usageError(`${file === '-' ? 'standard input' : file} contains no records`);
-    begun.push(next.value);
+    peekedChunks.push(next.value);
     text = Buffer.from(next.value).toString();
   }
-  let isBegun = true;
+  let isFirstOpen = true;
   const source: ImportSource = {
     format,
     async open() {
       // On the first open, replay the bytes already read, because a pipe delivers them only once.
-      if (!isBegun) return await openFile(file);
-      isBegun = false;
-      return joined(begun, chunks);
+      if (!isFirstOpen) return await openFile(file);
+      isFirstOpen = false;
+      return concatChunks(peekedChunks, chunks);
     },
   };
   if (format === 'json' && text.trimStart().startsWith('['))
-    return await listSource(out, file, await source.open());
+    return await openJsonList(out, file, await source.open());
   if (format === 'json' && /^\s*(?:\/[/*]|#)/u.test(text)) {
     const line = text.slice(0, text.search(/\S/u)).split('\n').length;
     throw new ColonnadeError('value_invalid', `${file}: JSON does not allow comments (line ${line})`);
@@ -72,10 +72,10 @@ export async function openRecords(
  * to the limit.
  * @throws ColonnadeError `too_large`
  */
-export function checkCount(where: string, records: number): void {
-  if (records <= LIMITS.importRecords) return;
-  const why = `${where} has ${records} records, but an import is limited to ${LIMITS.importRecords}`;
-  throw new ColonnadeError('too_large', `${why}; split it. Nothing was sent`);
+export function checkCount(label: string, recordCount: number): void {
+  if (recordCount <= LIMITS.importRecords) return;
+  const reason = `${label} has ${recordCount} records, but an import is limited to ${LIMITS.importRecords}`;
+  throw new ColonnadeError('too_large', `${reason}; split it. Nothing was sent`);
 }
 
 /** Returns a lower bound, because it counts only the lines that definitely belong to separate records. */
@@ -101,13 +101,13 @@ function isBlank(text: string, format: ImportSource['format']): boolean {
   return text.split('\n').every((line) => blank.test(line));
 }
 
-async function* joined(first: readonly Uint8Array[], rest: AsyncIterator<Uint8Array>) {
+async function* concatChunks(first: readonly Uint8Array[], rest: AsyncIterator<Uint8Array>) {
   yield* first;
   for (let next = await rest.next(); !next.done; next = await rest.next()) yield next.value;
 }
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` | `too_large` */
-async function listSource(
+async function openJsonList(
   out: Output,
   file: string,
   content: AsyncIterable<Uint8Array>,
@@ -117,23 +117,23 @@ async function listSource(
   for await (const chunk of content) {
     size += chunk.length;
     if (size > MAX_LIST_BYTES) {
-      const why = `${file}: the JSON list is larger than ${MAX_LIST_BYTES} bytes`;
-      throw new ColonnadeError('too_large', `${why}; convert it to one record per line: jq -c '.[]' FILE`);
+      const reason = `${file}: the JSON list is larger than ${MAX_LIST_BYTES} bytes`;
+      throw new ColonnadeError('too_large', `${reason}; convert it to one record per line: jq -c '.[]' FILE`);
     }
     chunks.push(chunk);
   }
   const bytes = Buffer.concat(chunks);
   const list = readList(file, bytes);
-  if (list === undefined) return { format: 'json', open: async () => each([bytes]) };
+  if (list === undefined) return { format: 'json', open: async () => toAsyncIterable([bytes]) };
   const records = list.value as readonly Value[];
   checkCount(file, records.length);
   warnOfRespellings(out, file, list, 'perhaps');
   if (records.length === 0) throw usageError(`${file} contains no records`);
-  const lines = records.map((one) => Buffer.from(`${orderedText(one)}\n`));
-  return { format: 'json', open: async () => each(lines), describe: String };
+  const lines = records.map((record) => Buffer.from(`${orderedText(record)}\n`));
+  return { format: 'json', open: async () => toAsyncIterable(lines), describe: String };
 }
 
-async function* each(chunks: readonly Uint8Array[]) {
+async function* toAsyncIterable(chunks: readonly Uint8Array[]) {
   yield* chunks;
 }
 
@@ -142,11 +142,11 @@ function readList(file: string, bytes: Buffer): Typed | undefined {
   const limits = { maxBytes: MAX_LIST_BYTES, maxDepth: LIMITS.messageDepth + 1 };
   try {
     return readTyped(bytes, asJson, limits);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
     const end = bytes.indexOf('\n');
     if (end > 0 && isJson(bytes.subarray(0, end))) return undefined;
-    throw new ColonnadeError('value_invalid', `${file}: ${thrown.message}`, { cause: thrown });
+    throw new ColonnadeError('value_invalid', `${file}: ${error.message}`, { cause: error });
   }
 }
 

@@ -6,7 +6,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { allFields, show } from '../terminal/answers.ts';
 
-const SHIPPED = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
+const BUNDLED_MODULE_DIR = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
 
 export const saltModule = defineCommand({
   path: 'master module',
@@ -18,11 +18,11 @@ export const saltModule = defineCommand({
   async run(session, { args }) {
     requirePackage('"colonnade master module"');
     const folder = path.resolve(args.dir);
-    if (!mayReplace(folder)) throw usageError(`${args.dir} contains other files: choose a new folder`);
+    if (!canReplace(folder)) throw usageError(`${args.dir} contains other files: choose a new folder`);
     try {
       replaceFolder(folder);
-    } catch (thrown) {
-      throw usageError(`${args.dir} cannot be written: ${(thrown as Error).message}`);
+    } catch (error) {
+      throw usageError(`${args.dir} cannot be written: ${(error as Error).message}`);
     }
     await show(session, { folder }, allFields);
     session.out.note(
@@ -32,20 +32,20 @@ export const saltModule = defineCommand({
 });
 
 /** A module folder may contain other people's modules, so replace it only if every file in it is ours. */
-function mayReplace(folder: string): boolean {
+function canReplace(folder: string): boolean {
   if (!existsSync(folder)) return true;
   if (!statSync(folder).isDirectory()) return false;
-  const isOurs = (name: string) =>
-    existsSync(path.join(SHIPPED, name)) ||
+  const isColonnadeFile = (name: string) =>
+    existsSync(path.join(BUNDLED_MODULE_DIR, name)) ||
     /^lib\/|__pycache__|(?:^|\/)colonnade\w*\.(?:py|sls)$/u.test(name);
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return names.length === 0 || (names.includes('pillar/colonnade.py') && names.every(isOurs));
+  return names.length === 0 || (names.includes('pillar/colonnade.py') && names.every(isColonnadeFile));
 }
 
 function replaceFolder(folder: string): void {
   const draft = `${folder}.new-${process.pid}`;
   mkdirSync(path.dirname(folder), { recursive: true });
-  cpSync(SHIPPED, draft, { recursive: true, filter: (file) => !file.endsWith('__pycache__') });
+  cpSync(BUNDLED_MODULE_DIR, draft, { recursive: true, filter: (file) => !file.endsWith('__pycache__') });
   // Salt may run as another user.
   execFileSync('chmod', ['-R', 'a+rX', draft]);
   rmSync(folder, { recursive: true, force: true });

@@ -2,16 +2,16 @@
 // Both are tested against infra/salt/test/secret-guesses.json.
 
 // These four patterns expect keys in snake case.
-const HOLDS_SECRETS =
+const SECRET_KEY_NAME =
   /(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$|(^|_|root|bind|admin)pwd?$/u;
-const HINTS_AT_SECRET =
+const SECRET_KEY_HINT =
   /passw|passphrase|secret(?!ar)|token(?!iz)|credential|(api|private)_?key|(^|_|db)(key|pass|pepper|private)$|(auth|nonce|hash|cookie|session|key)_salt$/u;
-const DESCRIBES_SECRET =
+const METADATA_KEY_SUFFIX =
   /_(file|path|dir|name|url|uri|endpoint|length|ttl|lifetime|expiry|timeout|days|policy|type|method|algorithm|header|authentication|encryption)$/u;
 const NEVER_SECRET =
   /(^|_)((proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens|(routing|public|pub|sort|partition|shard|foreign|cache|lookup)_key)$/u;
 
-const SWITCH = /^(|none|true|false|yes|no|on|off)$/iu;
+const BOOLEAN_OR_EMPTY = /^(|none|true|false|yes|no|on|off)$/iu;
 const SMALL_NUMBER = /^-?\d{1,3}$/u;
 const PUBLIC_TEXT =
   /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
@@ -19,25 +19,25 @@ const PUBLIC_TEXT =
  * The place of a secret in Vault or another store. Without a scheme, it must be one of the usual mounts and at least
  * two more segments, or four segments with a folder such as `users`. A very long word may be the secret itself.
  */
-const POINTER =
+const SECRET_STORE_PATH =
   /^(?!.*[A-Za-z0-9]{16})((kv|kv-?v?[12]|secrets?)(\/[a-z0-9_.-]+){2,}([#:?]\w+)?|(?=(.*\/)?(users|accounts|roles|creds|credentials|passwords|secrets)\/)[a-z][\w.-]*(\/[a-z][\w.-]*){3,}|((ref\+)?vault:(?=.*\/)|(sdb|op):\/\/|arn:aws:(secretsmanager|ssm):)[\w./:#?-]+)$/u;
 /** The argument `key` of a mine function such as grains.get. */
 const GRAIN_NAME = /^([a-z]{1,15}|ipv?[46]|ec2)([_:][a-z]{0,15}\d{0,3})*$/u;
 const JOB_SETTING =
   /^(function|name|seconds|minutes|hours|days|when|cron|once(_fmt)?|after|until|range|splay|offset|maxrunning|returner)$/u;
 const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
-const EMBEDDED =
+const EMBEDDED_SECRET =
   /:\/\/(?:\{[^{}/\s]*\}|[^/\s:{])*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
 /** Text that another program replaces with the secret. Forms with a default are left out, because they contain one. */
 const PLACEHOLDER =
   /^(?:[$%#]\{[\w.]+(?::-|:?\?[^{}]*|:[A-Z_]+)?\}|\$\([\w.]+\)|%\(\w+\)s|%s|\{\d?\}|\$?\{\{[^{}'"]+\}\}|<%=[^%'"]+%>|\*{3,})$/u;
-const NAME = String.raw`(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+|(?:[A-Za-z_. -]*[_. -]|db|api)?(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)`;
+const VARIABLE_NAME = String.raw`(?:[A-Z_]+\d?|[A-Z][A-Z\d]*_[A-Z\d_]+|(?:[A-Za-z_. -]*[_. -]|db|api)?(?:[Pp]ass|PASS|pw|[Ss]ecret|[Tt]oken|[Kk]ey)[A-Za-z_. -]*)`;
 /** A real password may have these forms too, so they count only inside other text, and with a likely variable name. */
 const VARIABLE = new RegExp(
-  String.raw`^(?:\$(?:env:)?${NAME}|\{${NAME}\}|<${NAME}>|\[${NAME}\]|__${NAME}__|@${NAME}@|%${NAME}%)$`,
+  String.raw`^(?:\$(?:env:)?${VARIABLE_NAME}|\{${VARIABLE_NAME}\}|<${VARIABLE_NAME}>|\[${VARIABLE_NAME}\]|__${VARIABLE_NAME}__|@${VARIABLE_NAME}@|%${VARIABLE_NAME}%)$`,
   'u',
 );
-const LONGEST_VARIABLE = 100;
+const MAX_VARIABLE_LENGTH = 100;
 const URL_WITH_TOKEN = /^https?:\/\/\S+\/(?=[A-Za-z]*\d)[A-Za-z0-9]{12}/u;
 const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*$/u;
 
@@ -47,19 +47,19 @@ const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z
  */
 export function looksSecret(keys: readonly string[], text: string): boolean {
   if (SECRET_TEXT.test(text) || hasEmbeddedSecret(text)) return true;
-  if (holdsNoSecret(text)) return false;
-  const words = keys.map(snakeCase);
-  const last = words.at(-1) ?? '';
-  if (PUBLIC_TEXT.test(text) || POINTER.test(text) || NEVER_SECRET.test(last)) return false;
-  if (words.some((word) => word.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
-  const names = words.filter((_, at) => !onlyNamesJob(words, at));
-  if (names.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
-  if (last === 'key' && words.includes('mine_functions') && GRAIN_NAME.test(text)) return false;
-  if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
+  if (isSwitchOrPlaceholder(text)) return false;
+  const snakeKeys = keys.map(snakeCase);
+  const lastKey = snakeKeys.at(-1) ?? '';
+  if (PUBLIC_TEXT.test(text) || SECRET_STORE_PATH.test(text) || NEVER_SECRET.test(lastKey)) return false;
+  if (snakeKeys.some((key) => key.includes('webhook')) && URL_WITH_TOKEN.test(text)) return true;
+  const names = snakeKeys.filter((_, index) => !isOnlyJobName(snakeKeys, index));
+  if (names.some((key) => SECRET_KEY_NAME.test(key) && !NEVER_SECRET.test(key))) return true;
+  if (lastKey === 'key' && snakeKeys.includes('mine_functions') && GRAIN_NAME.test(text)) return false;
+  if (SECRET_KEY_HINT.test(lastKey) && (!METADATA_KEY_SUFFIX.test(lastKey) || text.includes('\n')))
     return !SMALL_NUMBER.test(text);
   // A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.
   const hasHint =
-    last.endsWith('salt') || words.some((word) => HINTS_AT_SECRET.test(word) || word.includes('private'));
+    lastKey.endsWith('salt') || snakeKeys.some((key) => SECRET_KEY_HINT.test(key) || key.includes('private'));
   return hasHint && RANDOM.test(text);
 }
 
@@ -69,19 +69,19 @@ export function looksRandom(text: string): boolean {
 }
 
 function hasEmbeddedSecret(text: string): boolean {
-  const found = Array.from(
-    text.matchAll(EMBEDDED),
+  const candidates = Array.from(
+    text.matchAll(EMBEDDED_SECRET),
     ([, inUrl, asUser, assigned]) => inUrl ?? asUser ?? assigned,
   );
-  return found.some((password = '') => !holdsNoSecret(password) && !isVariable(password));
+  return candidates.some((password = '') => !isSwitchOrPlaceholder(password) && !isVariable(password));
 }
 
-function holdsNoSecret(text: string): boolean {
-  return SWITCH.test(text) || PLACEHOLDER.test(text);
+function isSwitchOrPlaceholder(text: string): boolean {
+  return BOOLEAN_OR_EMPTY.test(text) || PLACEHOLDER.test(text);
 }
 
 function isVariable(text: string): boolean {
-  return text.length <= LONGEST_VARIABLE && VARIABLE.test(text);
+  return text.length <= MAX_VARIABLE_LENGTH && VARIABLE.test(text);
 }
 
 function snakeCase(key: string): string {
@@ -92,8 +92,8 @@ function snakeCase(key: string): string {
 }
 
 /** A scheduled job such as `renew_credentials` may have a secret among its arguments, but not in its settings. */
-function onlyNamesJob(words: readonly string[], at: number): boolean {
-  const next = words[at + 1];
-  if (next === undefined || words[at - 1] !== 'schedule') return false;
-  return JOB_SETTING.test(next) || words.slice(at + 1).join(':') === 'kwargs:mods';
+function isOnlyJobName(snakeKeys: readonly string[], index: number): boolean {
+  const next = snakeKeys[index + 1];
+  if (next === undefined || snakeKeys[index - 1] !== 'schedule') return false;
+  return JOB_SETTING.test(next) || snakeKeys.slice(index + 1).join(':') === 'kwargs:mods';
 }

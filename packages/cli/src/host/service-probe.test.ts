@@ -4,12 +4,12 @@ import type { ConsumerLag, ServiceInstance } from '@colonnade/bus';
 import { probeServices } from './service-probe.ts';
 
 /** Simulates a service that responds after a delay, and a reader with the given number of waiting requests. */
-async function look(answersAfterMs: number, readers: number, timeoutMs = 5000) {
+async function probe(responseDelayMs: number, readers: number, timeoutMs = 5000) {
   const waits: number[] = [];
   const inspector = {
     async services(waitMs = 0) {
       waits.push(waitMs);
-      return waitMs > answersAfterMs ? [{ name: 'pillar-api' } as ServiceInstance] : [];
+      return waitMs > responseDelayMs ? [{ name: 'pillar-api' } as ServiceInstance] : [];
     },
     consumers: async () => [{ stream: 'AUDIT', name: 'file', readers } as ConsumerLag],
   };
@@ -18,19 +18,19 @@ async function look(answersAfterMs: number, readers: number, timeoutMs = 5000) {
 }
 
 test('asks only once when everything works, and does not count a slow service as a failure', async () => {
-  assert.deepEqual(await look(0, 1), { faults: [], waits: [1000] });
-  assert.deepEqual(await look(3000, 1), { faults: [], waits: [1000, 5000] });
-  assert.deepEqual(await look(8000, 1, 9000), { faults: [], waits: [1000, 9000] });
+  assert.deepEqual(await probe(0, 1), { faults: [], waits: [1000] });
+  assert.deepEqual(await probe(3000, 1), { faults: [], waits: [1000, 5000] });
+  assert.deepEqual(await probe(8000, 1, 9000), { faults: [], waits: [1000, 9000] });
 });
 
 test('reports a service and a reader that never respond', async () => {
-  assert.deepEqual((await look(8000, 0)).faults, ['pillar-api', 'AUDIT/file']);
+  assert.deepEqual((await probe(8000, 0)).faults, ['pillar-api', 'AUDIT/file']);
 });
 
 test('a reader that is running hooks is active, but a stuck audit reader is not', async () => {
-  const unreadWith = async (services: string[], ...readers: string[]) => {
-    const consumers = readers.map((one) => {
-      const [stream, name] = one.split('/');
+  const findUnread = async (services: string[], ...readers: string[]) => {
+    const consumers = readers.map((reader) => {
+      const [stream, name] = reader.split('/');
       return { stream, name, readers: 0, unacknowledged: 1 } as ConsumerLag;
     });
     const inspector = {
@@ -39,8 +39,8 @@ test('a reader that is running hooks is active, but a stuck audit reader is not'
     };
     return (await probeServices(inspector, [], 5000)).unread;
   };
-  assert.deepEqual(await unreadWith(['hook-runner', 'audit-sink'], 'EVENTS/hook-runner', 'AUDIT/webhook'), [
+  assert.deepEqual(await findUnread(['hook-runner', 'audit-sink'], 'EVENTS/hook-runner', 'AUDIT/webhook'), [
     'AUDIT/webhook',
   ]);
-  assert.deepEqual(await unreadWith(['audit-sink'], 'EVENTS/hook-runner'), ['EVENTS/hook-runner']);
+  assert.deepEqual(await findUnread(['audit-sink'], 'EVENTS/hook-runner'), ['EVENTS/hook-runner']);
 });

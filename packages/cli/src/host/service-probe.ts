@@ -19,25 +19,33 @@ export type ServiceProbe = {
  */
 export async function probeServices(
   inspector: Pick<Inspector, 'services' | 'consumers'>,
-  needed: readonly string[],
+  requiredServices: readonly string[],
   timeoutMs: number,
 ): Promise<ServiceProbe> {
-  const missingOf = (found: readonly ServiceInstance[]) =>
-    needed.filter((name) => !found.some((one) => one.name === name));
-  const [prompt, consumers] = await Promise.all([inspector.services(PROMPT_MS), inspector.consumers()]);
-  const services = missingOf(prompt).length > 0 ? await inspector.services(timeoutMs) : prompt;
-  return { services, consumers, missing: missingOf(services), unread: unreadOf(consumers, services) };
+  const findMissing = (instances: readonly ServiceInstance[]) =>
+    requiredServices.filter((name) => !instances.some((instance) => instance.name === name));
+  const [fastServices, consumers] = await Promise.all([inspector.services(PROMPT_MS), inspector.consumers()]);
+  const services = findMissing(fastServices).length > 0 ? await inspector.services(timeoutMs) : fastServices;
+  return {
+    services,
+    consumers,
+    missing: findMissing(services),
+    unread: findUnreadConsumers(consumers, services),
+  };
 }
 
 /**
  * hook-runner sends no pull while a hook runs. But NATS also lists the messages of a dead reader as in progress, so
  * hook-runner must respond too. An audit reader that stops pulling is stuck, for example on a full disk.
  */
-function unreadOf(consumers: readonly ConsumerLag[], services: readonly ServiceInstance[]): string[] {
+function findUnreadConsumers(
+  consumers: readonly ConsumerLag[],
+  services: readonly ServiceInstance[],
+): string[] {
   const runsHooks = services.some(({ name }) => name === 'hook-runner');
   const isBusy = ({ stream, unacknowledged }: ConsumerLag) =>
     runsHooks && stream !== AUDIT_STREAM && unacknowledged > 0;
   return consumers
-    .filter((one) => one.readers === 0 && !isBusy(one))
+    .filter((consumer) => consumer.readers === 0 && !isBusy(consumer))
     .map(({ stream, name }) => `${stream}/${name}`);
 }

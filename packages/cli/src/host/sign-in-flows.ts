@@ -13,24 +13,24 @@ import { variable } from './profiles.ts';
 export type SignedIn = Extract<Answer<'POST /sign-in'>, { token: string }>;
 
 export const CALLBACK_PORT = 8765;
-const BROWSER_MS = 10 * 60_000;
-const GITHUB_MS = 30_000;
+const BROWSER_TIMEOUT_MS = 10 * 60_000;
+const GITHUB_TIMEOUT_MS = 30_000;
 /** How much RFC 8628 lengthens the polling interval after `slow_down`. */
 const SLOW_DOWN_MS = 5000;
 
-const randomText = () => randomBytes(32).toString('base64url');
-const challengeOf = (verifier: string) => hash('sha256', verifier, 'base64url');
+const createRandomString = () => randomBytes(32).toString('base64url');
+const computeCodeChallenge = (verifier: string) => hash('sha256', verifier, 'base64url');
 
 /** Opens the issuer's page in the user's browser, and waits for the redirect on a local port. */
 export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignedIn> {
-  const [state, verifier] = [randomText(), randomText()];
+  const [state, verifier] = [createRandomString(), createRandomString()];
   const redirect_uri = `http://127.0.0.1:${port}/callback`;
-  const query = { redirect_uri, state, code_challenge: challengeOf(verifier) };
+  const query = { redirect_uri, state, code_challenge: computeCodeChallenge(verifier) };
   const address = String((await api.call('GET /sign-in', { query })).authorization_url);
   using callback = await listenForCallback(port, state);
   session.out.note(`Sign in at ${address}`);
   openBrowser(session, address);
-  return await finish(api, { callback_url: await callback.wait(session.signal), verifier });
+  return await completeSignIn(api, { callback_url: await callback.wait(session.signal), verifier });
 }
 
 async function listenForCallback(port: number, state: string) {
@@ -50,8 +50,8 @@ async function listenForCallback(port: number, state: string) {
   });
   return {
     async wait(signal: AbortSignal): Promise<string> {
-      const either = AbortSignal.any([signal, AbortSignal.timeout(BROWSER_MS)]);
-      const [url] = await once(server, 'callback', { signal: either }).catch(() => {
+      const combinedSignal = AbortSignal.any([signal, AbortSignal.timeout(BROWSER_TIMEOUT_MS)]);
+      const [url] = await once(server, 'callback', { signal: combinedSignal }).catch(() => {
         signal.throwIfAborted();
         throw new ColonnadeError('expired', 'timed out waiting for the browser: try again, or use --device');
       });
@@ -79,21 +79,25 @@ function openBrowser({ env, out }: Session, address: string): void {
  * when the code expires.
  */
 export async function signInByDevice({ out, signal }: Session, api: Api): Promise<SignedIn> {
-  const verifier = randomText();
-  const started = await api.call('POST /sign-in/device', { body: { code_challenge: challengeOf(verifier) } });
-  out.note(`Open ${started.verification_uri} and enter the code ${started.user_code}`);
-  let pauseMs = Math.max(1, Number(started.interval_s)) * 1000;
+  const verifier = createRandomString();
+  const authorization = await api.call('POST /sign-in/device', {
+    body: { code_challenge: computeCodeChallenge(verifier) },
+  });
+  out.note(`Open ${authorization.verification_uri} and enter the code ${authorization.user_code}`);
+  let pauseMs = Math.max(1, Number(authorization.interval_s)) * 1000;
   for (;;) {
     await sleep(pauseMs, undefined, { signal }).catch(() => signal.throwIfAborted());
-    const answer = await api.call('POST /sign-in', { body: { device_code: started.device_code, verifier } });
-    if ('token' in answer) return answer;
-    if (answer.pending === 'slow_down') pauseMs += SLOW_DOWN_MS;
+    const response = await api.call('POST /sign-in', {
+      body: { device_code: authorization.device_code, verifier },
+    });
+    if ('token' in response) return response;
+    if (response.pending === 'slow_down') pauseMs += SLOW_DOWN_MS;
   }
 }
 
 /** Signs in a CI job with its platform's token. */
 export function signInAsJob(api: Api, rule: string, token: string): Promise<SignedIn> {
-  return finish(api, { ci: rule, token });
+  return completeSignIn(api, { ci: rule, token });
 }
 
 /**
@@ -107,33 +111,33 @@ export async function fetchGitHubToken({ env, signal }: Session, api: Api): Prom
   url.searchParams.set('audience', (await api.call('GET /sign-in')).audience ?? '');
   const headers = { authorization: `Bearer ${env.ACTIONS_ID_TOKEN_REQUEST_TOKEN}` };
   try {
-    const answer = await fetch(url, {
+    const response = await fetch(url, {
       headers,
-      signal: AbortSignal.any([signal, AbortSignal.timeout(GITHUB_MS)]),
+      signal: AbortSignal.any([signal, AbortSignal.timeout(GITHUB_TIMEOUT_MS)]),
     });
-    if (!answer.ok) throw new Error(`status ${answer.status}`);
-    return ((await answer.json()) as { value: string }).value;
+    if (!response.ok) throw new Error(`status ${response.status}`);
+    return ((await response.json()) as { value: string }).value;
   } catch (cause) {
     signal.throwIfAborted();
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new ColonnadeError('unavailable', `GitHub Actions did not issue a token for this job: ${why}`, {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new ColonnadeError('unavailable', `GitHub Actions did not issue a token for this job: ${reason}`, {
       cause,
     });
   }
 }
 
-async function finish(api: Api, body: Body<'POST /sign-in'>): Promise<SignedIn> {
-  const answer = await api.call('POST /sign-in', { body });
-  if ('token' in answer) return answer;
+async function completeSignIn(api: Api, body: Body<'POST /sign-in'>): Promise<SignedIn> {
+  const response = await api.call('POST /sign-in', { body });
+  if ('token' in response) return response;
   throw new ColonnadeError('internal', 'pillar-api did not return a token');
 }
 
 /** For example: `Signed in as ci/estate (editor of web) for 15 minutes.` */
 export function describeSignIn({ sub, roles, scoped_roles, created_at, expires_at }: SignedIn): string {
-  const held = [...roles, ...scoped_roles.map(describeScope)].join('; ') || 'no role';
+  const roleSummary = [...roles, ...scoped_roles.map(describeScope)].join('; ') || 'no role';
   const minutes = Math.round((Date.parse(expires_at ?? created_at) - Date.parse(created_at)) / 60_000);
-  const life = minutes % 60 === 0 ? quantity(minutes / 60, 'hour') : quantity(minutes, 'minute');
-  return `Signed in as ${sub} (${held}) for ${life}.`;
+  const lifetime = minutes % 60 === 0 ? quantity(minutes / 60, 'hour') : quantity(minutes, 'minute');
+  return `Signed in as ${sub} (${roleSummary}) for ${lifetime}.`;
 }
 
 function describeScope({ role, collections = [], tgt_types = [], name_prefixes = [] }: ScopedRole): string {

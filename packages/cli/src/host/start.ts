@@ -6,7 +6,7 @@ import { usageError } from '../errors.ts';
 import { countOf } from '../terminal/option-values.ts';
 
 /** The exit code for a component that failed to start. */
-const NOT_STARTED = 1;
+const EXIT_NOT_STARTED = 1;
 
 export const start = defineCommand({
   path: 'start',
@@ -48,7 +48,7 @@ export const start = defineCommand({
   ],
   async run({ env, json, out }, { options }) {
     if (options.data === '') throw usageError('--data must name a folder');
-    const asked = {
+    const startOptions = {
       once: options.once,
       empty: options.empty,
       data: options.data,
@@ -56,41 +56,40 @@ export const start = defineCommand({
       httpPort: countOf('port', options.port ?? '0', 0, 65_535),
       exchangePort:
         options.exchange === undefined ? undefined : countOf('exchange', options.exchange, 0, 65_535),
-      eventsMib: sizeOf('EVENTS_MAX_MIB', env),
-      serviceEventsMib: sizeOf('SERVICE_EVENTS_MAX_MIB', env),
-      auditMib: sizeOf('AUDIT_MAX_MIB', env),
-      logMib: sizeOf('LOG_MAX_MIB', env),
-      auditPolicy: file('--audit-policy', options['audit-policy']),
-      auditWebhook: file('--audit-webhook', options['audit-webhook']),
-      kubeconfig: file('--kubeconfig', options.kubeconfig),
+      eventsMib: readSizeMib('EVENTS_MAX_MIB', env),
+      serviceEventsMib: readSizeMib('SERVICE_EVENTS_MAX_MIB', env),
+      auditMib: readSizeMib('AUDIT_MAX_MIB', env),
+      logMib: readSizeMib('LOG_MAX_MIB', env),
+      auditPolicy: resolveFileOption('--audit-policy', options['audit-policy']),
+      auditWebhook: resolveFileOption('--audit-webhook', options['audit-webhook']),
+      kubeconfig: resolveFileOption('--kubeconfig', options.kubeconfig),
     };
     requirePackage('"colonnade start"');
     const embedded = await import('@colonnade/embedded/start');
     try {
-      await embedded.start({ ...asked, json, env, command: commandOf(env) });
+      await embedded.start({ ...startOptions, json, env, command: getCliInvocation(env) });
       return 0;
-    } catch (thrown) {
-      for (const line of (thrown instanceof Error ? thrown.message : String(thrown)).split('\n'))
-        out.note(line);
-      return NOT_STARTED;
+    } catch (error) {
+      for (const line of (error instanceof Error ? error.message : String(error)).split('\n')) out.note(line);
+      return EXIT_NOT_STARTED;
     }
   },
 });
 
 /** Returns what the user should type to run the CLI from this folder. */
-function commandOf(env: NodeJS.ProcessEnv): string {
+function getCliInvocation(env: NodeJS.ProcessEnv): string {
   if (!PACKAGE_ROOT.includes('node_modules')) return 'npx .';
   return env.npm_command === undefined ? 'colonnade' : 'npx colonnade';
 }
 
 /** Returns an absolute path to pass to the services. */
-function file(name: string, given: string | undefined): string | undefined {
-  if (given === undefined) return undefined;
-  if (!existsSync(given)) throw usageError(`${name} ${given}: there is no such file`);
-  return path.resolve(given);
+function resolveFileOption(name: string, filePath: string | undefined): string | undefined {
+  if (filePath === undefined) return undefined;
+  if (!existsSync(filePath)) throw usageError(`${name} ${filePath}: there is no such file`);
+  return path.resolve(filePath);
 }
 
-function sizeOf(name: string, env: NodeJS.ProcessEnv): number | undefined {
+function readSizeMib(name: string, env: NodeJS.ProcessEnv): number | undefined {
   const mib = env[name];
   return mib ? countOf(name, mib, 16, 99_999) : undefined;
 }

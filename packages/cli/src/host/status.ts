@@ -53,20 +53,22 @@ export const status = defineCommand({
     ]);
     const timeoutMs = Number(secondsIfGiven('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
     await using inspector = await session.inspector(timeoutMs);
-    const needed = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name)).sort();
-    const probe = probeServices(inspector, needed, timeoutMs);
-    const [{ services, consumers, missing, unread }, { streams, unstored }, apiFaults, problems] =
+    const requiredServices = [...SERVICES]
+      .filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name))
+      .sort();
+    const probe = probeServices(inspector, requiredServices, timeoutMs);
+    const [{ services, consumers, missing, unread }, { streams, unstored }, apiFailures, problems] =
       await Promise.all([
         probe,
         inspector.storage(),
-        findApiFaults(session, timeoutMs),
-        findProblems(session, inspector, { needed, probe }, timeoutMs),
+        findApiFailures(session, timeoutMs),
+        findProblems(session, inspector, { needed: requiredServices, probe }, timeoutMs),
       ]);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [
       ...unreachable.map((name) => `the NATS server ${name} is unreachable`),
       ...unstored.map((name) => `NATS stores nothing in ${name}. ${RESTART_NATS}`),
-      ...apiFaults,
+      ...apiFailures,
     ];
     if (session.json) {
       await session.out.json(fromPlain({ services, streams, consumers, missing, unread, faults, problems }));
@@ -74,12 +76,12 @@ export const status = defineCommand({
       await showServices(session.out, services);
       await showStreams(session.out, streams);
       await showConsumers(session.out, consumers, unread);
-      for (const { name, rttMs } of services.filter((one) => one.rttMs > PROMPT_MS))
+      for (const { name, rttMs } of services.filter((service) => service.rttMs > PROMPT_MS))
         session.out.note(`${name} is slow: it answered after ${(rttMs / 1000).toFixed(1)} s`);
       for (const name of missing) session.out.note(`${name} does not answer`);
       for (const name of unread) session.out.note(`${name} has no active reader`);
-      for (const fault of faults) session.out.note(fault);
-      for (const one of problems) session.out.note(`${one.urgency}: ${describeProblem(one)}`);
+      for (const failure of faults) session.out.note(failure);
+      for (const problem of problems) session.out.note(`${problem.urgency}: ${describeProblem(problem)}`);
     }
     return missing.length + unread.length + faults.length === 0 ? EXIT.ok : EXIT.differs;
   },
@@ -98,63 +100,70 @@ export async function findProblems(
   try {
     const { url, otherUrls = [], token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
-    const { answer } = await askApi([url, ...otherUrls], '/health', token, timeoutMs);
+    const { answer } = await fetchWithFailover([url, ...otherUrls], '/health', token, timeoutMs);
     const { problems, warnings } = (answer.value ?? {}) as Partial<HealthReport>;
     warn(warnings);
     if (Array.isArray(problems)) return problems;
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
   }
   const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
-  const unreported = (cause?: string, ...lacks: Evidence[]) =>
+  const buildUnreportedFinding = (cause?: string, ...missingEvidence: Evidence[]) =>
     unknownState(
       "pillar-api's report",
       cause === undefined ? advice : `${advice} NATS failed too: ${cause}`,
-      ['store', 'exchange', 'hook-runner', 'tls-rotator', ...lacks],
+      ['store', 'exchange', 'hook-runner', 'tls-rotator', ...missingEvidence],
     );
   // The other probes decide whether a failure of NATS ends the command.
   const survey = await inspector.survey().catch(toColonnadeError);
   if (survey instanceof ColonnadeError)
-    return listProblems([unreported(survey.message, 'nats', 'vitals', 'streams')]);
+    return listProblems([buildUnreportedFinding(survey.message, 'nats', 'vitals', 'streams')]);
   const { streams, consumers, vitals, storageFault } = survey;
   // The probe waits longer than the survey, so a slow service is not taken for a missing one.
   const { services } = await probe;
   const missing: Evidence[] = storageFault === undefined ? [] : ['streams'];
   const [pinged, silent] = [services.map(({ name }) => name), findSilent({ services, vitals }, needed)];
-  const seen = { ...survey, services, missing, pinged, silent, backlogs: dateBacklogs(streams, consumers) };
-  const findings = await runChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], seen);
+  const evidence = {
+    ...survey,
+    services,
+    missing,
+    pinged,
+    silent,
+    backlogs: dateBacklogs(streams, consumers),
+  };
+  const findings = await runChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], evidence);
   warn(findings.flatMap(({ warning }) => warning ?? []));
-  return listProblems([...findings, unreported(storageFault, ...missing)]);
+  return listProblems([...findings, buildUnreportedFinding(storageFault, ...missing)]);
 }
 
-const FAULT_OF_CHECK: Readonly<Record<string, string>> = {
+const FAILURE_BY_CHECK: Readonly<Record<string, string>> = {
   store: 'the store is down, or MongoDB has no majority',
   exchange: 'the exchange is down, so events are delayed',
 };
 
-const UNCHECKED = 'the store and the exchange were not checked';
+const UNCHECKED_MESSAGE = 'the store and the exchange were not checked';
 
 /**
  * Asks pillar-api about problems with the store and the exchange. If no API address is configured, it only prints a
  * note.
  */
-async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
+async function findApiFailures({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
-    const { url: first, otherUrls = [], token, caFile } = apiSettings(env, chosen);
+    const { url: primaryUrl, otherUrls = [], token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
-    const { url, answer } = await askApi([first, ...otherUrls], '/readyz', token, timeoutMs);
+    const { url, answer } = await fetchWithFailover([primaryUrl, ...otherUrls], '/readyz', token, timeoutMs);
     const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
       return [
-        `${UNCHECKED}: ${new URL(url).origin} answered /readyz with ${answer.status}, and does not look like pillar-api`,
+        `${UNCHECKED_MESSAGE}: ${new URL(url).origin} answered /readyz with ${answer.status}, and does not look like pillar-api`,
       ];
     return checks.flatMap(({ name, reason }) =>
-      reason !== undefined && name in FAULT_OF_CHECK ? [`${FAULT_OF_CHECK[name]}: ${reason}`] : [],
+      reason !== undefined && name in FAILURE_BY_CHECK ? [`${FAILURE_BY_CHECK[name]}: ${reason}`] : [],
     );
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    const text = `${UNCHECKED}: ${thrown.message}`;
-    if (thrown.code !== 'misconfigured') return [text];
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    const text = `${UNCHECKED_MESSAGE}: ${error.message}`;
+    if (error.code !== 'misconfigured') return [text];
     out.note(text);
     return [];
   }
@@ -164,52 +173,57 @@ async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): 
  * Gives each address the full timeout, because an unresponsive host would use up a shared one.
  * @throws ColonnadeError from the last address
  */
-async function askApi(
-  [url = '', ...others]: readonly string[],
+async function fetchWithFailover(
+  [url = '', ...fallbackUrls]: readonly string[],
   path: string,
   token: string,
   timeoutMs: number,
 ): Promise<{ url: string; answer: ApiAnswer }> {
   try {
     return { url, answer: await createApiClient(url, token, { timeoutMs }).send('GET', path) };
-  } catch (thrown) {
-    if (others.length === 0) throw thrown;
-    return await askApi(others, path, token, timeoutMs);
+  } catch (error) {
+    if (fallbackUrls.length === 0) throw error;
+    return await fetchWithFailover(fallbackUrls, path, token, timeoutMs);
   }
 }
 
 /** Piped output keeps the headers that scripts rely on. */
-const titleOf = (out: Output, shown: string, piped: string) => (out.isTerminal ? shown : piped);
+const pickTitle = (out: Output, terminalTitle: string, pipedTitle: string) =>
+  out.isTerminal ? terminalTitle : pipedTitle;
 
 async function showServices(out: Output, services: readonly ServiceInstance[]): Promise<void> {
   const table = out.table<ServiceInstance>([
-    { title: 'SERVICE', of: (one) => one.name },
-    { title: 'VERSION', of: (one) => one.version },
-    { title: 'STARTED', of: (one) => one.started },
-    { title: 'REQUESTS', of: (one) => String(one.requests), align: 'right' },
-    { title: 'MEAN MS', of: (one) => meanOf(one).toFixed(1), align: 'right' },
-    { title: 'PING MS', of: (one) => one.rttMs.toFixed(1), align: 'right' },
-    { title: 'ID', of: (one) => one.id },
+    { title: 'SERVICE', of: (service) => service.name },
+    { title: 'VERSION', of: (service) => service.version },
+    { title: 'STARTED', of: (service) => service.started },
+    { title: 'REQUESTS', of: (service) => String(service.requests), align: 'right' },
+    { title: 'MEAN MS', of: (service) => computeMeanLatencyMs(service).toFixed(1), align: 'right' },
+    { title: 'PING MS', of: (service) => service.rttMs.toFixed(1), align: 'right' },
+    { title: 'ID', of: (service) => service.id },
   ]);
   await table.add(services);
   await out.line('');
 }
 
 async function showStreams(out: Output, streams: readonly StreamFill[]): Promise<void> {
-  const percent = ({ bytes, maxBytes }: StreamFill) =>
+  const formatFillPercent = ({ bytes, maxBytes }: StreamFill) =>
     maxBytes > 0 ? `${((100 * bytes) / maxBytes).toFixed(1)} %` : '-';
   const table = out.table<StreamFill>([
-    { title: 'STREAM', of: (one) => one.name },
-    { title: 'MESSAGES', of: (one) => String(one.messages), align: 'right' },
-    { title: 'MIB', of: (one) => (one.bytes / MIB).toFixed(1), align: 'right' },
+    { title: 'STREAM', of: (stream) => stream.name },
+    { title: 'MESSAGES', of: (stream) => String(stream.messages), align: 'right' },
+    { title: 'MIB', of: (stream) => (stream.bytes / MIB).toFixed(1), align: 'right' },
     {
-      title: titleOf(out, 'LIMIT MIB', 'OF MIB'),
-      of: (one) => (one.maxBytes > 0 ? (one.maxBytes / MIB).toFixed(0) : '-'),
+      title: pickTitle(out, 'LIMIT MIB', 'OF MIB'),
+      of: (stream) => (stream.maxBytes > 0 ? (stream.maxBytes / MIB).toFixed(0) : '-'),
       align: 'right',
     },
-    { title: 'FULL', of: percent, align: 'right' },
-    { title: 'LAST', of: (one) => String(one.lastSeq), align: 'right' },
-    { title: 'COPIES', of: (one) => `${one.copies - one.behind.length}/${one.copies}`, align: 'right' },
+    { title: 'FULL', of: formatFillPercent, align: 'right' },
+    { title: 'LAST', of: (stream) => String(stream.lastSeq), align: 'right' },
+    {
+      title: 'COPIES',
+      of: (stream) => `${stream.copies - stream.behind.length}/${stream.copies}`,
+      align: 'right',
+    },
   ]);
   await table.add(streams);
   await out.line('');
@@ -221,20 +235,27 @@ async function showConsumers(
   unread: readonly string[],
 ): Promise<void> {
   const table = out.table<ConsumerLag>([
-    { title: 'READER', of: (one) => `${one.stream}/${one.name}` },
-    { title: 'BEHIND', of: (one) => String(one.pending), align: 'right' },
+    { title: 'READER', of: (consumer) => `${consumer.stream}/${consumer.name}` },
+    { title: 'BEHIND', of: (consumer) => String(consumer.pending), align: 'right' },
     {
-      title: titleOf(out, 'IN PROGRESS', 'UNDER WAY'),
-      of: (one) => String(one.unacknowledged),
+      title: pickTitle(out, 'IN PROGRESS', 'UNDER WAY'),
+      of: (consumer) => String(consumer.unacknowledged),
       align: 'right',
     },
-    { title: titleOf(out, 'REDELIVERED', 'AGAIN'), of: (one) => String(one.redelivered), align: 'right' },
-    { title: 'READING', of: (one) => (unread.includes(`${one.stream}/${one.name}`) ? 'no' : 'yes') },
+    {
+      title: pickTitle(out, 'REDELIVERED', 'AGAIN'),
+      of: (consumer) => String(consumer.redelivered),
+      align: 'right',
+    },
+    {
+      title: 'READING',
+      of: (consumer) => (unread.includes(`${consumer.stream}/${consumer.name}`) ? 'no' : 'yes'),
+    },
   ]);
   await table.add(consumers);
 }
 
-function meanOf({ endpoints, requests }: ServiceInstance): number {
+function computeMeanLatencyMs({ endpoints, requests }: ServiceInstance): number {
   if (requests === 0) return 0;
-  return endpoints.reduce((sum, one) => sum + one.averageMs * one.requests, 0) / requests;
+  return endpoints.reduce((sum, endpoint) => sum + endpoint.averageMs * endpoint.requests, 0) / requests;
 }

@@ -19,23 +19,23 @@ export async function readPlace(
     throw usageError(
       `--${option} contains a user name: pass the user and the password file in their own options`,
     );
-  const place = await tryParse(option, url);
-  if (place.kind === 'sqlite') return place;
+  const location = await parseStoreUrl(option, url);
+  if (location.kind === 'sqlite') return location;
   const password =
     passwordFile === undefined ? undefined : readPrivate(passwordFile, 'the password file')?.trimEnd();
   if (passwordFile !== undefined && password === undefined)
     throw usageError(`${passwordFile} does not exist`);
   const certificateKeyFile = options['certificate-key-file'];
   const isTls = caFile !== undefined || certificateKeyFile !== undefined;
-  return { ...place, user, password, authDatabase, ...(isTls && { tls: { caFile, certificateKeyFile } }) };
+  return { ...location, user, password, authDatabase, ...(isTls && { tls: { caFile, certificateKeyFile } }) };
 }
 
-async function tryParse(option: string, url: string): Promise<EstatePlace> {
+async function parseStoreUrl(option: string, url: string): Promise<EstatePlace> {
   // Import lazily, because this package loads both store drivers, which other commands don't need.
   const { parsePlace } = await import('@colonnade/estate-store');
   try {
     return parsePlace(url);
-  } catch (thrown) {
-    throw usageError(`--${option} ${thrown instanceof Error ? thrown.message : String(thrown)}`);
+  } catch (error) {
+    throw usageError(`--${option} ${error instanceof Error ? error.message : String(error)}`);
   }
 }

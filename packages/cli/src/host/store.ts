@@ -39,11 +39,19 @@ export const STORES = [
       ],
     ],
     async run({ out, json, isForPerson }, { options }) {
-      const { 'from-user': reader, 'to-user': writer, ...more } = options;
-      const reading = { ...more, user: reader, 'password-file': more['from-password-file'] };
-      const writing = { ...more, user: writer, 'password-file': more['to-password-file'] };
-      const from = await readPlace('from', options.from, reading);
-      const to = await readPlace('to', options.to, writing);
+      const { 'from-user': sourceUser, 'to-user': destinationUser, ...otherOptions } = options;
+      const sourceOptions = {
+        ...otherOptions,
+        user: sourceUser,
+        'password-file': otherOptions['from-password-file'],
+      };
+      const destinationOptions = {
+        ...otherOptions,
+        user: destinationUser,
+        'password-file': otherOptions['to-password-file'],
+      };
+      const from = await readPlace('from', options.from, sourceOptions);
+      const to = await readPlace('to', options.to, destinationOptions);
       using progress = createProgress();
       const { copyStore } = await import('@colonnade/estate-store');
       const report = await copyStore(from, to, {

@@ -4,7 +4,7 @@ import type { Given } from '../command.ts';
 import type { Session } from '../session.ts';
 import { TLS } from './tls.ts';
 
-function reportOf(name: string, status: string, reason: string, message: string) {
+function buildReport(name: string, status: string, reason: string, message: string) {
   const conditions = [
     { type: 'Ready', status: 'True', reason: 'Rotated', message: '' },
     { type: 'Degraded', status, reason, message },
@@ -14,8 +14,8 @@ function reportOf(name: string, status: string, reason: string, message: string)
 
 test('the list warns of a rotation that is Ready but Degraded, and still exits with 0', async () => {
   const items = [
-    reportOf('clean', 'False', 'AsExpected', ''),
-    reportOf('common', 'True', 'ChainIncomplete', 'append the intermediate'),
+    buildReport('clean', 'False', 'AsExpected', ''),
+    buildReport('common', 'True', 'ChainIncomplete', 'append the intermediate'),
   ];
   const notes: string[] = [];
   const session = {

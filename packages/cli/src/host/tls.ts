@@ -14,9 +14,9 @@ import { EXIT } from '../errors.ts';
 import type { Output } from '../terminal/output.ts';
 
 /** A short timeout is enough, because the rotator answers from memory if Kubernetes is slow. */
-const STATUS_MS = 5000;
+const STATUS_TIMEOUT_MS = 5000;
 /** Allows for the 15 s that the rotator waits for an unresponsive node. */
-const PLAN_MS = 45_000;
+const PLAN_TIMEOUT_MS = 45_000;
 export const TLS = [
   defineCommand({
     path: 'tls plan',
@@ -31,7 +31,9 @@ export const TLS = [
     ],
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
-      const plan = await inspector.ask(tlsPlan, { name }, startCall(PLAN_MS)).catch(explainAbsence);
+      const plan = await inspector
+        .ask(tlsPlan, { name }, startCall(PLAN_TIMEOUT_MS))
+        .catch(explainMissingRotator);
       const { steps, blocked, failures } = plan;
       const { out } = session;
       if (session.json) await out.json(fromPlain(plan));
@@ -39,7 +41,7 @@ export const TLS = [
         const table = out.table<TlsStep & { order: number }>([
           { title: 'STEP', of: ({ order }) => String(order), align: 'right' },
           { title: 'WHAT', of: ({ kind }) => kind },
-          { title: 'WHERE', of: ({ name: where }) => where },
+          { title: 'WHERE', of: ({ name: target }) => target },
           { title: 'DOES', of: ({ does }) => does },
           { title: 'WHY', of: ({ why }) => why },
         ]);
@@ -65,25 +67,25 @@ export const TLS = [
     ],
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
-      const which = name === undefined ? {} : { name };
-      const ask = (extras: { served?: true; outdated?: true }) =>
-        inspector.ask(tlsStatus, { ...which, ...extras }, startCall(STATUS_MS));
+      const filter = name === undefined ? {} : { name };
+      const requestStatus = (extras: { served?: true; outdated?: true }) =>
+        inspector.ask(tlsStatus, { ...filter, ...extras }, startCall(STATUS_TIMEOUT_MS));
       // Older versions of tls-rotator reject the fields that they don't know.
-      const orWith = (extras: { served?: true }) => (thrown: unknown) => {
-        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
-        return ask(extras);
+      const retryWith = (extras: { served?: true }) => (error: unknown) => {
+        if (toColonnadeError(error).code !== 'bad_request') throw error;
+        return requestStatus(extras);
       };
-      const found = await ask({ served: true, outdated: true })
-        .catch(orWith({ served: true }))
-        .catch(orWith({}))
-        .catch(explainAbsence);
-      const { leader, items, outdated } = found;
+      const reply = await requestStatus({ served: true, outdated: true })
+        .catch(retryWith({ served: true }))
+        .catch(retryWith({}))
+        .catch(explainMissingRotator);
+      const { leader, items, outdated } = reply;
       const { out } = session;
-      if (session.json) await out.json(fromPlain(found));
+      if (session.json) await out.json(fromPlain(reply));
       else {
-        const [only] = items;
-        if (name !== undefined && only !== undefined) await showOne(out, only);
-        else await showAll(out, items);
+        const [firstReport] = items;
+        if (name !== undefined && firstReport !== undefined) await printReportDetails(out, firstReport);
+        else await printReportTable(out, items);
         if (outdated !== undefined)
           out.note(
             `warning: this status may be out of date, because ${outdated}. Check the API servers and tls-rotator's log`,
@@ -95,38 +97,38 @@ export const TLS = [
   }),
 ];
 
-async function explainAbsence(thrown: unknown): Promise<never> {
+async function explainMissingRotator(error: unknown): Promise<never> {
   const { isNoResponders } = await import('@colonnade/bus');
-  if (!(thrown instanceof ColonnadeError && isNoResponders(thrown.cause))) throw thrown;
+  if (!(error instanceof ColonnadeError && isNoResponders(error.cause))) throw error;
   throw new ColonnadeError(
     'unavailable',
     'tls-rotator is not running, or cannot reach NATS. To run it on this host, use "colonnade start --kubeconfig FILE"; to install it in a cluster, see docs/automation/tls-rotation.md',
-    { cause: thrown },
+    { cause: error },
   );
 }
 
-function readyOf({ conditions }: TlsReport) {
+function findReadyCondition({ conditions }: TlsReport) {
   return conditions.find(({ type }) => type === 'Ready');
 }
 
-function isReady(one: TlsReport): boolean {
-  return readyOf(one)?.status === 'True' && one.observed_generation === one.generation;
+function isReady(report: TlsReport): boolean {
+  return findReadyCondition(report)?.status === 'True' && report.observed_generation === report.generation;
 }
 
-function countsOf({ targets }: TlsReport): string {
-  const told = Object.entries(targets).filter(([, count]) => count > 0);
-  return told.map(([state, count]) => `${count} ${state}`).join(', ') || '-';
+function formatTargetCounts({ targets }: TlsReport): string {
+  const counts = Object.entries(targets).filter(([, count]) => count > 0);
+  return counts.map(([state, count]) => `${count} ${state}`).join(', ') || '-';
 }
 
-async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> {
+async function printReportTable(out: Output, items: readonly TlsReport[]): Promise<void> {
   const table = out.table<TlsReport>([
     { title: 'NAME', of: ({ name }) => name },
-    { title: 'READY', of: (one) => readyOf(one)?.status ?? '-' },
-    { title: 'REASON', of: (one) => readyOf(one)?.reason ?? 'not seen yet' },
+    { title: 'READY', of: (report) => findReadyCondition(report)?.status ?? '-' },
+    { title: 'REASON', of: (report) => findReadyCondition(report)?.reason ?? 'not seen yet' },
     { title: 'EXPIRES', of: ({ source }) => source.not_after ?? '-' },
-    { title: 'SECRETS', of: countsOf },
-    { title: 'NODES', of: ({ nodes }) => nodesOf(nodes) },
-    { title: 'MESSAGE', of: (one) => readyOf(one)?.message || '-' },
+    { title: 'SECRETS', of: formatTargetCounts },
+    { title: 'NODES', of: ({ nodes }) => formatNodeProgress(nodes) },
+    { title: 'MESSAGE', of: (report) => findReadyCondition(report)?.message || '-' },
     {
       title: 'SERVED',
       of: ({ conditions }) => conditions.find(({ type }) => type === 'Served')?.status ?? '-',
@@ -141,30 +143,30 @@ async function showAll(out: Output, items: readonly TlsReport[]): Promise<void> 
   }
 }
 
-function nodesOf(nodes: TlsReport['nodes']): string {
+function formatNodeProgress(nodes: TlsReport['nodes']): string {
   if (nodes.length === 0) return '-';
   return `${nodes.filter(({ phase }) => phase === 'Done').length}/${nodes.length}`;
 }
 
-async function showOne(out: Output, one: TlsReport): Promise<void> {
-  const { source } = one;
-  const seen = one.observed_generation === one.generation ? '' : ' (for an earlier spec)';
+async function printReportDetails(out: Output, report: TlsReport): Promise<void> {
+  const { source } = report;
+  const staleSuffix = report.observed_generation === report.generation ? '' : ' (for an earlier spec)';
   await out.fields([
-    ['name', one.name],
+    ['name', report.name],
     ['source', `${source.namespace}/${source.name}`],
     ['fingerprint', source.fingerprint ?? '-'],
     ['expires', source.not_after ?? '-'],
-    ['paused', one.paused ? 'yes' : 'no'],
-    ...one.conditions.map(({ type, status, reason, message, since }) => {
-      const why = message === '' ? reason : `${reason}: ${message}`;
-      return [type, `${status} since ${since}${seen}, ${why}`] as const;
+    ['paused', report.paused ? 'yes' : 'no'],
+    ...report.conditions.map(({ type, status, reason, message, since }) => {
+      const explanation = message === '' ? reason : `${reason}: ${message}`;
+      return [type, `${status} since ${since}${staleSuffix}, ${explanation}`] as const;
     }),
-    ['secrets', countsOf(one)],
-    ...one.failures.map(({ namespace, reason }) => [`  ${namespace}`, reason] as const),
-    ['old CAs go', one.drop_old_at ?? '-'],
+    ['secrets', formatTargetCounts(report)],
+    ...report.failures.map(({ namespace, reason }) => [`  ${namespace}`, reason] as const),
+    ['old CAs go', report.drop_old_at ?? '-'],
   ]);
-  await showHosts(out, one);
-  if (one.nodes.length === 0) return;
+  await printHosts(out, report);
+  if (report.nodes.length === 0) return;
   await out.line('');
   const table = out.table<TlsReport['nodes'][number]>([
     { title: 'NODE', of: ({ name }) => name },
@@ -176,13 +178,13 @@ async function showOne(out: Output, one: TlsReport): Promise<void> {
     {
       title: 'SERVES',
       of: ({ name }) =>
-        one.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
+        report.served?.api_servers.find(({ node }) => node === name)?.fingerprint.slice(0, 12) ?? '-',
     },
   ]);
-  await table.add(one.nodes, { isComplete: true });
+  await table.add(report.nodes, { isComplete: true });
 }
 
-async function showHosts(out: Output, { served, source }: TlsReport): Promise<void> {
+async function printHosts(out: Output, { served, source }: TlsReport): Promise<void> {
   if (served === undefined || served.hosts.length === 0) return;
   await out.line('');
   const table = out.table<(typeof served.hosts)[number]>([

@@ -29,8 +29,8 @@ export async function checkFolder(dir: string, names: readonly string[]): Promis
       await writeFile(file, '', { mode: 0o600, flag: 'wx' });
       await rm(file);
     }
-  } catch (thrown) {
-    const { code, message, syscall, path: file } = thrown as NodeJS.ErrnoException;
+  } catch (error) {
+    const { code, message, syscall, path: file } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST' && syscall === 'open')
       throw refusal(`${file} exists and will not be overwritten; choose another folder`);
     throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
@@ -54,14 +54,14 @@ export async function saveToken({ out }: Session, dir: string, token: string): P
 /** Creates a token and shows it, or saves it and shows only the other fields. */
 export async function makeToken(
   session: Session,
-  save: string | undefined,
-  make: () => Promise<ValueObject>,
+  saveDir: string | undefined,
+  create: () => Promise<ValueObject>,
 ): Promise<void> {
-  if (save !== undefined) await checkFolder(save, ['token']);
-  const value = await make();
+  if (saveDir !== undefined) await checkFolder(saveDir, ['token']);
+  const value = await create();
   const { token, ...rest } = value;
-  if (save !== undefined) await saveCredentials(save, { token: textOf(token) });
-  const file = save === undefined ? undefined : path.join(save, 'token');
+  if (saveDir !== undefined) await saveCredentials(saveDir, { token: textOf(token) });
+  const file = saveDir === undefined ? undefined : path.join(saveDir, 'token');
   const expiry =
     typeof value.expires_at === 'string' ? `expires ${ageText(value.expires_at)}` : 'never expires';
   const details =

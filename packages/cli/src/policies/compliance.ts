@@ -26,16 +26,17 @@ export const compliance = defineCommand({
   ],
   async run(session, { args: { master, id }, options: { returns } }) {
     const { out } = session;
-    const returned = returnOf(await readJson(returns), id);
-    const states = statesOf(returned);
-    const answer = await session
+    const minionReturn = findMinionReturn(await readJson(returns), id);
+    const states = parseStateReturns(minionReturn);
+    const response = await session
       .api()
       .call('GET /masters/:master/minions/:id/policies', { params: { master, id } });
-    const items = checkCompliance(answer.expected, states);
-    for (const line of generationLines(answer)) out.note(line);
-    if (states.length === 0) out.note(`the returns contain no states for ${id}${whyNoStates(returned)}`);
+    const items = checkCompliance(response.expected, states);
+    for (const line of generationLines(response)) out.note(line);
+    if (states.length === 0)
+      out.note(`the returns contain no states for ${id}${describeMissingStates(minionReturn)}`);
     if (items.length === 0) out.note('no accepted generation has a rule for this minion');
-    if (session.json) await out.json({ generation: answer.generation, items });
+    if (session.json) await out.json({ generation: response.generation, items });
     else await showTableIfAny(session, items, { 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' });
     return items.some(({ status }) => status === 'failed' || status === 'missing') ? EXIT.differs : EXIT.ok;
   },
@@ -55,19 +56,19 @@ async function readJson(file: string): Promise<Value> {
 }
 
 /** `salt` keys its output by minion ID, `salt-call` uses `local`, and a runner wraps all minions in `data`. */
-function returnOf(document: Value, minion: string): Value | undefined {
-  const top = mappingOf(document);
-  return mappingOf(top.data)[minion] ?? top[minion] ?? top.local;
+function findMinionReturn(document: Value, minion: string): Value | undefined {
+  const root = mappingOf(document);
+  return mappingOf(root.data)[minion] ?? root[minion] ?? root.local;
 }
 
 /** Salt returns a string if a minion does not respond, and a list of strings if its states fail to render. */
-function whyNoStates(returned: Value | undefined): string {
-  const [first] = [returned].flat();
+function describeMissingStates(minionReturn: Value | undefined): string {
+  const [first] = [minionReturn].flat();
   return typeof first === 'string' ? `: ${first.split('\n')[0]}` : '';
 }
 
-function statesOf(returned: Value | undefined): StateReturn[] {
-  return Object.entries(mappingOf(returned))
+function parseStateReturns(minionReturn: Value | undefined): StateReturn[] {
+  return Object.entries(mappingOf(minionReturn))
     .filter(([key]) => key.includes('_|-'))
     .sort(([, a], [, b]) => Number(mappingOf(a).__run_num__) - Number(mappingOf(b).__run_num__))
     .map(([key, state]) => {

@@ -5,11 +5,16 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 /** A change to one technique. `folder` is its path inside the repository; `source` holds its new files. */
-type Edit = { action: 'create' | 'modify' | 'delete'; repository: string; folder: string; source?: string };
+type TechniqueEdit = {
+  action: 'create' | 'modify' | 'delete';
+  repository: string;
+  folder: string;
+  source?: string;
+};
 
-const DISABLED = /(?:\.(?:ex|example|disabled?|rpmsave|rpmnew)|~)$/u;
+const DISABLED_SUFFIX = /(?:\.(?:ex|example|disabled?|rpmsave|rpmnew)|~)$/u;
 
-const COMMIT = `#!/bin/sh
+const COMMIT_HOOK_SCRIPT = `#!/bin/sh
 # Commits one technique, and nothing else. Arguments: REPOSITORY TECHNIQUE
 set -eu
 cd "$1"
@@ -18,7 +23,7 @@ files=\${COLONNADE_TECHNIQUE_PATH:-"techniques/*/$2/*"}
 git add --all -- "$files"
 git commit --quiet --message "Change the technique $2" -- "$files"
 `;
-const RELOAD = `#!/bin/sh
+const RELOAD_HOOK_SCRIPT = `#!/bin/sh
 # Loads the committed techniques into Colonnade. Arguments: REPOSITORY TECHNIQUE
 exec colonnade technique reload --repository "$1" --yes
 `;
@@ -28,10 +33,10 @@ exec colonnade technique reload --repository "$1" --yes
  * @returns the files that were created
  */
 export function installHooks(repository: string): string[] {
-  for (const when of ['pre', 'post']) mkdirSync(hooksFolder(repository, when), { recursive: true });
+  for (const phase of ['pre', 'post']) mkdirSync(getHooksFolder(repository, phase), { recursive: true });
   return ['write', 'delete'].flatMap((action) =>
-    Object.entries({ commit: COMMIT, reload: RELOAD }).flatMap(([name, text]) => {
-      const file = path.join(hooksFolder(repository, 'post'), `post.${action}_technique.${name}.sh`);
+    Object.entries({ commit: COMMIT_HOOK_SCRIPT, reload: RELOAD_HOOK_SCRIPT }).flatMap(([name, text]) => {
+      const file = path.join(getHooksFolder(repository, 'post'), `post.${action}_technique.${name}.sh`);
       if (existsSync(file)) return [];
       writeFileSync(file, text, { mode: 0o755 });
       return [file];
@@ -40,14 +45,19 @@ export function installHooks(repository: string): string[] {
 }
 
 /** Runs the pre-hooks, the change, then the post-hooks. @throws ColonnadeError `unprocessable` for the first hook that fails */
-export function editWithHooks(session: Session, edit: Edit, change: () => void): void {
+export function editWithHooks(session: Session, edit: TechniqueEdit, change: () => void): void {
   runHooks(session, 'pre', edit, 'nothing was changed');
   change();
   runHooks(session, 'post', edit, `${edit.folder} was changed, and later hooks did not run`);
 }
 
-function runHooks({ out, env, chosen }: Session, when: string, edit: Edit, ifFailed: string): void {
-  const folder = hooksFolder(edit.repository, when);
+function runHooks(
+  { out, env, chosen }: Session,
+  phase: string,
+  edit: TechniqueEdit,
+  failureNote: string,
+): void {
+  const folder = getHooksFolder(edit.repository, phase);
   const actions = edit.action === 'delete' ? ['delete'] : ['write', edit.action];
   const variables = {
     ...env,
@@ -58,7 +68,10 @@ function runHooks({ out, env, chosen }: Session, when: string, edit: Edit, ifFai
     COLONNADE_TECHNIQUE_SOURCE: edit.source,
   };
   for (const name of existsSync(folder) ? readdirSync(folder).sort() : []) {
-    if (DISABLED.test(name) || !actions.some((action) => name.startsWith(`${when}.${action}_technique.`)))
+    if (
+      DISABLED_SUFFIX.test(name) ||
+      !actions.some((action) => name.startsWith(`${phase}.${action}_technique.`))
+    )
       continue;
     const file = path.join(folder, name);
     if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) === 0) {
@@ -69,13 +82,13 @@ function runHooks({ out, env, chosen }: Session, when: string, edit: Edit, ifFai
     // Send the hook's output to stderr, because stdout is reserved for the command's result.
     const { status, signal, error } = spawnSync(file, args, { env: variables, stdio: ['ignore', 2, 2] });
     if (status === 0) continue;
-    const how = error
+    const failure = error
       ? 'cannot start: check its shebang line and line endings'
       : `ended with ${signal ?? `exit code ${status}`}`;
-    throw new ColonnadeError('unprocessable', `the hook ${name} ${how}; ${ifFailed}`);
+    throw new ColonnadeError('unprocessable', `the hook ${name} ${failure}; ${failureNote}`);
   }
 }
 
-function hooksFolder(repository: string, when: string): string {
-  return path.join(repository, 'ncf', `${when}-hooks.d`);
+function getHooksFolder(repository: string, phase: string): string {
+  return path.join(repository, 'ncf', `${phase}-hooks.d`);
 }

@@ -13,7 +13,7 @@ import { editWithHooks, installHooks } from './editor-hooks.ts';
 import { git, listFolder, readFolder, readWorkTree } from './repository.ts';
 import { REPOSITORY_OPTION } from './techniques.ts';
 
-const HOOKS =
+const HOOKS_HELP =
   'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
 
 export const TECHNIQUE_EDITOR = [
@@ -37,7 +37,7 @@ export const TECHNIQUE_EDITOR = [
   defineCommand({
     path: 'technique write',
     summary: 'check a technique, copy it into the repository, and run the hooks',
-    details: `The folder replaces all files of this version. ${HOOKS}`,
+    details: `The folder replaces all files of this version. ${HOOKS_HELP}`,
     args: {
       technique: { help: 'CATEGORY/ID/VERSION' },
       folder: { help: 'folder with technique.yaml, init.sls and, optionally, resource/' },
@@ -49,7 +49,7 @@ export const TECHNIQUE_EDITOR = [
         throw usageError(`"${args.technique}" must be CATEGORY/ID/VERSION, such as system/motd/1.0`);
       const [repository, source] = [path.resolve(options.repository ?? '.'), path.resolve(args.folder)];
       const folder = `techniques/${args.technique}`;
-      const files = readChecked(repository, folder, source);
+      const files = readValidatedFiles(repository, folder, source);
       const target = path.join(repository, folder);
       const action = existsSync(target) ? 'modify' : 'create';
       if (action === 'modify') {
@@ -70,19 +70,19 @@ export const TECHNIQUE_EDITOR = [
   defineCommand({
     path: 'technique delete',
     summary: 'delete a technique from the repository, and run the hooks',
-    details: `The technique stays loaded until you delete its pillar. ${HOOKS}`,
+    details: `The technique stays loaded until you delete its pillar. ${HOOKS_HELP}`,
     args: { technique: { help: 'ID/VERSION' } },
     options: { ...REPOSITORY_OPTION, ...YES_OPTION, ...REVIEW_OPTIONS, ...REASON_OPTION },
     examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],
     async run(session, { args: { technique }, options }) {
       const repository = path.resolve(options.repository ?? '.');
-      const [folder, twin] = readLibrary(readWorkTree(repository))
+      const [folder, duplicate] = readLibrary(readWorkTree(repository))
         .filter((entry) => entry.id === technique || entry.path === `techniques/${technique}`)
         .map((entry) => entry.path);
       if (folder === undefined)
         throw new ColonnadeError('not_found', `${repository} has no technique ${technique}`);
-      if (twin !== undefined)
-        throw usageError(`${folder} and ${twin} both match: specify CATEGORY/ID/VERSION`);
+      if (duplicate !== undefined)
+        throw usageError(`${folder} and ${duplicate} both match: specify CATEGORY/ID/VERSION`);
       await confirm(`delete ${folder}`, options.yes);
       editWithHooks(session, { action: 'delete', repository, folder }, () =>
         rmSync(path.join(repository, folder), { recursive: true }),
@@ -96,22 +96,26 @@ export const TECHNIQUE_EDITOR = [
  * Reads the files in `source` and validates them as if they were already in `folder`.
  * @throws ColonnadeError `unprocessable`, listing the problems
  */
-function readChecked(repository: string, folder: string, source: string) {
-  const present = readWorkTree(repository);
-  const nested = readLibrary(present).find(
-    (one) => one.path.startsWith(`${folder}/`) || folder.startsWith(`${one.path}/`),
+function readValidatedFiles(repository: string, folder: string, source: string) {
+  const currentFiles = readWorkTree(repository);
+  const nested = readLibrary(currentFiles).find(
+    (entry) => entry.path.startsWith(`${folder}/`) || folder.startsWith(`${entry.path}/`),
   );
   if (nested !== undefined)
     throw usageError(`${folder} overlaps the technique ${nested.path}: choose another path`);
-  const own = [...readFolder(source)];
+  const sourceFiles = [...readFolder(source)];
   const after = new Map([
-    ...[...present].filter(([file]) => !file.startsWith(`${folder}/`)),
-    ...own.map(([name, content]) => [`${folder}/${name}`, content] as const),
+    ...[...currentFiles].filter(([file]) => !file.startsWith(`${folder}/`)),
+    ...sourceFiles.map(([name, content]) => [`${folder}/${name}`, content] as const),
   ]);
-  const faults = readLibrary(after).find((one) => one.path === folder)?.faults ?? [
+  const problems = readLibrary(after).find((entry) => entry.path === folder)?.faults ?? [
     `${source} has no technique.yaml`,
   ];
-  if (faults.length > 0)
-    throw new ColonnadeError('unprocessable', `${faults.join('; ')}; nothing was changed`);
-  return own.map(([name, content]) => ({ name, content, mode: statSync(path.join(source, name)).mode }));
+  if (problems.length > 0)
+    throw new ColonnadeError('unprocessable', `${problems.join('; ')}; nothing was changed`);
+  return sourceFiles.map(([name, content]) => ({
+    name,
+    content,
+    mode: statSync(path.join(source, name)).mode,
+  }));
 }

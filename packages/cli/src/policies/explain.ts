@@ -4,7 +4,7 @@ import { textOf } from '../terminal/answers.ts';
 type Explanation = Answer<'GET /explain'>;
 type Policy = NonNullable<Explanation['policies']>['order'][number];
 
-const EXTREMES: Readonly<Record<string, string>> = { 0: ' (highest)', 10: ' (lowest)' };
+const PRIORITY_LABELS: Readonly<Record<string, string>> = { 0: ' (highest)', 10: ' (lowest)' };
 
 /** Formats the policy section of an explanation, which is empty for a minion without rules. */
 export function policyLines({ policies }: Explanation): string[] {
@@ -12,28 +12,32 @@ export function policyLines({ policies }: Explanation): string[] {
   return [
     '',
     'policies, in the order in which they run',
-    ...policies.order.flatMap(linesOfPolicy),
+    ...policies.order.flatMap(formatPolicy),
     ...policies.ignored.map(({ name, reason }) => `ignored ${name}: ${reason}`),
   ];
 }
 
-function linesOfPolicy({ technique, instances, error, directives, discarded }: Policy, at: number): string[] {
-  const what = error === undefined ? `${textOf(technique)} (${textOf(instances)})` : `fails: ${error}`;
+function formatPolicy(
+  { technique, instances, error, directives, discarded }: Policy,
+  index: number,
+): string[] {
+  const heading = error === undefined ? `${textOf(technique)} (${textOf(instances)})` : `fails: ${error}`;
   return [
-    `${at + 1}. ${what}`,
-    ...directives.map((use) => `   ${useText(use)}`),
-    ...discarded.map((use) => `   discarded ${useText(use)}: ${use.reason}`),
+    `${index + 1}. ${heading}`,
+    ...directives.map((directive) => `   ${formatDirective(directive)}`),
+    ...discarded.map((directive) => `   discarded ${formatDirective(directive)}: ${directive.reason}`),
   ];
 }
 
-function useText({
+function formatDirective({
   rule,
   rule_name,
   directive,
   directive_name,
   priority,
 }: Policy['directives'][number]): string {
-  const rank = priority === undefined ? '' : `, priority ${priority}${EXTREMES[String(priority)] ?? ''}`;
+  const rank =
+    priority === undefined ? '' : `, priority ${priority}${PRIORITY_LABELS[String(priority)] ?? ''}`;
   return `${rule}/${textOf(directive)} "${textOf(rule_name)}" > "${textOf(directive_name)}"${rank}`;
 }
 
@@ -42,6 +46,6 @@ export function generationLines({ generation }: Pick<Explanation, 'generation'>)
   if (generation === undefined) return [];
   if ('error' in generation) return [`its generation is unknown: ${generation.error}`];
   const { id, waiting, reason } = generation;
-  const waits = waiting.length === 0 ? 'nothing pending' : `not accepted yet: ${textOf(waiting)}`;
-  return [`on generation ${textOf(id)}; ${waits}${reason === undefined ? '' : ` (${textOf(reason)})`}`];
+  const pendingText = waiting.length === 0 ? 'nothing pending' : `not accepted yet: ${textOf(waiting)}`;
+  return [`on generation ${textOf(id)}; ${pendingText}${reason === undefined ? '' : ` (${textOf(reason)})`}`];
 }

@@ -16,19 +16,19 @@ export function readCommit(repository: string): RepositoryFiles {
     throw usageError(`${repository} has no commit yet: commit your techniques first`);
   const files = new Map<string, Buffer | 'link'>();
   const blobs: { file: string; id: string }[] = [];
-  for (const line of list(repository, ['ls-tree', '-rz', 'HEAD', '--', 'techniques'])) {
+  for (const line of listGitEntries(repository, ['ls-tree', '-rz', 'HEAD', '--', 'techniques'])) {
     const [, mode = '', id = '', file = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(line) ?? [];
     if (mode.startsWith('100')) blobs.push({ file, id });
     else files.set(file, 'link');
   }
   const ids = blobs.map(({ id }) => `${id}\n`).join('');
   const batch = git(repository, ['cat-file', '--batch=%(objectsize)'], ids);
-  let at = 0;
+  let offset = 0;
   for (const { file } of blobs) {
-    const start = batch.indexOf('\n', at) + 1;
-    const end = start + Number(batch.toString('latin1', at, start));
+    const start = batch.indexOf('\n', offset) + 1;
+    const end = start + Number(batch.toString('latin1', offset, start));
     files.set(file, batch.subarray(start, end));
-    at = end + 1;
+    offset = end + 1;
   }
   return files;
 }
@@ -40,7 +40,7 @@ export function readCommit(repository: string): RepositoryFiles {
 export function readWorkTree(repository: string): RepositoryFiles {
   return readFiles(
     repository,
-    list(repository, ['ls-files', '-zco', '--exclude-standard', '--', 'techniques']),
+    listGitEntries(repository, ['ls-files', '-zco', '--exclude-standard', '--', 'techniques']),
   );
 }
 
@@ -68,8 +68,8 @@ export function listFolder(folder: string): string[] {
 /** Lists the files under techniques/ that differ from the last commit. A bare repository has none. */
 export function listUncommitted(repository: string): string[] {
   if (git(repository, ['rev-parse', '--is-inside-work-tree']).toString().trim() !== 'true') return [];
-  return list(repository, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']).map((line) =>
-    line.slice(3),
+  return listGitEntries(repository, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']).map(
+    (line) => line.slice(3),
   );
 }
 
@@ -77,22 +77,22 @@ function readFiles(folder: string, names: readonly string[]): RepositoryFiles {
   const files = new Map<string, Buffer | 'link'>();
   for (const name of names) {
     const file = path.join(folder, name);
-    const found = lstatSync(file, { throwIfNoEntry: false });
-    if (found !== undefined) files.set(name, found.isFile() ? readFileSync(file) : 'link');
+    const stats = lstatSync(file, { throwIfNoEntry: false });
+    if (stats !== undefined) files.set(name, stats.isFile() ? readFileSync(file) : 'link');
   }
   return files;
 }
 
-function list(repository: string, args: readonly string[]): string[] {
+function listGitEntries(repository: string, args: readonly string[]): string[] {
   return git(repository, args).toString().split('\0').slice(0, -1);
 }
 
 /** Runs git in a repository, and returns its output. @throws ColonnadeError `misconfigured` with git's own message */
 export function git(repository: string, args: readonly string[], input = ''): Buffer {
-  const ran = spawnSync('git', ['-C', repository, ...args], { input, maxBuffer: MAX_MIB * 2 ** 20 });
-  const code = (ran.error as NodeJS.ErrnoException | undefined)?.code;
+  const result = spawnSync('git', ['-C', repository, ...args], { input, maxBuffer: MAX_MIB * 2 ** 20 });
+  const code = (result.error as NodeJS.ErrnoException | undefined)?.code;
   if (code === 'ENOENT') throw usageError('this command needs git: install it');
   if (code === 'ENOBUFS') throw usageError(`${repository}: the techniques are larger than ${MAX_MIB} MiB`);
-  if (ran.status === 0) return ran.stdout;
-  throw usageError(`${repository}: git ${args[0]} failed: ${ran.stderr?.toString().trim() ?? code}`);
+  if (result.status === 0) return result.stdout;
+  throw usageError(`${repository}: git ${args[0]} failed: ${result.stderr?.toString().trim() ?? code}`);
 }

@@ -39,16 +39,16 @@ export const RULES = [
       if (options.priority !== undefined && !/^(?:\d|10)$/u.test(options.priority))
         throw usageError('--priority must be a number from 0 (highest) to 10 (lowest)');
       const value = given({
-        name: options.name ?? (await defaultName(session.api(), technique)),
+        name: options.name ?? (await fetchDefaultName(session.api(), technique)),
         technique,
         priority: options.priority === undefined ? undefined : BigInt(options.priority),
         parameters:
           options.parameters === undefined ? undefined : await readDocument(options.parameters, session.out),
       });
-      const made = await session
+      const pillar = await session
         .api()
         .call('POST /pillars', { body: { ...target, name: `directive/${id}`, value } });
-      await show(session, made, pillarFields);
+      await show(session, pillar, pillarFields);
     },
   }),
   defineCommand({
@@ -77,21 +77,21 @@ export const RULES = [
       for (const collection of collections.length > 0 ? collections : [undefined]) {
         items.push(await putRule(session, `rule/${id}`, { ...options, collection }, fields));
       }
-      await warnOfUnknown(session, directive);
+      await warnAboutUnknownDirectives(session, directive);
       if (await tellWritten(session, { items })) return;
       await (session.json ? session.out.json({ items }) : showTable(session, items, PILLAR_COLUMNS));
     },
   }),
 ];
 
-async function defaultName(api: Api, technique: string): Promise<Value | undefined> {
+async function fetchDefaultName(api: Api, technique: string): Promise<Value | undefined> {
   const [id] = technique.split('/');
-  const versions = (await readLoaded(api)).filter((one) => one.id.startsWith(`${id}/`));
-  const found = versions.find((one) => one.id === technique)?.value;
-  if (found !== undefined) return found.default_name ?? found.name ?? id;
+  const versions = (await readLoaded(api)).filter((entry) => entry.id.startsWith(`${id}/`));
+  const definition = versions.find((entry) => entry.id === technique)?.value;
+  if (definition !== undefined) return definition.default_name ?? definition.name ?? id;
   const advice =
     versions.length > 0
-      ? `use ${versions.map((one) => one.id).join(' or ')}`
+      ? `use ${versions.map((entry) => entry.id).join(' or ')}`
       : 'if your role cannot read it, specify --name';
   throw new ColonnadeError('not_found', `the technique ${technique} is not loaded: ${advice}`);
 }
@@ -104,27 +104,32 @@ async function putRule(
 ): Promise<Pillar> {
   const api = session.api();
   const target = requireTarget(options);
-  const pid = await resolvePid(api, { args: { pillar: name }, options }).catch((thrown) => {
-    if (thrown instanceof ColonnadeError && thrown.code === 'not_found') return undefined;
-    throw thrown;
+  const pid = await resolvePid(api, { args: { pillar: name }, options }).catch((error) => {
+    if (error instanceof ColonnadeError && error.code === 'not_found') return undefined;
+    throw error;
   });
   if (pid === undefined) {
     if (fields.directives === undefined) throw usageError('a new rule needs --directive');
     return await api.call('POST /pillars', { body: { ...target, name, value: fields } });
   }
-  const now = await api.call('GET /pillars/:pid', { params: { pid } });
-  const before = mappingOf(now.value);
+  const current = await api.call('GET /pillars/:pid', { params: { pid } });
+  const before = mappingOf(current.value);
   const value = { ...before, ...fields };
-  const idsOf = ({ directives }: ValueObject) => (Array.isArray(directives) ? directives.map(String) : []);
-  await confirmLoss(session.out, listChange([name, 'directives'], idsOf(before), idsOf(value)), options.yes);
+  const getDirectiveIds = ({ directives }: ValueObject) =>
+    Array.isArray(directives) ? directives.map(String) : [];
+  await confirmLoss(
+    session.out,
+    listChange([name, 'directives'], getDirectiveIds(before), getDirectiveIds(value)),
+    options.yes,
+  );
   return await api.call('PUT /pillars/:pid', {
     params: { pid },
     body: { value },
-    headers: { 'if-match': now.etag },
+    headers: { 'if-match': current.etag },
   });
 }
 
-async function warnOfUnknown(session: Session, directives: readonly string[]): Promise<void> {
+async function warnAboutUnknownDirectives(session: Session, directives: readonly string[]): Promise<void> {
   for (const id of directives) {
     const body = { name: `directive/${id}`, limit: 1n };
     const { items, next_cursor } = await session.api().call('POST /pillars/search', { body });

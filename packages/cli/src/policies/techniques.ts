@@ -58,17 +58,17 @@ export const TECHNIQUES = [
       const loaded = await readLoaded(api);
       const entries = loaded.length > 0 ? readLibrary(files) : requireLibrary(repository, files);
       await addApiErrors(api, entries.filter(isValid));
-      const rows = entries.map((entry) => ({ ...entry, change: changeOf(entry, loaded) }));
-      const gone = loaded.filter(({ id }) => !entries.some((entry) => entry.id === id));
-      await showRows(session, [...rows, ...gone.map((one) => ({ ...one, change: 'gone' }))], {
+      const rows = entries.map((entry) => ({ ...entry, change: describeChange(entry, loaded) }));
+      const removedEntries = loaded.filter(({ id }) => !entries.some((entry) => entry.id === id));
+      await showRows(session, [...rows, ...removedEntries.map((entry) => ({ ...entry, change: 'gone' }))], {
         CHANGE: 'change',
       });
-      for (const { id } of gone)
+      for (const { id } of removedEntries)
         session.out.note(`${id} stays loaded; to remove it: colonnade pillar delete ${PREFIX}${id} --base`);
       const changed = rows.filter((row) => isValid(row) && row.change !== 'none');
       if (changed.length > 0 && !dryRun) {
         await confirm('load these changes', yes);
-        session.out.note(`loaded, clock ${(await send(api, changed)).clock}`);
+        session.out.note(`loaded, clock ${(await importTechniques(api, changed)).clock}`);
       }
       return entries.every(isValid) ? EXIT.ok : EXIT.refused;
     },
@@ -99,8 +99,8 @@ export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
     cursor = page.next_cursor ?? undefined;
     for (const pillar of page.items) {
       const [name, value] = [pillar.name, mappingOf(pillar.value)];
-      const found = readDefinition(name, value);
-      const faults = typeof found === 'string' ? [`${name}: ${found}`] : [];
+      const definition = readDefinition(name, value);
+      const faults = typeof definition === 'string' ? [`${name}: ${definition}`] : [];
       entries.push({ id: name.slice(PREFIX.length), path: textOf(value.path), value, faults });
     }
   } while (cursor !== undefined);
@@ -110,14 +110,14 @@ export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
 /** Adds the errors from a dry run, because only pillar-api checks JSON Schemas and permissions. */
 async function addApiErrors(api: Api, entries: readonly LibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
-  const { problems } = await send(api, entries, 'true');
+  const { problems } = await importTechniques(api, entries, 'true');
   for (const { line, detail } of problems) {
     const entry = entries[Number(line) - 1];
     entry?.faults.push(`${entry.path}: ${detail}`);
   }
 }
 
-async function send(
+async function importTechniques(
   api: Api,
   entries: readonly LibraryEntry[],
   dry_run?: 'true',
@@ -134,15 +134,15 @@ async function send(
 }
 
 /** Returns `refused`, `new`, `none`, or a list of the fields and files that differ. */
-function changeOf(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string {
+function describeChange(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string {
   if (!isValid(entry)) return 'refused';
-  const known = loaded.find(({ id }) => id === entry.id);
-  if (known === undefined) return 'new';
-  const differing = (a: ValueObject, b: ValueObject) =>
+  const loadedEntry = loaded.find(({ id }) => id === entry.id);
+  if (loadedEntry === undefined) return 'new';
+  const findDifferingKeys = (a: ValueObject, b: ValueObject) =>
     Object.keys({ ...a, ...b }).filter((key) => !valuesIdentical(a[key] ?? null, b[key] ?? null));
-  const files = differing(mappingOf(known.value.files), mappingOf(entry.value.files));
+  const files = findDifferingKeys(mappingOf(loadedEntry.value.files), mappingOf(entry.value.files));
   return (
-    differing(known.value, entry.value)
+    findDifferingKeys(loadedEntry.value, entry.value)
       .flatMap((key) => (key === 'files' ? files : key))
       .join(', ') || 'none'
   );
@@ -151,7 +151,7 @@ function changeOf(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string 
 async function showRows(
   session: Session,
   rows: readonly Row[],
-  more: Columns<ValueObject> = {},
+  extraColumns: Columns<ValueObject> = {},
 ): Promise<void> {
   const { out, json } = session;
   const items = rows.map(({ value: { name, instances, default_name, enabled = true }, ...row }) =>
@@ -160,6 +160,12 @@ async function showRows(
   if (json) return await out.json({ items });
   const STATE = ({ faults, enabled }: ValueObject) =>
     Array.isArray(faults) && faults.length > 0 ? 'faulty' : enabled ? 'ok' : 'disabled';
-  await showTable(session, items, { TECHNIQUE: 'id', INSTANCES: 'instances', NAME: 'name', STATE, ...more });
-  for (const fault of rows.flatMap(({ faults }) => faults)) out.note(fault);
+  await showTable(session, items, {
+    TECHNIQUE: 'id',
+    INSTANCES: 'instances',
+    NAME: 'name',
+    STATE,
+    ...extraColumns,
+  });
+  for (const problem of rows.flatMap(({ faults }) => faults)) out.note(problem);
 }

@@ -4,22 +4,24 @@ import { closest } from '@colonnade/contracts/closest';
 export type Failure = { id: string; why: string };
 
 export const MOST_SHOWN = 100;
-const NAMED = 5;
+const MAX_NAMES_LISTED = 5;
 
 /** Returns one line for each cause. */
-export function describeFailures(failed: readonly Failure[]): string[] {
-  return [...Map.groupBy(failed, ({ why }) => why)]
+export function describeFailures(failures: readonly Failure[]): string[] {
+  return [...Map.groupBy(failures, ({ why }) => why)]
     .slice(0, MOST_SHOWN)
-    .map(([why, some]) => `${nameSome(some.map(({ id }) => id))}: ${why}`);
+    .map(([reason, group]) => `${nameSome(group.map(({ id }) => id))}: ${reason}`);
 }
 
 export function nameSome(names: readonly string[]): string {
-  const some = names.slice(0, NAMED).join(', ');
-  return names.length > NAMED ? `${some} and ${names.length - NAMED} more` : some;
+  const listedNames = names.slice(0, MAX_NAMES_LISTED).join(', ');
+  return names.length > MAX_NAMES_LISTED
+    ? `${listedNames} and ${names.length - MAX_NAMES_LISTED} more`
+    : listedNames;
 }
 
 /** Ends a sentence about an unknown name, with a suggestion if a known name is close. */
-export function suggest(name: string, known: readonly string[]): string {
-  const near = closest(name, known);
-  return near === undefined ? '.' : `; did you mean ${near}?`;
+export function suggest(name: string, knownNames: readonly string[]): string {
+  const suggestion = closest(name, knownNames);
+  return suggestion === undefined ? '.' : `; did you mean ${suggestion}?`;
 }

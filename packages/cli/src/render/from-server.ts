@@ -26,7 +26,7 @@ type Options = {
 };
 
 /** Salt refuses to run states with this pillar, whereas a minion without a file would run them with an empty one. */
-const NO_PILLAR = { _errors: ["colonnade render could not merge this minion's pillar"] };
+const MERGE_ERROR_PILLAR = { _errors: ["colonnade render could not merge this minion's pillar"] };
 
 /**
  * Writes one master's pillars with their real secrets, each file encrypted for Salt's gpg renderer. A minion that fails
@@ -37,11 +37,11 @@ export async function renderFromServer(session: Session, options: Options): Prom
   const { out, signal } = session;
   const api = session.api();
   const encrypt = await openGpg(options.gpg, session.env);
-  await requireWholeEstate(api);
+  await requireEstateWideReveal(api);
   const master = await chooseMaster(api, options);
-  const opened = new Map<PillarRecord, Value>();
-  const failed: Failure[] = [];
-  let revealed = 0;
+  const plaintexts = new Map<PillarRecord, Value>();
+  const failures: Failure[] = [];
+  let revealedCount = 0;
 
   async function* renderMinions(): AsyncGenerator<RenderedMinion> {
     using progress = createProgress();
@@ -53,25 +53,25 @@ export async function renderFromServer(session: Session, options: Options): Prom
       progress[Symbol.dispose]();
       out.note('This token has reached its rate limit, so rendering will be slower. See "colonnade limits".');
     };
-    const revealing = { signal, onWait, onReveal: () => revealed++ };
+    const revealOptions = { signal, onWait, onReveal: () => revealedCount++ };
     progress.say('Reading the estate');
     const estate = await readServerEstate(api, master.id);
     const minions = chooseMinions(estate.minions, master.id, options.minion);
-    for (const [done, minion] of minions.entries()) {
-      progress.say(`Rendered ${done} of ${quantity(minions.length, 'minion')}`);
+    for (const [index, minion] of minions.entries()) {
+      progress.say(`Rendered ${index} of ${quantity(minions.length, 'minion')}`);
       const { id } = minion;
       try {
-        const pillarsOf = (scope: string) => estate.scopes.get(scope) ?? [];
-        const { keys, build } = mergeMinion(minion, options.env, estate.tree, pillarsOf);
+        const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];
+        const { keys, build } = mergeMinion(minion, options.env, estate.tree, getScopePillars);
         for (const record of keys.flatMap(({ layers }) => layers).filter(holdsSecrets))
-          if (!opened.has(record)) opened.set(record, await revealPillar(api, record, revealing));
-        const { collections, ...built } = build(opened, estate.grains.get(id));
+          if (!plaintexts.has(record)) plaintexts.set(record, await revealPillar(api, record, revealOptions));
+        const { collections, ...built } = build(plaintexts, estate.grains.get(id));
         // Top files may still target collections after Colonnade is gone.
         yield { id, ...built, ...(options.listsCollections && { status: { collections } }) };
-      } catch (thrown) {
-        if (!(thrown instanceof ColonnadeError) || thrown.code !== 'value_invalid') throw thrown;
-        failed.push({ id, why: thrown.message });
-        yield { id, pillar: NO_PILLAR };
+      } catch (error) {
+        if (!(error instanceof ColonnadeError) || error.code !== 'value_invalid') throw error;
+        failures.push({ id, why: error.message });
+        yield { id, pillar: MERGE_ERROR_PILLAR };
       }
     }
   }
@@ -87,26 +87,31 @@ export async function renderFromServer(session: Session, options: Options): Prom
     out.note(`${master.id} is served from a generation, but the tree has the current values.`);
   if (session.json)
     await out.json(
-      fromPlain({ master: master.id, minions: BigInt(count), revealed: BigInt(revealed), failed }),
+      fromPlain({
+        master: master.id,
+        minions: BigInt(count),
+        revealed: BigInt(revealedCount),
+        failed: failures,
+      }),
     );
   else {
     await out.line(
-      `Wrote the pillars of ${quantity(count, 'minion')} of ${master.id} to ${options.out}, with ${quantity(revealed, 'secret')}, encrypted for ${options.gpg}.`,
+      `Wrote the pillars of ${quantity(count, 'minion')} of ${master.id} to ${options.out}, with ${quantity(revealedCount, 'secret')}, encrypted for ${options.gpg}.`,
     );
     await out.line(
       "The tree is flat: each file holds one minion's whole pillar, without layers or references.",
     );
   }
-  if (failed.length === 0) return EXIT.ok;
-  for (const line of describeFailures(failed)) out.note(line);
+  if (failures.length === 0) return EXIT.ok;
+  for (const line of describeFailures(failures)) out.note(line);
   out.note(
-    `The merge failed for ${failed.length} of ${quantity(count, 'minion')}. Their files hold only an error, so Salt will refuse to run their states. Fix the causes and run the command again, or write those files by hand.`,
+    `The merge failed for ${failures.length} of ${quantity(count, 'minion')}. Their files hold only an error, so Salt will refuse to run their states. Fix the causes and run the command again, or write those files by hand.`,
   );
   return EXIT.differs;
 }
 
 /** The API hides what a scoped role may not read, so the tree would silently lack pillars. */
-async function requireWholeEstate(api: Api): Promise<void> {
+async function requireEstateWideReveal(api: Api): Promise<void> {
   const { roles } = await api.call('GET /whoami');
   if (!permissionsOf(roles).has('secret:reveal'))
     throw new ColonnadeError(
@@ -120,9 +125,9 @@ async function chooseMaster(api: Api, { master: id, minion, env }: Options) {
     id === undefined
       ? await api.readAll('GET /masters', {})
       : [await api.call('GET /masters/:id', { params: { id } })];
-  for (const one of minion) {
+  for (const minionId of minion) {
     if (masters.length < 2) break;
-    const owners = await listMasters(api, one);
+    const owners = await listMasters(api, minionId);
     // If none of them has this minion, `chooseMinions` reports that once the master is known.
     if (masters.some(({ id }) => owners.includes(id)))
       masters = masters.filter(({ id }) => owners.includes(id));
@@ -131,22 +136,22 @@ async function chooseMaster(api: Api, { master: id, minion, env }: Options) {
   if (master === undefined) throw refusal('the estate has no master, so there is nothing to render');
   if (masters.length > 1)
     throw usageError(`choose a master with --master: ${masters.map(({ id }) => id).join(', ')}`);
-  const unknown = env.find((name) => name !== 'base' && !master.envs.includes(name));
-  if (unknown !== undefined)
+  const unknownEnv = env.find((name) => name !== 'base' && !master.envs.includes(name));
+  if (unknownEnv !== undefined)
     throw new NotFoundWithHint(
-      `${master.id} has no environment ${unknown}. Choose from: ${[...new Set(['base', ...master.envs])].join(', ')}.`,
+      `${master.id} has no environment ${unknownEnv}. Choose from: ${[...new Set(['base', ...master.envs])].join(', ')}.`,
     );
   return master;
 }
 
 function chooseMinions<Minion extends { id: string }>(
-  all: Minion[],
+  minions: Minion[],
   master: string,
   ids: readonly string[],
 ): Minion[] {
-  if (all.length === 0) throw refusal(`${master} has no minions, so there is nothing to render`);
-  if (ids.length === 0) return all;
-  const byId = new Map(all.map((minion) => [minion.id, minion]));
+  if (minions.length === 0) throw refusal(`${master} has no minions, so there is nothing to render`);
+  if (ids.length === 0) return minions;
+  const byId = new Map(minions.map((minion) => [minion.id, minion]));
   return [...new Set(ids)].map((id) => {
     const minion = byId.get(id);
     if (minion === undefined)

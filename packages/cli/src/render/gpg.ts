@@ -40,19 +40,19 @@ export async function openGpg(
 
 /** Reads gpg's status lines, because its messages are translated and report an expired key as a missing one. */
 function describeFailure(recipient: string, stderr: string): string {
-  const has = (status: string) => stderr.includes(`[GNUPG:] ${status} `);
-  if (!has('INV_RECP'))
+  const hasStatus = (status: string) => stderr.includes(`[GNUPG:] ${status} `);
+  if (!hasStatus('INV_RECP'))
     return `gpg failed: ${
       stderr
         .match(/^gpg: .*/gmu)
         ?.at(-1)
         ?.slice(5) ?? 'it gave no reason'
     }`;
-  if (has('INV_RECP 10'))
+  if (hasStatus('INV_RECP 10'))
     return `gpg does not trust the key ${recipient}. Check that it is the master's key, then pass its full fingerprint to --gpg.`;
-  if (!has('KEY_CONSIDERED'))
+  if (!hasStatus('KEY_CONSIDERED'))
     return `gpg has no public key for ${recipient}. Import the master's key with gpg --import.`;
-  if (has('KEYEXPIRED'))
+  if (hasStatus('KEYEXPIRED'))
     return `the key ${recipient} has expired. Extend it on the master, and import it again.`;
   return `the key ${recipient} cannot encrypt, because it is revoked or only for signing. Choose another key.`;
 }

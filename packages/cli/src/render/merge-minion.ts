@@ -21,13 +21,13 @@ export function mergeMinion(
   minion: { master: string; id: string; collections: readonly string[] },
   envs: readonly string[],
   tree: CollectionTree,
-  pillarsOf: (scope: string) => readonly PillarRecord[],
+  getScopePillars: (scope: string) => readonly PillarRecord[],
 ) {
   const { scopes } = resolveScopes([AUTO_ENV, ...envs].join(), minion, tree);
-  const merged = mergeScopes(scopes, pillarsOf);
+  const merged = mergeScopes(scopes, getScopePillars);
   const keys = neededKeys(layeredKeys(merged));
-  const build = (opened: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
-    const { pillar, marked } = buildPillar(keys, factsOf(minion.master, minion.id), opened, grains);
+  const build = (plaintexts: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
+    const { pillar, marked } = buildPillar(keys, factsOf(minion.master, minion.id), plaintexts, grains);
     return {
       pillar: withPolicies(pillar, merged, true),
       marked,

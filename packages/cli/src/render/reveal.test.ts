@@ -9,29 +9,29 @@ import { revealPillar } from './reveal.ts';
 const value: Value = { [ENC_MARKER]: null };
 const pillar = { pid: 'p', name: 'word', pillarenv: 'base', value, tick: 7 } as PillarRecord;
 
-const seen = { reveals: 0, waits: 0 };
+const counts = { reveals: 0, waits: 0 };
 
-function reveal(...answers: (ColonnadeError | { value: string; clock: bigint })[]) {
+function reveal(...responses: (ColonnadeError | { value: string; clock: bigint })[]) {
   const call = async () => {
-    const answer = answers.shift();
-    if (answer instanceof ColonnadeError) throw answer;
-    return answer;
+    const response = responses.shift();
+    if (response instanceof ColonnadeError) throw response;
+    return response;
   };
   return revealPillar({ call } as unknown as Api, pillar, {
     signal: new AbortController().signal,
-    onReveal: () => seen.reveals++,
-    onWait: () => seen.waits++,
+    onReveal: () => counts.reveals++,
+    onWait: () => counts.waits++,
     retryMs: 0,
   });
 }
 
 test('a reveal waits out the rate limit for a limited time, but no other error', async () => {
-  const answer = { value: 'opened', clock: 7n };
-  assert.equal(await reveal(new ColonnadeError('rate_limited', 'slow down'), answer), 'opened');
-  assert.deepEqual(seen, { reveals: 1, waits: 1 });
+  const response = { value: 'opened', clock: 7n };
+  assert.equal(await reveal(new ColonnadeError('rate_limited', 'slow down'), response), 'opened');
+  assert.deepEqual(counts, { reveals: 1, waits: 1 });
   const refusals = Array.from({ length: 121 }, () => new ColonnadeError('rate_limited', 'slow down'));
-  await assert.rejects(reveal(...refusals, answer), { code: 'rate_limited' });
-  await assert.rejects(reveal(new ColonnadeError('forbidden', 'no'), answer), { code: 'forbidden' });
+  await assert.rejects(reveal(...refusals, response), { code: 'rate_limited' });
+  await assert.rejects(reveal(new ColonnadeError('forbidden', 'no'), response), { code: 'forbidden' });
 });
 
 test('a secret that changed after the estate was read stops the run', () =>

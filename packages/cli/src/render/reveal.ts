@@ -7,7 +7,7 @@ import { generatedValueOf, mapMarkers, sealedIn, writePath } from '@colonnade/va
 
 const RETRY_MS = 1000;
 /** The rate limit counts requests per minute, so a refusal that lasts two minutes has another cause. */
-const RETRIES = 120;
+const MAX_RETRIES = 120;
 
 type Options = {
   signal: AbortSignal;
@@ -28,7 +28,7 @@ export async function revealPillar(
   pillar: PillarRecord,
   { signal, onReveal, onWait, retryMs = RETRY_MS }: Options,
 ): Promise<Value> {
-  const reveal = async (field?: string, retries = RETRIES): Promise<Value> => {
+  const reveal = async (field?: string, retries = MAX_RETRIES): Promise<Value> => {
     try {
       const { value, clock } = await api.call('POST /pillars/:pid/reveal', {
         params: { pid: pillar.pid },
@@ -36,9 +36,8 @@ export async function revealPillar(
       });
       onReveal();
       if (Number(clock) === pillar.tick) return value;
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError) || thrown.code !== 'rate_limited' || retries === 0)
-        throw thrown;
+    } catch (error) {
+      if (!(error instanceof ColonnadeError) || error.code !== 'rate_limited' || retries === 0) throw error;
       onWait();
       await setTimeout(retryMs, undefined, { signal });
       return reveal(field, retries - 1);

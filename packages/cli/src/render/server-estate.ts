@@ -39,13 +39,13 @@ async function readPillars(api: Api): Promise<PillarRecord[]> {
   let cursor: string | undefined;
   do {
     const page = await api.call('POST /pillars/search', { body: { limit: BigInt(LIMITS.pageRows), cursor } });
-    pillars.push(...page.items.map(recordOf));
+    pillars.push(...page.items.map(toPillarRecord));
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined);
   return pillars;
 }
 
-function recordOf(view: Item<'POST /pillars/search'>): PillarRecord {
+function toPillarRecord(view: Item<'POST /pillars/search'>): PillarRecord {
   const { pid, name, pillarenv, outline, hidden = false } = view;
   const generated = view.tgt_type === 'minion' && isGeneratedName(name);
   return {

@@ -21,7 +21,7 @@ export type RenderedMinion = {
   status?: Value;
 };
 
-const NAME_LENGTH = 64;
+const MAX_NAME_LENGTH = 64;
 /** References can nest a merged value deeper than a stored one. */
 const ANY_DEPTH = { maxDepth: Number.POSITIVE_INFINITY };
 /** The bridge replaces this pillar with its own status. */
@@ -37,7 +37,7 @@ export const TOP_FILE = `#!jinja|yaml
 # underscores for dots. If the ID is long, or has characters other than a-z, 0-9, dots and hyphens,
 # the name ends with the ID's SHA-256.
 {% set id = opts['id'] | string %}
-{% set name = (id | regex_replace('[^A-Za-z0-9-]', '_') | lower)[:${NAME_LENGTH}] %}
+{% set name = (id | regex_replace('[^A-Za-z0-9-]', '_') | lower)[:${MAX_NAME_LENGTH}] %}
 '{{ saltenv }}':
   '**':
     - ignore_missing: true
@@ -52,7 +52,7 @@ export function slsNameOf(id: string): string {
   const name = id
     .replace(/[^A-Za-z0-9-]/gu, '_')
     .toLowerCase()
-    .slice(0, NAME_LENGTH);
+    .slice(0, MAX_NAME_LENGTH);
   return name.replaceAll('_', '.') === id ? name : `${name}_${createHash('sha256').update(id).digest('hex')}`;
 }
 
@@ -62,15 +62,15 @@ export function slsNameOf(id: string): string {
  * @throws ColonnadeError `unprocessable` for a pillar that an SLS file cannot hold
  */
 export function createSlsWriter(): (minion: RenderedMinion) => string {
-  const last = new Map<string, { outline: Value; text: string }>();
+  const lastByName = new Map<string, { outline: Value; text: string }>();
   const write = (name: string, value: Value, isMarked: boolean): string => {
     const json = typeof value === 'object' && value !== null ? keptJsonOf(value) : undefined;
     const parsed = json === undefined ? value : parseValue(json, ANY_DEPTH);
     const outline = isMarked ? parsed : outlineOf(parsed);
-    const known = last.get(name);
-    if (known !== undefined && valuesIdentical(known.outline, outline)) return known.text;
+    const cached = lastByName.get(name);
+    if (cached !== undefined && valuesIdentical(cached.outline, outline)) return cached.text;
     const text = outlineToYaml(objectOf([[writeKey(name), outline]]), ANY_DEPTH);
-    last.set(name, { outline, text });
+    lastByName.set(name, { outline, text });
     return text;
   };
   return ({ id, pillar, marked = [], status }) => {

@@ -7,8 +7,8 @@ import { type RenderedMinion, slsNameOf } from './sls.ts';
 import { writeTree } from './tree.ts';
 
 const options = { signal: new AbortController().signal };
-const minions = (...ids: string[]): RenderedMinion[] => ids.map((id) => ({ id, pillar: { motd: id } }));
-const filesOf = (folder: string) => readdirSync(folder, { recursive: true }).sort();
+const buildMinions = (...ids: string[]): RenderedMinion[] => ids.map((id) => ({ id, pillar: { motd: id } }));
+const listFiles = (folder: string) => readdirSync(folder, { recursive: true }).sort();
 
 test('file names are safe and unique, even if case is ignored', () => {
   const long = 'a'.repeat(64);
@@ -22,28 +22,28 @@ test('file names are safe and unique, even if case is ignored', () => {
 test('a second run removes stale files and abandoned drafts, and keeps unrelated files', async () => {
   await using dir = await tempDir('tree');
   mkdirSync(path.join(dir.path, '.git'));
-  assert.equal(await writeTree(dir.path, minions('a', 'b'), options), 2);
+  assert.equal(await writeTree(dir.path, buildMinions('a', 'b'), options), 2);
   writeFileSync(path.join(dir.path, 'README'), '');
   mkdirSync(path.join(dir.path, '.colonnade-render-killed', 'minions'), { recursive: true });
   const notes: string[] = [];
-  await writeTree(dir.path, minions('b', 'c'), { ...options, note: (text) => notes.push(text) });
+  await writeTree(dir.path, buildMinions('b', 'c'), { ...options, note: (text) => notes.push(text) });
   assert.deepEqual(notes, ['Removed 1 minion that only the previous tree had: a.sls.']);
   const tree = ['minions', 'minions/.rendered', 'minions/b.sls', 'minions/c.sls', 'top.sls'];
-  assert.deepEqual(filesOf(dir.path), ['.git', 'README', ...tree]);
+  assert.deepEqual(listFiles(dir.path), ['.git', 'README', ...tree]);
 });
 
 test("someone else's folder is refused, and so is a tree that was edited", async () => {
   await using dir = await tempDir('tree');
   writeFileSync(path.join(dir.path, 'top.sls'), 'base: {}');
-  await assert.rejects(writeTree(dir.path, minions('a'), options), /did not write/u);
+  await assert.rejects(writeTree(dir.path, buildMinions('a'), options), /did not write/u);
   await assert.rejects(writeTree(path.join(dir.path, 'top.sls'), [], options), /cannot be written/u);
-  assert.deepEqual(filesOf(dir.path), ['top.sls']);
+  assert.deepEqual(listFiles(dir.path), ['top.sls']);
   for (const [i, file] of ['top.sls', 'minions/a.sls', 'minions/new.sls'].entries()) {
     const out = path.join(dir.path, String(i));
-    await writeTree(out, minions('a'), options);
+    await writeTree(out, buildMinions('a'), options);
     appendFileSync(path.join(out, file), '# mine\n');
     await assert.rejects(
-      writeTree(out, minions('a'), options),
+      writeTree(out, buildMinions('a'), options),
       new RegExp(`${file} was added or edited`, 'u'),
     );
     assert.match(readFileSync(path.join(out, file), 'utf8'), /# mine/u);
@@ -52,29 +52,40 @@ test("someone else's folder is refused, and so is a tree that was edited", async
 
 test("an encrypted tree is replaced only by the same master's, even after git has changed its line endings", async () => {
   await using dir = await tempDir('tree');
-  const of = (master: string) => ({ ...options, secrets: { master, encrypt: async (text: string) => text } });
-  await writeTree(dir.path, minions('a'), options);
-  await writeTree(dir.path, minions('a'), of('east'));
+  const optionsForMaster = (master: string) => ({
+    ...options,
+    secrets: { master, encrypt: async (text: string) => text },
+  });
+  await writeTree(dir.path, buildMinions('a'), options);
+  await writeTree(dir.path, buildMinions('a'), optionsForMaster('east'));
   for (const name of ['top.sls', 'minions/a.sls', 'minions/.rendered']) {
     const file = path.join(dir.path, name);
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll('\n', '\r\n'));
   }
-  const before = filesOf(dir.path);
-  await assert.rejects(writeTree(dir.path, minions('b'), options), /real secrets of east, .* stand-ins/u);
-  await assert.rejects(writeTree(dir.path, minions('b'), of('west')), /secrets of east, .* those of west/u);
-  assert.deepEqual(filesOf(dir.path), before);
-  assert.equal(await writeTree(dir.path, minions('a', 'b'), of('east')), 2);
+  const before = listFiles(dir.path);
+  await assert.rejects(
+    writeTree(dir.path, buildMinions('b'), options),
+    /real secrets of east, .* stand-ins/u,
+  );
+  await assert.rejects(
+    writeTree(dir.path, buildMinions('b'), optionsForMaster('west')),
+    /secrets of east, .* those of west/u,
+  );
+  assert.deepEqual(listFiles(dir.path), before);
+  assert.equal(await writeTree(dir.path, buildMinions('a', 'b'), optionsForMaster('east')), 2);
 });
 
 test('a failed or interrupted run leaves the previous tree, or no folder', async () => {
   await using dir = await tempDir('tree');
   const out = path.join(dir.path, 'pillar');
-  const failing = [...minions('b'), { id: 'c', pillar: { include: ['b'] } }];
+  const failing = [...buildMinions('b'), { id: 'c', pillar: { include: ['b'] } }];
   await assert.rejects(writeTree(out, failing, options), /c has a pillar named include/u);
   assert.ok(!existsSync(out));
-  await writeTree(out, minions('a'), options);
-  const before = filesOf(out);
+  await writeTree(out, buildMinions('a'), options);
+  const before = listFiles(out);
   await assert.rejects(writeTree(out, failing, options));
-  await assert.rejects(writeTree(out, minions('b'), { signal: AbortSignal.abort() }), { name: 'AbortError' });
-  assert.deepEqual(filesOf(out), before);
+  await assert.rejects(writeTree(out, buildMinions('b'), { signal: AbortSignal.abort() }), {
+    name: 'AbortError',
+  });
+  assert.deepEqual(listFiles(out), before);
 });

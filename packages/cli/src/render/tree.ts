@@ -22,13 +22,13 @@ type Options = {
   secrets?: { master: string; encrypt: (text: string) => Promise<string> };
 };
 
-const TOP = 'top.sls';
-const MINIONS = 'minions';
+const TOP_FILE_NAME = 'top.sls';
+const MINIONS_DIR = 'minions';
 /** Lists the files of the last run in the format of `sha256sum`. It is inside `minions`, so both change together. */
-const CHECKSUMS = `${MINIONS}/.rendered`;
+const CHECKSUMS_FILE = `${MINIONS_DIR}/.rendered`;
 /** Starts the first line of the checksums of an encrypted tree, and is followed by the master's ID. */
-const SECRETS_OF = '# Encrypted secrets of ';
-const DRAFT = '.colonnade-render-';
+const SECRETS_HEADER_PREFIX = '# Encrypted secrets of ';
+const DRAFT_PREFIX = '.colonnade-render-';
 
 /**
  * Writes a Salt pillar tree, holding one minion in memory at a time. The files are collected in a draft, which replaces
@@ -44,28 +44,29 @@ export async function writeTree(
   const isNew = !existsSync(folder);
   let draft: string | undefined;
   try {
-    if (!isNew) refuseForeignFiles(folder);
-    refuseOtherSecrets(folder, options.secrets?.master);
+    if (!isNew) assertNoForeignFiles(folder);
+    assertNoOtherSecrets(folder, options.secrets?.master);
     mkdirSync(folder, { recursive: true });
-    const abandoned = readdirSync(folder).filter((name) => name.startsWith(DRAFT));
-    draft = mkdtempSync(path.join(folder, DRAFT));
+    const abandonedDrafts = readdirSync(folder).filter((name) => name.startsWith(DRAFT_PREFIX));
+    draft = mkdtempSync(path.join(folder, DRAFT_PREFIX));
     // If a draft's run is still alive, moving it makes that run fail rather than publish a partly deleted tree.
-    for (const name of abandoned) renameSync(path.join(folder, name), path.join(draft, name));
+    for (const name of abandonedDrafts) renameSync(path.join(folder, name), path.join(draft, name));
     const count = await writeDraft(draft, minions, options);
-    const kept = new Set(minionFilesIn(draft));
-    const dropped = minionFilesIn(folder).filter((name) => !kept.has(name));
-    if (existsSync(path.join(folder, MINIONS)))
-      renameSync(path.join(folder, MINIONS), path.join(draft, 'old'));
-    for (const name of [MINIONS, TOP]) renameSync(path.join(draft, name), path.join(folder, name));
-    if (dropped.length > 0)
+    const newFiles = new Set(listMinionFiles(draft));
+    const removedFiles = listMinionFiles(folder).filter((name) => !newFiles.has(name));
+    if (existsSync(path.join(folder, MINIONS_DIR)))
+      renameSync(path.join(folder, MINIONS_DIR), path.join(draft, 'old'));
+    for (const name of [MINIONS_DIR, TOP_FILE_NAME])
+      renameSync(path.join(draft, name), path.join(folder, name));
+    if (removedFiles.length > 0)
       options.note?.(
-        `Removed ${quantity(dropped.length, 'minion')} that only the previous tree had: ${nameSome(dropped)}.`,
+        `Removed ${quantity(removedFiles.length, 'minion')} that only the previous tree had: ${nameSome(removedFiles)}.`,
       );
     return count;
-  } catch (thrown) {
-    const error = thrown as NodeJS.ErrnoException;
-    if (error.syscall === undefined) throw thrown;
-    return refuseFile(folder, 'cannot be written')(error);
+  } catch (error) {
+    const fsError = error as NodeJS.ErrnoException;
+    if (fsError.syscall === undefined) throw error;
+    return refuseFile(folder, 'cannot be written')(fsError);
   } finally {
     if (draft !== undefined) {
       await rm(draft, { recursive: true, force: true });
@@ -81,64 +82,70 @@ async function writeDraft(
 ): Promise<number> {
   const checksums: string[] = [];
   const add = (file: string, text: string): Promise<void> => {
-    checksums.push(checksumLine(file, text));
+    checksums.push(formatChecksumLine(file, text));
     return writeFile(path.join(draft, file), text, { flag: 'wx' });
   };
-  const slsOf = createSlsWriter();
-  mkdirSync(path.join(draft, MINIONS));
+  const formatSls = createSlsWriter();
+  mkdirSync(path.join(draft, MINIONS_DIR));
   for await (const minion of minions) {
-    const yaml = slsOf(minion);
+    const yaml = formatSls(minion);
     // The first line replaces Salt's default renderers, so that Jinja never sees a value.
     const text = secrets === undefined ? `#!yaml\n${yaml}` : `#!gpg|yaml\n${await secrets.encrypt(yaml)}`;
-    await add(`${MINIONS}/${slsNameOf(minion.id)}.sls`, text);
+    await add(`${MINIONS_DIR}/${slsNameOf(minion.id)}.sls`, text);
     signal.throwIfAborted();
   }
   const count = checksums.length;
-  await add(TOP, TOP_FILE);
-  if (secrets !== undefined) checksums.unshift(`${SECRETS_OF}${secrets.master}`);
-  await writeFile(path.join(draft, CHECKSUMS), `${checksums.join('\n')}\n`);
+  await add(TOP_FILE_NAME, TOP_FILE);
+  if (secrets !== undefined) checksums.unshift(`${SECRETS_HEADER_PREFIX}${secrets.master}`);
+  await writeFile(path.join(draft, CHECKSUMS_FILE), `${checksums.join('\n')}\n`);
   return count;
 }
 
 /** Accepts a folder with no visible files, or an earlier tree if none of the files to be replaced has been edited. */
-function refuseForeignFiles(folder: string): void {
+function assertNoForeignFiles(folder: string): void {
   const read = (file: string) => readText(path.join(folder, file));
   const has = (file: string) => existsSync(path.join(folder, file));
   const names = readdirSync(folder).filter((name) => !name.startsWith('.'));
   if (names.length === 0) return;
-  if (!has(CHECKSUMS) && !(has(TOP) && read(TOP) === TOP_FILE))
+  if (!has(CHECKSUMS_FILE) && !(has(TOP_FILE_NAME) && read(TOP_FILE_NAME) === TOP_FILE))
     throw refusal(
       `${folder} contains files that colonnade render did not write. Choose a new or empty folder.`,
     );
-  const written = new Set([
-    checksumLine(TOP, TOP_FILE),
-    ...(has(CHECKSUMS) ? read(CHECKSUMS).split('\n') : []),
+  const knownChecksums = new Set([
+    formatChecksumLine(TOP_FILE_NAME, TOP_FILE),
+    ...(has(CHECKSUMS_FILE) ? read(CHECKSUMS_FILE).split('\n') : []),
   ]);
-  const refuse = (file: string) =>
+  const editedFileError = (file: string) =>
     refusal(
       `${path.join(folder, file)} was added or edited after the tree was rendered. Move it away, or choose another folder.`,
     );
-  if (has(TOP) && !written.has(checksumLine(TOP, read(TOP)))) throw refuse(TOP);
-  for (const entry of has(MINIONS) ? readdirSync(path.join(folder, MINIONS), { withFileTypes: true }) : []) {
-    const file = `${MINIONS}/${entry.name}`;
-    if (file === CHECKSUMS || entry.name === '.DS_Store') continue;
-    if (!entry.isFile() || !written.has(checksumLine(file, read(file)))) throw refuse(file);
+  if (has(TOP_FILE_NAME) && !knownChecksums.has(formatChecksumLine(TOP_FILE_NAME, read(TOP_FILE_NAME))))
+    throw editedFileError(TOP_FILE_NAME);
+  for (const entry of has(MINIONS_DIR)
+    ? readdirSync(path.join(folder, MINIONS_DIR), { withFileTypes: true })
+    : []) {
+    const file = `${MINIONS_DIR}/${entry.name}`;
+    if (file === CHECKSUMS_FILE || entry.name === '.DS_Store') continue;
+    if (!entry.isFile() || !knownChecksums.has(formatChecksumLine(file, read(file))))
+      throw editedFileError(file);
   }
 }
 
 /** An encrypted tree may be the only copy of a master's secrets, and the master may be serving it. */
-function refuseOtherSecrets(folder: string, master: string | undefined): void {
-  const file = path.join(folder, CHECKSUMS);
-  const [first = ''] = existsSync(file) ? readText(file).split('\n', 1) : [];
-  const owner = first.startsWith(SECRETS_OF) ? first.slice(SECRETS_OF.length) : undefined;
+function assertNoOtherSecrets(folder: string, master: string | undefined): void {
+  const file = path.join(folder, CHECKSUMS_FILE);
+  const [firstLine = ''] = existsSync(file) ? readText(file).split('\n', 1) : [];
+  const owner = firstLine.startsWith(SECRETS_HEADER_PREFIX)
+    ? firstLine.slice(SECRETS_HEADER_PREFIX.length)
+    : undefined;
   if (owner === undefined || owner === master) return;
   throw refusal(
     `${folder} holds the real secrets of ${owner}, which this run would replace with ${master === undefined ? 'stand-ins' : `those of ${master}`}. Choose another folder.`,
   );
 }
 
-function minionFilesIn(tree: string): string[] {
-  const folder = path.join(tree, MINIONS);
+function listMinionFiles(tree: string): string[] {
+  const folder = path.join(tree, MINIONS_DIR);
   return existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.sls')) : [];
 }
 
@@ -147,6 +154,6 @@ function readText(file: string): string {
   return readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
 }
 
-function checksumLine(file: string, text: string): string {
+function formatChecksumLine(file: string, text: string): string {
   return `${createHash('sha256').update(text).digest('hex')}  ${file}`;
 }

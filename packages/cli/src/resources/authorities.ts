@@ -6,7 +6,7 @@ type Authority = Answer<'POST /authorities'>;
 
 const args = { name: { help: 'the CA’s name, which recipes refer to as "ca"' } } as const;
 
-const NEXT: Record<Authority['state'], string> = {
+const NEXT_STEP_BY_STATE: Record<Authority['state'], string> = {
   'trusting-new':
     'step 1 of 3: certificates now trust a new root too; back up crypto-kms, apply your states, then run this again',
   'signing-with-new': 'step 2 of 3: the new root now signs; apply your states, then run this again',
@@ -33,7 +33,7 @@ export const AUTHORITIES = [
     ],
     calls: 'POST /authorities',
     body: ({ args: { name }, options: { hosts, names } }) => ({ name, hosts: [...hosts], names: [...names] }),
-    fields: authorityFields,
+    fields: getAuthorityFields,
   }),
   apiCommand('ca list', {
     summary: 'list the certificate authorities',
@@ -50,12 +50,12 @@ export const AUTHORITIES = [
     examples: [['ca rotate internal', 'the next step']],
     calls: 'POST /authorities/:name/rotate',
     async shows(session, authority) {
-      await show(session, authority, authorityFields);
-      session.out.note(NEXT[authority.state]);
+      await show(session, authority, getAuthorityFields);
+      session.out.note(NEXT_STEP_BY_STATE[authority.state]);
     },
   }),
 ];
 
-function authorityFields({ bundle: _, ...rest }: Authority) {
+function getAuthorityFields({ bundle: _, ...rest }: Authority) {
   return allFields(rest);
 }

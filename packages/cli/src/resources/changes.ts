@@ -23,23 +23,23 @@ export const changes = defineCommand({
   ],
   async run(session, { options }) {
     const print = createPrinter(session, options.once);
-    let last = options.since === undefined ? undefined : await idOf(session, options.since);
+    let lastEventId = options.since === undefined ? undefined : await resolveEventId(session, options.since);
     let failures: number | undefined;
     for (;;) {
       try {
-        for await (const event of listen(session, last, options.once)) {
+        for await (const event of listen(session, lastEventId, options.once)) {
           if (event.name === 'end') throw streamEndError(event);
           failures = 0;
-          last = event.id;
+          lastEventId = event.id;
           await print(event);
         }
         if (options.once) return;
-      } catch (thrown) {
+      } catch (error) {
         session.signal.throwIfAborted();
-        if (failures === undefined || !isTransient(thrown)) throw thrown;
-        if (failures === RETRY_DELAYS_MS.length) throw resumeLaterError(thrown, last);
+        if (failures === undefined || !isTransient(error)) throw error;
+        if (failures === RETRY_DELAYS_MS.length) throw resumeLaterError(error, lastEventId);
       }
-      session.out.note(`the stream was interrupted; resuming after ${last}`);
+      session.out.note(`the stream was interrupted; resuming after ${lastEventId}`);
       await delay(RETRY_DELAYS_MS[failures ?? 0], undefined, { signal: session.signal });
       failures = (failures ?? 0) + 1;
     }
@@ -49,8 +49,8 @@ export const changes = defineCommand({
 /** Delays between reconnection attempts. The command gives up after the last one. */
 const RETRY_DELAYS_MS = [1000, 1000, 2000, 5000, 10_000, 10_000];
 
-async function* listen({ api }: Session, last: string | undefined, once: boolean) {
-  const headers: Record<string, string> = last === undefined ? {} : { 'last-event-id': last };
+async function* listen({ api }: Session, lastEventId: string | undefined, once: boolean) {
+  const headers: Record<string, string> = lastEventId === undefined ? {} : { 'last-event-id': lastEventId };
   const response = await api().stream('GET /changes', {
     query: { once: once ? 'true' : undefined },
     headers,
@@ -62,7 +62,7 @@ async function* listen({ api }: Session, last: string | undefined, once: boolean
  * Converts `--since` to an event ID. A bare clock is assumed to belong to the current estate.
  * @throws ColonnadeError `misconfigured`
  */
-async function idOf(session: Session, since: string): Promise<string> {
+async function resolveEventId(session: Session, since: string): Promise<string> {
   if (/^[\w-]{1,64}\.\d{1,15}$/u.test(since)) return since;
   if (!/^\d{1,15}$/u.test(since)) throw usageError(`--since: "${since}" is neither a clock nor an event ID`);
   for await (const { name, id } of listen(session, undefined, true)) {
@@ -72,19 +72,20 @@ async function idOf(session: Session, since: string): Promise<string> {
 }
 
 function createPrinter({ out, json }: Session, once: boolean) {
-  const line = (clock: string, kind: string, what: string) =>
-    out.line(escapeLine(`${clock.padStart(8)}  ${kind.padEnd(11)}  ${what}`));
-  let begun = false;
+  const printRow = (clock: string, kind: string, subject: string) =>
+    out.line(escapeLine(`${clock.padStart(8)}  ${kind.padEnd(11)}  ${subject}`));
+  let hasPrintedHeader = false;
   return async ({ name, id, data }: ServerEvent): Promise<void> => {
     if (json) return await out.json({ event: name, id, ...data });
-    if (!begun) await line('CLOCK', 'KIND', 'WHAT');
-    if (!begun && !once && out.isTerminal) out.note('(watching for changes; press Ctrl-C to stop)');
-    begun = true;
+    if (!hasPrintedHeader) await printRow('CLOCK', 'KIND', 'WHAT');
+    if (!hasPrintedHeader && !once && out.isTerminal)
+      out.note('(watching for changes; press Ctrl-C to stop)');
+    hasPrintedHeader = true;
     const clock = textOf(data.clock);
-    if (name === 'reset') await line(clock, 'all', 'anything may have changed: read everything again');
+    if (name === 'reset') await printRow(clock, 'all', 'anything may have changed: read everything again');
     for (const key of data.changed ?? []) {
       const [kind = '', ...rest] = key.split(':');
-      await line(clock, kind, rest.join(':'));
+      await printRow(clock, kind, rest.join(':'));
     }
   };
 }
@@ -95,14 +96,14 @@ function streamEndError({ data }: ServerEvent): ColonnadeError {
 }
 
 /** Whether a retry could succeed. `fetch` throws a TypeError if the connection drops while the body is being read. */
-function isTransient(thrown: unknown): boolean {
-  return thrown instanceof ColonnadeError ? thrown.retryable : thrown instanceof TypeError;
+function isTransient(error: unknown): boolean {
+  return error instanceof ColonnadeError ? error.retryable : error instanceof TypeError;
 }
 
-function resumeLaterError(thrown: unknown, last: string | undefined): ColonnadeError {
-  const code = thrown instanceof ColonnadeError ? thrown.code : 'unavailable';
-  const why = `the change stream was interrupted and could not reconnect; resume later with --since ${last}`;
-  return new ColonnadeError(code, why, { cause: thrown });
+function resumeLaterError(error: unknown, lastEventId: string | undefined): ColonnadeError {
+  const code = error instanceof ColonnadeError ? error.code : 'unavailable';
+  const reason = `the change stream was interrupted and could not reconnect; resume later with --since ${lastEventId}`;
+  return new ColonnadeError(code, reason, { cause: error });
 }
 
 type ServerEvent = { name: string; id: string; data: { clock?: bigint; changed?: string[]; code?: string } };
@@ -122,20 +123,20 @@ async function* readEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<Serv
   let text = '';
   for await (const chunk of body) {
     text += decoder.decode(chunk, { stream: true });
-    const parts = text.split(/\r?\n\r?\n/u);
-    text = parts.pop() ?? '';
+    const blocks = text.split(/\r?\n\r?\n/u);
+    text = blocks.pop() ?? '';
     if (text.length > MAX_CHARS)
       throw new ColonnadeError('internal', 'the change stream contains an incomplete event');
-    for (const part of parts) {
-      const event = readEvent(part);
+    for (const block of blocks) {
+      const event = parseEvent(block);
       if (event !== undefined) yield event;
     }
   }
 }
 
-function readEvent(part: string): ServerEvent | undefined {
+function parseEvent(block: string): ServerEvent | undefined {
   const fields = new Map<string, string>();
-  for (const line of part.split(/\r?\n/u)) {
+  for (const line of block.split(/\r?\n/u)) {
     const [, name, value] = /^([a-z]+): ?(.*)$/u.exec(line) ?? [];
     if (name !== undefined) fields.set(name, value ?? '');
   }

@@ -6,7 +6,7 @@ import { type Columns, showPages, textOf } from '../terminal/answers.ts';
 
 type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
 
-const attribute =
+const attributeColumn =
   (name: string) =>
   ({ event }: Item<'GET /events'>) =>
     textOf(isMapping(event) ? event[name] : undefined);
@@ -14,17 +14,17 @@ const attribute =
 const EVENT_COLUMNS = {
   NUMBER: { right: 'number' },
   STORED: 'stored_at',
-  SOURCE: attribute('source'),
-  TYPE: attribute('type'),
-  ID: attribute('id'),
+  SOURCE: attributeColumn('source'),
+  TYPE: attributeColumn('type'),
+  ID: attributeColumn('id'),
 } satisfies Columns<Item<'GET /events'>>;
 
-const COLUMNS_FOR_PERSON = {
+const TERMINAL_COLUMNS = {
   NUMBER: { right: 'number' },
   STORED: 'stored_at',
-  FROM: (row) => serviceOfSource(attribute('source')(row)) ?? 'Colonnade',
-  EVENT: attribute('type'),
-  'EVENT ID': attribute('id'),
+  FROM: (row) => serviceOfSource(attributeColumn('source')(row)) ?? 'Colonnade',
+  EVENT: attributeColumn('type'),
+  'EVENT ID': attributeColumn('id'),
 } satisfies Columns<Item<'GET /events'>>;
 
 /** Makes `--json` print the numbers in each event with the exact digits that were sent. */
@@ -36,8 +36,8 @@ export function keepDigits<Page extends { items: readonly { event: Value }[] }>(
   json: string;
 }): Page {
   const texts = partsOfJson(partsOfJson(json).get('items') ?? '[]');
-  for (const [at, { event }] of page.items.entries())
-    if (isMapping(event)) keepJson(event, partsOfJson(texts.get(String(at)) ?? '{}').get('event') ?? '{}');
+  for (const [index, { event }] of page.items.entries())
+    if (isMapping(event)) keepJson(event, partsOfJson(texts.get(String(index)) ?? '{}').get('event') ?? '{}');
   return page;
 }
 
@@ -46,7 +46,7 @@ export function showEvents<Name extends EventList>(
   session: Session,
   name: Name,
   { limit, ...request }: Pick<Request<Name>, 'params' | 'query'> & { limit?: string | undefined },
-  more: Columns<Item<'GET /services/:id/dead-letters'>> = {},
+  extraColumns: Columns<Item<'GET /services/:id/dead-letters'>> = {},
 ): Promise<void> {
   const read = (page: { limit: number; cursor: string | undefined }) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
@@ -56,7 +56,7 @@ export function showEvents<Name extends EventList>(
       .then(keepDigits);
   };
   return showPages(session, limit, read, {
-    ...(session.isForPerson ? COLUMNS_FOR_PERSON : EVENT_COLUMNS),
-    ...more,
+    ...(session.isForPerson ? TERMINAL_COLUMNS : EVENT_COLUMNS),
+    ...extraColumns,
   });
 }

@@ -75,8 +75,8 @@ async function signIn({ env, chosen, signal }: Session, keyFile: string): Promis
 function parseData(json: string) {
   try {
     return parseValue(json);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('value_invalid', `the data is not JSON: ${thrown.message}`);
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    throw new ColonnadeError('value_invalid', `the data is not JSON: ${error.message}`);
   }
 }

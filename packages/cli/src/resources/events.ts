@@ -17,10 +17,10 @@ import { backlogOf, readServices, readSubscriptions } from './subscribers.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
 
-const ONE_LETTER = {
+const DEAD_LETTER_OPTION = {
   number: { value: 'N', help: 'only this dead letter, as shown by "events dead --subscriber"' },
 } as const;
-const letterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
+const buildDeadLetterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
   number: number === undefined ? undefined : BigInt(countOf('number', number)),
 });
 
@@ -51,10 +51,10 @@ export const EVENTS = [
   apiCommand('events replay', {
     summary: "redeliver a subscriber's dead letters",
     args,
-    options: ONE_LETTER,
+    options: DEAD_LETTER_OPTION,
     examples: [['events replay billing', 'all of them']],
     calls: 'POST /services/:id/dead-letters/replay',
-    body: letterBody,
+    body: buildDeadLetterBody,
   }),
   apiCommand('events retry-hooks', {
     summary: "rerun the failed hooks for a service's event",
@@ -72,11 +72,11 @@ export const EVENTS = [
   apiCommand('events discard', {
     summary: "delete a subscriber's dead letters",
     args,
-    options: ONE_LETTER,
+    options: DEAD_LETTER_OPTION,
     examples: [['events discard billing --number 17 --yes', 'one of them, without asking']],
     asks: ({ service }) => `delete dead letters of ${service}`,
     calls: 'POST /services/:id/dead-letters/discard',
-    body: letterBody,
+    body: buildDeadLetterBody,
   }),
   apiCommand('subscription set', {
     group: 'choose which events one of your services receives',
@@ -114,12 +114,12 @@ export const EVENTS = [
     calls: 'PUT /services/:id/subscription',
     shows: showWarned,
     effect({ subscription }, { args: { service } }, body) {
-      const partsOf = ({ events, webhook, scope }: typeof body) =>
+      const listSettings = ({ events, webhook, scope }: typeof body) =>
         [...events, webhook, scope]
-          .filter((one) => one !== undefined)
-          .map((one) => (typeof one === 'string' ? one : canonicalText(one)));
+          .filter((setting) => setting !== undefined)
+          .map((setting) => (typeof setting === 'string' ? setting : canonicalText(setting)));
       if (!subscription) return undefined;
-      return listChange([service, 'settings'], partsOf(subscription), partsOf(body));
+      return listChange([service, 'settings'], listSettings(subscription), listSettings(body));
     },
     body({ args: { pattern }, options }) {
       const scope = given({
@@ -139,8 +139,8 @@ export const EVENTS = [
     args,
     examples: [['subscription get billing', 'one subscription']],
     calls: 'GET /services/:id/subscription',
-    shows: (session, answer, { args: { service } }) =>
-      show(session, answer, allFields, () => describeSubscription(service, answer)),
+    shows: (session, response, { args: { service } }) =>
+      show(session, response, allFields, () => describeSubscription(service, response)),
   }),
   defineCommand({
     path: 'subscription list',
@@ -150,10 +150,13 @@ export const EVENTS = [
     options: LIMIT_OPTION,
     examples: [['subscription list', 'all of them']],
     run(session, { options: { limit } }) {
-      const read = async (asked: PageRequest) => {
-        const { items, next_cursor } = await readServices(session, asked);
-        const found = await readSubscriptions(session, items);
-        return { items: found.map((one) => ({ ...one, backlog: backlogOf(one) })), next_cursor };
+      const read = async (pageRequest: PageRequest) => {
+        const { items, next_cursor } = await readServices(session, pageRequest);
+        const subscriptions = await readSubscriptions(session, items);
+        return {
+          items: subscriptions.map((subscription) => ({ ...subscription, backlog: backlogOf(subscription) })),
+          next_cursor,
+        };
       };
       return showPages(session, limit, read, {
         SERVICE: 'service',
@@ -171,10 +174,10 @@ export const EVENTS = [
     args,
     examples: [['subscription secret cmdb', 'for use with a Standard Webhooks library']],
     calls: 'POST /services/:id/webhook-secret',
-    shows: (session, answer) =>
+    shows: (session, response) =>
       session.out.isTerminal || session.json || session.csv
-        ? show(session, answer, allFields)
-        : session.out.line(answer.secret),
+        ? show(session, response, allFields)
+        : session.out.line(response.secret),
   }),
   apiCommand('subscription delete', {
     summary: 'delete a subscription, including its waiting events and dead letters',

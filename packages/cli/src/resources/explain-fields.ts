@@ -6,36 +6,47 @@ import { textOf, valueText } from '../terminal/answers.ts';
 
 type Key = Answer<'GET /explain'>['keys'][number];
 type Origin = Key['winner'];
-type Shown = { showsLayers: boolean; omitsValues: boolean };
+type DisplayOptions = { showsLayers: boolean; omitsValues: boolean };
 
 /** Longer values, such as certificates, overflow their column instead of widening it. */
-const MAX_COLUMN = 40;
+const MAX_COLUMN_WIDTH = 40;
 
 /** Formats one row per field: its path, the value the minion gets, and the source of that value. */
-export function keyLines(keys: readonly Key[], { showsLayers, omitsValues }: Shown): string[] {
-  const groups = keys.map((key) => ({ key, rows: rowsOf(key, omitsValues) }));
-  const all = groups.flatMap(({ rows }) => rows);
-  const widthOf = (cell: 'path' | 'value') =>
-    all.reduce((most, { [cell]: { length } }) => (length > MAX_COLUMN ? most : Math.max(most, length)), 0);
-  const [paths, values] = [widthOf('path'), widthOf('value')];
+export function keyLines(keys: readonly Key[], { showsLayers, omitsValues }: DisplayOptions): string[] {
+  const groups = keys.map((key) => ({ key, rows: buildRows(key, omitsValues) }));
+  const allRows = groups.flatMap(({ rows }) => rows);
+  const getColumnWidth = (cell: 'path' | 'value') =>
+    allRows.reduce(
+      (max, { [cell]: { length } }) => (length > MAX_COLUMN_WIDTH ? max : Math.max(max, length)),
+      0,
+    );
+  const [pathWidth, valueWidth] = [getColumnWidth('path'), getColumnWidth('value')];
   return groups.flatMap(({ key, rows }) => [
-    ...rows.map(({ path, value, source }) => `${path.padEnd(paths)}  ${value.padEnd(values)}  ${source}`),
-    ...(showsLayers ? layerLines(key) : []),
+    ...rows.map(
+      ({ path, value, source }) => `${path.padEnd(pathWidth)}  ${value.padEnd(valueWidth)}  ${source}`,
+    ),
+    ...(showsLayers ? formatLayerLines(key) : []),
   ]);
 }
 
-function rowsOf(key: Key, omitsValues: boolean): Record<'path' | 'value' | 'source', string>[] {
+function buildRows(key: Key, omitsValues: boolean): Record<'path' | 'value' | 'source', string>[] {
   const { name, winner, overrode, purged, hidden } = key;
   const origins = [winner, ...overrode];
-  const fields = key.fields?.length ? key.fields : plainFields(key);
-  const giving = new Set(fields.flatMap(({ from }) => from));
-  const lost = overrode.filter(({ pillarenv }) => !giving.has(pillarenv));
-  const scopesText = (environments: readonly string[]) =>
+  const fields = key.fields?.length ? key.fields : splitIntoFields(key);
+  const contributingScopes = new Set(fields.flatMap(({ from }) => from));
+  const overriddenOrigins = overrode.filter(({ pillarenv }) => !contributingScopes.has(pillarenv));
+  const formatScopes = (environments: readonly string[]) =>
     environments
-      .map((one) => originText(origins.find(({ pillarenv }) => pillarenv === one) ?? { pillarenv: one }))
+      .map((environment) =>
+        formatOrigin(
+          origins.find(({ pillarenv }) => pillarenv === environment) ?? { pillarenv: environment },
+        ),
+      )
       .join(' and ');
   const notes = [
-    ...(lost.length === 0 ? [] : [`, over ${lost.map(originText).join(' and ')}`]),
+    ...(overriddenOrigins.length === 0
+      ? []
+      : [`, over ${overriddenOrigins.map(formatOrigin).join(' and ')}`]),
     ...(hidden
       ? [
           ` (hidden: ${isStopName(name) ? 'the minion gets a partial pillar' : 'available only through references'})`,
@@ -43,33 +54,33 @@ function rowsOf(key: Key, omitsValues: boolean): Record<'path' | 'value' | 'sour
       : []),
   ];
   return fields.map((field) => ({
-    path: pathText(name, field.path),
-    value: omitsValues ? '' : purged ? '(purged)' : isStopName(name) ? '(stopped)' : fieldValue(field),
-    source: `${scopesText(field.from)}${markerText(field)}${notes.join('')}`,
+    path: formatPath(name, field.path),
+    value: omitsValues ? '' : purged ? '(purged)' : isStopName(name) ? '(stopped)' : formatFieldValue(field),
+    source: `${formatScopes(field.from)}${describeMarker(field)}${notes.join('')}`,
   }));
 }
 
 /** Splits a value without markers into fields, because pillar-api does that only for outlines. */
-function plainFields({ value, is_secret, winner, overrode, merge, paths = [] }: Key): ExplainedField[] {
-  const all = (merge === undefined ? [winner] : [winner, ...overrode])
+function splitIntoFields({ value, is_secret, winner, overrode, merge, paths = [] }: Key): ExplainedField[] {
+  const allScopes = (merge === undefined ? [winner] : [winner, ...overrode])
     .map(({ pillarenv }) => pillarenv)
     .reverse();
-  const traced = new Map(paths.map(({ path, from }) => [writePath(path.map(textOf)), from]));
-  const split = (part: Value, keys: readonly string[], inherited: string[]): ExplainedField[] => {
+  const scopesByPath = new Map(paths.map(({ path, from }) => [writePath(path.map(textOf)), from]));
+  const split = (node: Value, keys: readonly string[], inherited: string[]): ExplainedField[] => {
     const path = writePath(keys);
-    const from = traced.get(path) ?? inherited;
-    const members = isMapping(part) && !isMarker(part) ? entriesOf(part) : [];
-    if (members.length === 0) return [{ path, value: part, is_secret, from }];
+    const from = scopesByPath.get(path) ?? inherited;
+    const members = isMapping(node) && !isMarker(node) ? entriesOf(node) : [];
+    if (members.length === 0) return [{ path, value: node, is_secret, from }];
     return members.flatMap(([key, member]) => split(member, [...keys, key], from));
   };
-  return split(outlineOf(value), [], all);
+  return split(outlineOf(value), [], allScopes);
 }
 
-function layerLines({ winner, overrode, merge }: Key): string[] {
+function formatLayerLines({ winner, overrode, merge }: Key): string[] {
   return [winner, ...overrode].map((origin, i) => {
     const { pid, version, by, at, value, reason } = origin;
     const parts = [
-      `${i === 0 ? 'won ' : merge === undefined ? 'over' : 'with'} ${originText(origin)}`,
+      `${i === 0 ? 'won ' : merge === undefined ? 'over' : 'with'} ${formatOrigin(origin)}`,
       ...(pid === null ? [] : [version === undefined ? pid : `${pid} clock ${version}`]),
       ...(by === undefined ? [] : [`by ${textOf(by)} at ${textOf(at)}`]),
       ...(by === undefined || value === undefined ? [] : [valueText(origin)]),
@@ -79,12 +90,12 @@ function layerLines({ winner, overrode, merge }: Key): string[] {
   });
 }
 
-function pathText(name: string, path: string): string {
+function formatPath(name: string, path: string): string {
   return path === '' ? writeReference(name) : `${writeReference(name)}:${path}`;
 }
 
 /** Quotes a string only if it could be mistaken for another type. */
-function fieldValue({ value, is_secret, marker, fault }: ExplainedField): string {
+function formatFieldValue({ value, is_secret, marker, fault }: ExplainedField): string {
   if (fault !== undefined) return '(broken)';
   if (tagOf(marker) === '!remove') return '(removed)';
   if (is_secret && value === SECRET_MASK) return SECRET_MASK;
@@ -92,22 +103,22 @@ function fieldValue({ value, is_secret, marker, fault }: ExplainedField): string
   return isBare ? value : outlineText(value);
 }
 
-function markerText({ marker, refers_to: targets = [], fault }: ExplainedField): string {
-  const named = targets.map(
-    ({ path, from }) => `${path}${from.length === 0 ? '' : ` in ${from.map(scopeText).join(' and ')}`}`,
+function describeMarker({ marker, refers_to: targets = [], fault }: ExplainedField): string {
+  const targetTexts = targets.map(
+    ({ path, from }) => `${path}${from.length === 0 ? '' : ` in ${from.map(formatScope).join(' and ')}`}`,
   );
   return [
     tagOf(marker) === '!generate' ? ', generated' : '',
-    named.length === 0 ? '' : `, from ${named.join(', ')}`,
+    targetTexts.length === 0 ? '' : `, from ${targetTexts.join(', ')}`,
     fault === undefined ? '' : `: ${fault}`,
   ].join('');
 }
 
-function originText({ pillarenv, change }: Pick<Origin, 'pillarenv' | 'change'>): string {
-  return `${scopeText(pillarenv)}${change === undefined ? '' : ' (not saved)'}`;
+function formatOrigin({ pillarenv, change }: Pick<Origin, 'pillarenv' | 'change'>): string {
+  return `${formatScope(pillarenv)}${change === undefined ? '' : ' (not saved)'}`;
 }
 
 /** Shortens an environment for display, so `collection:db;user:ann` becomes `collection db`. */
-function scopeText(pillarenv: string): string {
+function formatScope(pillarenv: string): string {
   return pillarenv.replace(/^([a-z]+)(?:_id)?:([^;]*).*$/su, '$1 $2');
 }

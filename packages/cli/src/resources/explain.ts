@@ -14,7 +14,7 @@ import { keyLines } from './explain-fields.ts';
 type Explanation = Answer<'GET /explain'>;
 type Changes = Body<'POST /explain/preview'>['changes'];
 
-const MOST_LISTED = 8;
+const MAX_LISTED = 8;
 
 export const explain = defineCommand({
   path: 'explain',
@@ -51,7 +51,7 @@ export const explain = defineCommand({
     if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${minion}`);
     const at = options.at === undefined ? undefined : momentOf('at', options.at);
     const values = options['omit-values'] ? 'omit' : undefined;
-    const asked = {
+    const request = {
       master,
       minion_id: minion,
       pillarenv,
@@ -63,11 +63,11 @@ export const explain = defineCommand({
     const collections = listIfGiven(collection);
     const api = session.api();
     const explanation = await (changes === undefined && collections === undefined
-      ? api.call('GET /explain', { query: { ...asked, at: at?.toString() } })
-      : api.call('POST /explain/preview', { body: { ...asked, changes, collections } }));
+      ? api.call('GET /explain', { query: { ...request, at: at?.toString() } })
+      : api.call('POST /explain/preview', { body: { ...request, changes, collections } }));
     for (const warning of explanation.warnings ?? []) session.out.note(`warning: ${warning}`);
-    await showLines(session, explanation, (found) =>
-      explanationLines(session.isForPerson ? withoutOwners(found) : found, name, {
+    await showLines(session, explanation, (result) =>
+      explanationLines(session.isForPerson ? withoutOwners(result) : result, name, {
         showsLayers: options.layers,
         omitsValues: options['omit-values'],
       }),
@@ -76,16 +76,19 @@ export const explain = defineCommand({
 });
 
 /** A collection's pillarenv ends with its owner's name, which a reader could mistake for the current user's. */
-function withoutOwners(found: Explanation): Explanation {
-  return { ...found, pillarenv: found.pillarenv.replaceAll(/(?<=collection:[^,;]+);user:[^,]*/gu, '') };
+function withoutOwners(explanation: Explanation): Explanation {
+  return {
+    ...explanation,
+    pillarenv: explanation.pillarenv.replaceAll(/(?<=collection:[^,;]+);user:[^,]*/gu, ''),
+  };
 }
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Changes> {
-  const { value: found, isOutline } = await readTaggedDocument(file);
-  if (!Array.isArray(found)) throw usageError(`${file}: must contain a list of changes`);
+  const { value: document, isOutline } = await readTaggedDocument(file);
+  if (!Array.isArray(document)) throw usageError(`${file}: must contain a list of changes`);
   // The cast is safe because the API validates the changes.
-  return found.map((change) => withoutSecret(isOutline ? fromTagged(change) : change)) as Changes;
+  return document.map((change) => withoutSecret(isOutline ? fromTagged(change) : change)) as Changes;
 }
 
 /** A `value` with tags or numeric keys must be sent as `outline`. */
@@ -111,30 +114,33 @@ function withoutSecret(change: Value): Value {
 
 /** Formats an explanation: a heading, then one row for each field that the minion gets. */
 export function explanationLines(
-  found: Explanation,
-  only: string | undefined,
+  explanation: Explanation,
+  nameFilter: string | undefined,
   { showsLayers = false, omitsValues = false } = {},
 ): string[] {
-  const { minion_id, master, pillarenv, clock, at, rule_collections: ruled } = found;
-  const wanted = found.keys.filter(({ name }) => only === undefined || name === only);
+  const { minion_id, master, pillarenv, clock, at, rule_collections: ruleCollections } = explanation;
+  const matchingKeys = explanation.keys.filter(({ name }) => nameFilter === undefined || name === nameFilter);
   // Older versions of pillar-api keep no membership history, so they send no `gaps`.
-  const present = found.gaps === undefined ? 'memberships and tasks' : 'tasks';
-  const when = at === undefined ? clock : `${at} (${present} of ${clock})`;
-  const listed = (items: readonly string[], separator: string, noun: string) =>
-    showsLayers || items.length <= MOST_LISTED
+  const currentInputs = explanation.gaps === undefined ? 'memberships and tasks' : 'tasks';
+  const clockText = at === undefined ? clock : `${at} (${currentInputs} of ${clock})`;
+  const formatList = (items: readonly string[], separator: string, noun: string) =>
+    showsLayers || items.length <= MAX_LISTED
       ? items.join(separator)
       : `${items.length} ${noun} (--layers lists them)`;
-  const head = `${minion_id} of ${master}, clock ${when}, pillarenv ${listed(pillarenv.split(','), ',', 'scopes')}`;
-  const lines = keyLines(wanted, { showsLayers, omitsValues });
-  const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
-  const byRule = ruled === undefined ? [] : [`a member by rule of ${listed(ruled, ', ', 'collections')}`];
-  const policies = only === undefined ? policyLines(found) : [];
+  const heading = `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
+  const lines = keyLines(matchingKeys, { showsLayers, omitsValues });
+  const emptyMessage = nameFilter === undefined ? '(it gets no pillar)' : `(it does not get "${nameFilter}")`;
+  const byRule =
+    ruleCollections === undefined
+      ? []
+      : [`a member by rule of ${formatList(ruleCollections, ', ', 'collections')}`];
+  const policies = nameFilter === undefined ? policyLines(explanation) : [];
   return [
-    head,
-    ...(found.gaps ?? []).map((gap) => `gap: ${gap}`),
-    ...generationLines(found),
+    heading,
+    ...(explanation.gaps ?? []).map((gap) => `gap: ${gap}`),
+    ...generationLines(explanation),
     ...byRule,
-    ...(lines.length > 0 ? lines : [none]),
+    ...(lines.length > 0 ? lines : [emptyMessage]),
     ...policies,
   ];
 }

@@ -26,8 +26,8 @@ export const exportCommand = defineCommand({
   ],
   async run({ api, out, json, signal }, { options }) {
     const file = options['output-file'];
-    const named = file === undefined ? undefined : formatOfFile(file);
-    const format = options.format ?? (json || named === 'json' ? 'json' : 'yaml');
+    const fileFormat = file === undefined ? undefined : formatOfFile(file);
+    const format = options.format ?? (json || fileFormat === 'json' ? 'json' : 'yaml');
     const response = await api().stream('GET /export', { query: { format, secrets: options.secrets } });
     using progress = createProgress();
     let bytes = 0;

@@ -32,26 +32,26 @@ export const exposure = defineCommand({
     ['exposure --user ada', 'after someone leaves'],
   ],
   async run(session, { options }) {
-    const query = await queryOf(session, options);
-    const answer = await readExposure(session.api(), query, session.out.note);
-    if (session.json) return await session.out.json(answer);
-    await showTableIfAny(session, answer.items, {
+    const query = await buildQuery(session, options);
+    const report = await readExposure(session.api(), query, session.out.note);
+    if (session.json) return await session.out.json(report);
+    await showTableIfAny(session, report.items, {
       TARGET: targetText,
       NAME: 'name',
       FIELD: 'field',
       WHY: 'why',
       COMMAND: 'command',
     });
-    if (answer.items.length === 0)
+    if (report.items.length === 0)
       session.out.note(
         'No current or proposed secret was found. Earlier versions matter only if they are restored.',
       );
-    for (const limit of answer.limits) session.out.note(limit);
+    for (const limit of report.limits) session.out.note(limit);
   },
 });
 
 /** @throws ColonnadeError `misconfigured` */
-async function queryOf(
+async function buildQuery(
   session: Session,
   options: {
     user?: string;

@@ -14,11 +14,11 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
   const deadlineMs = performance.now() + limitS * 1000;
   const first = await poll();
   // If the request is still pending, this generation started too early to include it.
-  const known = first.running?.id ?? first.last ?? '';
+  const initialId = first.running?.id ?? first.last ?? '';
   let lastProgress = '';
-  for (let now = first; performance.now() < deadlineMs; now = await poll()) {
-    const { last, running } = now;
-    if (last !== null && (first.is_due ? last > known : last >= known)) return last;
+  for (let progress = first; performance.now() < deadlineMs; progress = await poll()) {
+    const { last, running } = progress;
+    if (last !== null && (first.is_due ? last > initialId : last >= initialId)) return last;
     const text =
       running === null
         ? 'waiting for the generation to start'

@@ -4,7 +4,7 @@ import type { Answer } from '@colonnade/api-client';
 import { fromPlain } from '@colonnade/value';
 import { generationFields } from './generations.ts';
 
-const shown = (names_left_out: number) =>
+const getFields = (names_left_out: number) =>
   generationFields(
     fromPlain({
       id: '2026-01-31T12:00:00.000Z',
@@ -16,6 +16,6 @@ const shown = (names_left_out: number) =>
   );
 
 test('mentions omitted names only when there are some', () => {
-  assert.deepEqual(shown(9000).at(-1), ['not shown', '9000 more, included in the counts']);
-  assert.ok(!shown(0).some(([name]) => name.includes('not shown') || name === 'names_left_out'));
+  assert.deepEqual(getFields(9000).at(-1), ['not shown', '9000 more, included in the counts']);
+  assert.ok(!getFields(0).some(([name]) => name.includes('not shown') || name === 'names_left_out'));
 });

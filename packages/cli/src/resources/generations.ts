@@ -46,7 +46,7 @@ export const GENERATIONS = [
     ],
     calls: 'POST /generations',
     body: ({ options: { all } }) => ({ all }),
-    async shows(session, _answer, { options: { wait } }) {
+    async shows(session, _response, { options: { wait } }) {
       if (!wait && session.isForPerson) {
         await session.out.line('Requested a generation');
         return session.out.note('Next: colonnade generation status');
@@ -76,13 +76,15 @@ export const GENERATIONS = [
 ];
 
 export function generationFields(generation: Answer<'GET /generations/:id'>): Field[] {
-  const { updated, failed, names_left_out: more, timing = [], ...rest } = generation;
-  const nameOf = (one: (typeof updated)[number]) => `${one.master}/${one.minion_id}`;
+  const { updated, failed, names_left_out: omittedCount, timing = [], ...rest } = generation;
+  const formatMinion = (minion: (typeof updated)[number]) => `${minion.master}/${minion.minion_id}`;
   return [
     ...allFields(rest),
-    ['updated', textOf(updated.map(nameOf))],
-    ...failed.map((one): Field => [nameOf(one), `${textOf(one.reason)}; refresh ${one.refresh}`]),
+    ['updated', textOf(updated.map(formatMinion))],
+    ...failed.map(
+      (failure): Field => [formatMinion(failure), `${textOf(failure.reason)}; refresh ${failure.refresh}`],
+    ),
     ...timing.map(({ step, ms }): Field => [step, `${ms} ms`]),
-    ...(more > 0 ? [['not shown', `${more} more, included in the counts`] as const] : []),
+    ...(omittedCount > 0 ? [['not shown', `${omittedCount} more, included in the counts`] as const] : []),
   ];
 }

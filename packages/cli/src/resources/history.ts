@@ -44,7 +44,7 @@ export const HISTORY = [
     ],
     calls: 'GET /pillars/:pid/diff',
     query: ({ options: { from, to } }) => ({ from, to }),
-    shows: (session, answer) => showLines(session, answer, diffLines),
+    shows: (session, diff) => showLines(session, diff, diffLines),
   }),
   defineCommand({
     path: 'history',
@@ -65,15 +65,15 @@ export const HISTORY = [
         'the first five versions, even if the pillar is deleted',
       ],
     ],
-    async run(session, given) {
-      const { clock, limit } = given.options;
-      const pid = await resolvePid(session.api(), given, { orDeleted: true });
+    async run(session, input) {
+      const { clock, limit } = input.options;
+      const pid = await resolvePid(session.api(), input, { orDeleted: true });
       if (clock === undefined)
         return await showList(
           session,
           'GET /pillars/:pid/versions',
           { params: { pid }, limit },
-          versionColumns(),
+          createVersionColumns(),
         );
       const version = await session
         .api()
@@ -139,52 +139,55 @@ export const HISTORY = [
 ];
 
 /** Creates the columns for a single table. They remember the previous row, so rows must be ordered oldest first. */
-function versionColumns(): Columns<Version> {
-  let previous: Value | undefined;
-  const value = (version: Version) => {
-    const text = shortValue(version, previous);
-    previous = version.outline;
+function createVersionColumns(): Columns<Version> {
+  let previousOutline: Value | undefined;
+  const formatValueCell = (version: Version) => {
+    const text = formatShortValue(version, previousOutline);
+    previousOutline = version.outline;
     return text;
   };
-  let former: Version | undefined;
-  const what = (version: Version) => {
-    const text = version.op === 'move' && former !== undefined ? moveText(former, version) : version.op;
-    former = version;
+  let previousVersion: Version | undefined;
+  const describeOperation = (version: Version) => {
+    const text =
+      version.op === 'move' && previousVersion !== undefined
+        ? describeMove(previousVersion, version)
+        : version.op;
+    previousVersion = version;
     return text;
   };
-  const op = (version: Version) => version.op;
-  const reason = (version: Version) => textOf(version.reason);
+  const getOp = (version: Version) => version.op;
+  const getReason = (version: Version) => textOf(version.reason);
   return {
     CLOCK: { right: 'clock' },
     AT: 'at',
     BY: 'by',
-    WHAT: { of: what, piped: op, csv: op },
+    WHAT: { of: describeOperation, piped: getOp, csv: getOp },
     NAME: 'name',
-    VALUE: { of: value, csv: versionValue },
-    REASON: { of: reasonWithEmergency, piped: reason, csv: reason },
+    VALUE: { of: formatValueCell, csv: versionValue },
+    REASON: { of: formatReasonWithEmergency, piped: getReason, csv: getReason },
   };
 }
 
-function moveText(from: Version, to: Version): string {
+function describeMove(from: Version, to: Version): string {
   return from.pillarenv === to.pillarenv
     ? `rename from ${visibleName(from.name)}`
     : `move from ${nameScope(from.pillarenv)}`;
 }
 
-function reasonWithEmergency({ reason, emergency }: Version): string {
+function formatReasonWithEmergency({ reason, emergency }: Version): string {
   return emergency === undefined ? textOf(reason) : `emergency ${emergency}: ${textOf(reason)}`;
 }
 
 /** Truncates a long outline, dropping unchanged fields first so that each row shows what changed. */
-function shortValue(version: Version, previous: Value | undefined): string {
+function formatShortValue(version: Version, previous: Value | undefined): string {
   const { outline } = version;
-  const whole = versionValue(version);
-  if (outline === undefined || whole.length <= OUTLINE_WIDTH) return whole;
-  if (!isMapping(outline) || isMarker(outline) || !isMapping(previous)) return clip(whole, OUTLINE_WIDTH);
-  const old = new Map(entriesOf(previous).map(([key, member]) => [key, orderedText(member)]));
+  const fullText = versionValue(version);
+  if (outline === undefined || fullText.length <= OUTLINE_WIDTH) return fullText;
+  if (!isMapping(outline) || isMarker(outline) || !isMapping(previous)) return clip(fullText, OUTLINE_WIDTH);
+  const previousTexts = new Map(entriesOf(previous).map(([key, member]) => [key, orderedText(member)]));
   const members = entriesOf(outline);
-  const changed = members.filter(([key, member]) => old.get(key) !== orderedText(member));
-  if (changed.length === 0 || changed.length === members.length) return clip(whole, OUTLINE_WIDTH);
+  const changed = members.filter(([key, member]) => previousTexts.get(key) !== orderedText(member));
+  if (changed.length === 0 || changed.length === members.length) return clip(fullText, OUTLINE_WIDTH);
   return clip(`${valueText({ ...version, outline: objectOf(changed) }).slice(0, -1)}, …}`, OUTLINE_WIDTH);
 }
 
@@ -195,11 +198,12 @@ export function versionValue(version: Version): string {
 /** Formats the response of `GET /pillars/:pid/diff` for display. */
 export function diffLines(diff: Diff): string[] {
   const { from: before, to: after, value_changed, changes, changes_more } = diff;
-  if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
+  if (before.clock === after.clock)
+    return [`+++ ${formatVersion(after)}`, 'no other version to compare with'];
   const hasMarkers = before.hidden !== undefined || after.hidden !== undefined;
   return [
-    `--- ${versionText(before)}`,
-    `+++ ${versionText(after)}`,
+    `--- ${formatVersion(before)}`,
+    `+++ ${formatVersion(after)}`,
     ...(before.pillarenv === after.pillarenv
       ? []
       : [`moved from ${targetText(before)} to ${targetText(after)}`]),
@@ -207,14 +211,14 @@ export function diffLines(diff: Diff): string[] {
       ? []
       : [after.hidden ? 'it became hidden' : 'it became visible']),
     ...(changes.length > 0
-      ? changes.flatMap((change) => changeLines(change, hasMarkers))
-      : [after.op === 'delete' ? 'the pillar was deleted' : stateText(diff)]),
+      ? changes.flatMap((change) => formatChangeLines(change, hasMarkers))
+      : [after.op === 'delete' ? 'the pillar was deleted' : describeEmptyDiff(diff)]),
     ...(changes_more ? ['… and more'] : []),
   ];
 }
 
 /** Sums up a diff that lists no changes. `value_changed` is also true for a secret that was only encrypted again. */
-function stateText({ from, to, value_changed, changes_more }: Diff): string {
+function describeEmptyDiff({ from, to, value_changed, changes_more }: Diff): string {
   if (value_changed === null) return 'a value was purged';
   if (changes_more) return 'the value has changed';
   const isWholeSecret = ({ is_secret, hidden }: Diff['to']) => is_secret && hidden === undefined;
@@ -225,21 +229,22 @@ function stateText({ from, to, value_changed, changes_more }: Diff): string {
   return "the secret may have been replaced; encrypted values can't be compared";
 }
 
-function versionText({ clock, at, by, op, name }: Diff['to']): string {
+function formatVersion({ clock, at, by, op, name }: Diff['to']): string {
   return `${name}  clock ${clock}  ${at}  ${op} by ${textOf(by)}`;
 }
 
-function changeLines({ path, before, after }: Diff['changes'][number], hasMarkers: boolean): string[] {
-  const read = (side: Value | undefined) => (side === undefined || hasMarkers ? side : outlineOf(side));
-  const { inline, lines, note } = viewChange({ before: read(before), after: read(after) });
-  const place = path === '' ? '' : `${visibleName(path)}: `;
-  const told = note === undefined ? [] : [`~ ${place}${note}`];
+function formatChangeLines({ path, before, after }: Diff['changes'][number], hasMarkers: boolean): string[] {
+  const normalizeSide = (side: Value | undefined) =>
+    side === undefined || hasMarkers ? side : outlineOf(side);
+  const { inline, lines, note } = viewChange({ before: normalizeSide(before), after: normalizeSide(after) });
+  const prefix = path === '' ? '' : `${visibleName(path)}: `;
+  const noteLines = note === undefined ? [] : [`~ ${prefix}${note}`];
   if (inline === undefined)
     return [
-      ...(told.length > 0 || path === '' ? told : [`~ ${visibleName(path)}`]),
+      ...(noteLines.length > 0 || path === '' ? noteLines : [`~ ${visibleName(path)}`]),
       ...lines.map(detailText),
     ];
-  const line = (sign: string, text: string | undefined) =>
-    text === undefined ? [] : [`${sign} ${place}${text}`];
-  return [...line('-', inline.before), ...line('+', inline.after), ...told];
+  const formatLine = (sign: string, text: string | undefined) =>
+    text === undefined ? [] : [`${sign} ${prefix}${text}`];
+  return [...formatLine('-', inline.before), ...formatLine('+', inline.after), ...noteLines];
 }

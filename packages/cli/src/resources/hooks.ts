@@ -6,8 +6,8 @@ import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { allFields, type Field, LIMIT_OPTION, show, showList, textOf } from '../terminal/answers.ts';
 
-type Folder = Item<'GET /hooks'>;
-type Run = Answer<'POST /hooks/:event/run'>;
+type HookFolder = Item<'GET /hooks'>;
+type HookRun = Answer<'POST /hooks/:event/run'>;
 
 const args = { event: { help: 'name of the folder, such as node-post-acceptance' } } as const;
 const options = {
@@ -34,7 +34,7 @@ export const HOOKS = [
       BEGAN: 'begun_at',
       EVENT: 'event',
       STATUS: 'status',
-      HOOKS: resultsText,
+      HOOKS: formatResults,
       SUBJECT: 'subject',
       'EVENT ID': 'event_id',
     },
@@ -42,7 +42,7 @@ export const HOOKS = [
       BEGAN: 'begun_at',
       EVENT: 'event',
       STATUS: ({ status }) => status ?? 'running',
-      HOOKS: resultsText,
+      HOOKS: formatResults,
       SUBJECT: ({ subject }) => subject.replace(/^\/masters\/([^/]+)\/minions\//u, '$1/'),
       'EVENT ID': 'event_id',
     },
@@ -57,18 +57,19 @@ export const HOOKS = [
       ['hooks list policy-generation-node-ready', 'one event, with the variables its hooks receive'],
       ["hooks list --json | jq '.items[] | select(.hooks != []) | .event'", 'the events that have hooks'],
     ],
-    async run(session, given) {
-      if (given.args.event !== undefined)
-        return await show(session, await hookFolder(session.api(), given.args.event), folderFields);
+    async run(session, input) {
+      if (input.args.event !== undefined)
+        return await show(session, await fetchHookFolder(session.api(), input.args.event), getFolderFields);
       await showList(
         session,
         'GET /hooks',
-        { limit: given.options.limit },
+        { limit: input.options.limit },
         {
           EVENT: 'event',
           [session.isForPerson ? 'CAN VETO' : 'CAN STOP IT']: ({ veto }) => (veto ? 'yes' : 'no'),
-          HOOKS: ({ fault, hooks }) => textOf(fault ?? namesIn(hooks)),
-          IGNORED: ({ ignored }) => textOf(session.isForPerson ? surprisesIn(ignored) : namesIn(ignored)),
+          HOOKS: ({ fault, hooks }) => textOf(fault ?? getNames(hooks)),
+          IGNORED: ({ ignored }) =>
+            textOf(session.isForPerson ? describeUnexpectedFiles(ignored) : getNames(ignored)),
         },
       );
     },
@@ -91,9 +92,9 @@ export const HOOKS = [
       ],
     ],
     calls: ['POST /hooks/:event/run'],
-    async run(session, given) {
-      const run = await requestRun(session, given, {});
-      await show(session, run, runFields);
+    async run(session, input) {
+      const run = await requestRun(session, input, {});
+      await show(session, run, getRunFields);
       return run.status === 'error' ? EXIT.differs : EXIT.ok;
     },
   }),
@@ -111,8 +112,8 @@ export const HOOKS = [
         'with a variable',
       ],
     ],
-    async run(session, given) {
-      await show(session, await requestRun(session, given, { dry_run: true }), dryRunFields);
+    async run(session, input) {
+      await show(session, await requestRun(session, input, { dry_run: true }), getDryRunFields);
     },
   }),
 ];
@@ -122,58 +123,62 @@ type HookArguments = {
   options: { set: readonly string[]; master: string | undefined; minion: string | undefined };
 };
 
-async function requestRun(session: Session, asked: HookArguments, more: { dry_run?: true }): Promise<Run> {
-  const given = givenParameters(asked);
-  const folder = await hookFolder(session.api(), asked.args.event);
+async function requestRun(
+  session: Session,
+  input: HookArguments,
+  extraBody: { dry_run?: true },
+): Promise<HookRun> {
+  const explicitParameters = parseExplicitParameters(input);
+  const folder = await fetchHookFolder(session.api(), input.args.event);
   for (const { name, faults } of folder.hooks) {
-    for (const fault of faults) session.out.note(`warning: ${name}: ${fault}`);
+    for (const problem of faults) session.out.note(`warning: ${name}: ${problem}`);
   }
-  const parameters = { ...(await knownParameters(session.api(), folder, asked)), ...given };
+  const parameters = { ...(await deriveParameters(session.api(), folder, input)), ...explicitParameters };
   return await session
     .api()
-    .call('POST /hooks/:event/run', { params: asked.args, body: { parameters, ...more } });
+    .call('POST /hooks/:event/run', { params: input.args, body: { parameters, ...extraBody } });
 }
 
-function namesIn(list: readonly { name: string }[]): string[] {
+function getNames(list: readonly { name: string }[]): string[] {
   return list.map(({ name }) => name);
 }
 
 /** Leaves out the README and the disabled examples that every folder starts with. */
-function surprisesIn(ignored: Folder['ignored']): string[] {
+function describeUnexpectedFiles(ignored: HookFolder['ignored']): string[] {
   return ignored
     .filter(({ name }) => !/^README\.md$|-example\.disabled$/u.test(name))
     .map(({ name, why }) => `${name} (${why})`);
 }
 
 /** Older versions of pillar-api send neither `not_run` nor `message`. */
-function resultsText({ results, not_run = [], fault }: Item<'GET /hooks/runs'>): string {
-  const all = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
-    const late = slow ? `, slow: ${duration_ms} ms` : '';
-    if (status === 'ok') return `${hook}${late}`;
+function formatResults({ results, not_run = [], fault }: Item<'GET /hooks/runs'>): string {
+  const resultTexts = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
+    const slowSuffix = slow ? `, slow: ${duration_ms} ms` : '';
+    if (status === 'ok') return `${hook}${slowSuffix}`;
     const lastLine = message.slice(message.lastIndexOf('\n') + 1);
-    const why = [status, textOf(reason), ...(lastLine === '' ? [] : [lastLine])].join(': ');
-    return `${hook}${late} (${why})`;
+    const explanation = [status, textOf(reason), ...(lastLine === '' ? [] : [lastLine])].join(': ');
+    return `${hook}${slowSuffix} (${explanation})`;
   });
   const skipped = not_run.map((hook) => `${hook} (not run)`);
-  return textOf([...all, ...skipped, ...(fault === undefined ? [] : [fault])]);
+  return textOf([...resultTexts, ...skipped, ...(fault === undefined ? [] : [fault])]);
 }
 
-function folderFields({ event, when, veto, parameters, hooks, ignored, fault }: Folder): Field[] {
+function getFolderFields({ event, when, veto, parameters, hooks, ignored, fault }: HookFolder): Field[] {
   return [
     ['event', event],
     ['run', when],
     ['can stop it', veto ? 'yes' : 'no'],
-    ...faultFields(fault),
-    ...hooks.map(({ name, warn_ms, kill_ms, faults, fault: why }): Field => {
+    ...getFaultFields(fault),
+    ...hooks.map(({ name, warn_ms, kill_ms, faults, fault: reason }): Field => {
       const times = `warning after ${warn_ms} ms, killed after ${kill_ms} ms`;
-      return [`hook ${name}`, [times, ...faults, ...(why === undefined ? [] : [why])].join('; ')];
+      return [`hook ${name}`, [times, ...faults, ...(reason === undefined ? [] : [reason])].join('; ')];
     }),
     ...ignored.map(({ name, why }): Field => [`ignored ${name}`, why]),
     ...parameters.map(({ name, meaning }): Field => [name, meaning]),
   ];
 }
 
-function runFields({ run, status, results, not_run, fault }: Run): Field[] {
+function getRunFields({ run, status, results, not_run, fault }: HookRun): Field[] {
   return [
     ['run', textOf(run)],
     ['status', textOf(status)],
@@ -182,15 +187,15 @@ function runFields({ run, status, results, not_run, fault }: Run): Field[] {
       return [`hook ${hook}`, `${hookStatus}, ${textOf(reason)}, ${duration_ms} ms${detail}`];
     }),
     ['not run', textOf(not_run)],
-    ...faultFields(fault),
+    ...getFaultFields(fault),
   ];
 }
 
-function faultFields(fault: string | undefined): Field[] {
+function getFaultFields(fault: string | undefined): Field[] {
   return fault === undefined ? [] : [['fault', fault]];
 }
 
-function dryRunFields({ folder, not_run, environment }: Run): Field[] {
+function getDryRunFields({ folder, not_run, environment }: HookRun): Field[] {
   return [['folder', textOf(folder)], ['would run', textOf(not_run)], ...allFields(environment)];
 }
 
@@ -198,7 +203,9 @@ function dryRunFields({ folder, not_run, environment }: Run): Field[] {
  * Parses the variables passed with `--set`.
  * @throws ColonnadeError `misconfigured`
  */
-function givenParameters({ options: { set, master, minion } }: HookArguments): Record<string, string> {
+function parseExplicitParameters({
+  options: { set, master, minion },
+}: HookArguments): Record<string, string> {
   if ((master === undefined) !== (minion === undefined)) throw usageError('--master requires --minion');
   return Object.fromEntries(set.map(parseSetting));
 }
@@ -207,41 +214,41 @@ function givenParameters({ options: { set, master, minion } }: HookArguments): R
  * Fills in the event's variables that can be derived from the minion and the current time.
  * @throws ColonnadeError `not_found`
  */
-async function knownParameters(api: Api, { parameters }: Folder, asked: HookArguments) {
-  const { master, minion } = asked.options;
-  const names = new Set(namesIn(parameters));
+async function deriveParameters(api: Api, { parameters }: HookFolder, input: HookArguments) {
+  const { master, minion } = input.options;
+  const names = new Set(getNames(parameters));
   const now = new Date().toISOString();
-  const known: Record<string, string> = {
+  const derivedParameters: Record<string, string> = {
     RUDDER_GENERATION_DATETIME: now,
     RUDDER_END_GENERATION_DATETIME: now,
     COLONNADE_EVENT_ID: 'by-hand',
     COLONNADE_EVENT_TIME: now,
     COLONNADE_EVENT_CLOCK: '',
-    ...(master === undefined || minion === undefined ? {} : await minionParameters(api, master, minion)),
+    ...(master === undefined || minion === undefined ? {} : await fetchMinionParameters(api, master, minion)),
   };
-  return Object.fromEntries(Object.entries(known).filter(([name]) => names.has(name)));
+  return Object.fromEntries(Object.entries(derivedParameters).filter(([name]) => names.has(name)));
 }
 
 function parseSetting(text: string): [string, string] {
-  const at = text.indexOf('=');
-  if (at < 1) throw usageError(`--set: "${text}" is not NAME=VALUE`);
-  return [text.slice(0, at), text.slice(at + 1)];
+  const separatorIndex = text.indexOf('=');
+  if (separatorIndex < 1) throw usageError(`--set: "${text}" is not NAME=VALUE`);
+  return [text.slice(0, separatorIndex), text.slice(separatorIndex + 1)];
 }
 
 /**
  * Looks up one event in `GET /hooks`.
  * @throws ColonnadeError `not_found`
  */
-async function hookFolder(api: Api, event: string): Promise<Folder> {
-  const { items: found } = await api.call('GET /hooks', { query: { limit: '500' } });
-  const one = found.find((folder) => folder.event === event);
-  if (one !== undefined) return one;
-  const names = found.map((folder) => folder.event).join(', ');
+async function fetchHookFolder(api: Api, event: string): Promise<HookFolder> {
+  const { items: folders } = await api.call('GET /hooks', { query: { limit: '500' } });
+  const match = folders.find((folder) => folder.event === event);
+  if (match !== undefined) return match;
+  const names = folders.map((folder) => folder.event).join(', ');
   throw new ColonnadeError('not_found', `unknown hook event ${event}; the events are: ${names}`);
 }
 
 /** The variables that hook-runner would give a hook for this minion. */
-async function minionParameters(api: Api, master: string, id: string): Promise<Record<string, string>> {
+async function fetchMinionParameters(api: Api, master: string, id: string): Promise<Record<string, string>> {
   const params = { master, id };
   await api.call('GET /masters/:master/minions/:id', { params });
   const inventory = await api.tryCall('GET /masters/:master/minions/:id/inventory', { params });

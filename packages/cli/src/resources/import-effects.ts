@@ -11,21 +11,21 @@ import { showTable } from '../terminal/answers.ts';
 type Effects = NonNullable<Answer<'POST /import'>['effects']>;
 type Row = Effects['changes'][number] & { reason?: string };
 
-const MINIONS_SHOWN = 3;
+const MAX_MINIONS_SHOWN = 3;
 
 /** Shows how an import affects minions, with broken references first. People get a plan's rows, and scripts a table. */
 export async function showEffects(
   session: Session,
-  answer: Effects,
-  described: Answer<'POST /import'>['outcome'],
+  rawEffects: Effects,
+  rawOutcome: Answer<'POST /import'>['outcome'],
 ): Promise<void> {
   const { out } = session;
-  const effects = decodeTree(tolerant(zEffects), answer);
-  const outcome = described && decodeTree(tolerant(zPlanOutcome), described);
+  const effects = decodeTree(tolerant(zEffects), rawEffects);
+  const outcome = rawOutcome && decodeTree(tolerant(zPlanOutcome), rawOutcome);
   if (out.isTerminal && !session.csv)
     for (const line of sectionsText(viewReview(reviewOf({ effects, outcome }), { values: true })))
       await out.line(line);
-  else await showAsTable(session, answer);
+  else await showAsTable(session, rawEffects);
   if (effects.affected === 0) out.note('the change affects no existing minion');
   if (effects.broken.length > 0)
     out.note('warning: a minion with a broken reference gets an error instead of its pillar');
@@ -36,26 +36,28 @@ async function showAsTable(session: Session, { affected, changes, broken, more }
   if (broken.length + changes.length === 0) return;
   await showTable<Row>(session, [...broken, ...changes], {
     PATH: ({ path, env }) => (env === undefined ? path : `${path} (in ${env})`),
-    BEFORE: ({ before }) => sideText(before),
-    AFTER: afterText,
+    BEFORE: ({ before }) => formatSide(before),
+    AFTER: formatAfter,
     COUNT: { right: 'count' },
-    MINIONS: minionsText,
+    MINIONS: formatMinions,
   });
   if (more) session.out.note('… and more');
 }
 
-function afterText({ after, secret, reason }: Row): string {
+function formatAfter({ after, secret, reason }: Row): string {
   if (reason !== undefined) return `broken: ${reason}`;
-  return secret === undefined ? sideText(after) : `${sideText(after)} (secret ${secret})`.trimStart();
+  return secret === undefined ? formatSide(after) : `${formatSide(after)} (secret ${secret})`.trimStart();
 }
 
-function minionsText({ minions, count, new_minion }: Row): string {
-  const rest = count > MINIONS_SHOWN ? ['…'] : [];
-  return [...minions.slice(0, MINIONS_SHOWN), ...rest, ...(new_minion ? ['new minions'] : [])].join(', ');
+function formatMinions({ minions, count, new_minion }: Row): string {
+  const ellipsis = count > MAX_MINIONS_SHOWN ? ['…'] : [];
+  return [...minions.slice(0, MAX_MINIONS_SHOWN), ...ellipsis, ...(new_minion ? ['new minions'] : [])].join(
+    ', ',
+  );
 }
 
 /** Formats a value as JSON, unless only an outline can express it. */
-function sideText(side: Value | undefined): string {
+function formatSide(side: Value | undefined): string {
   const outline = outlineOfEffect(side);
   if (outline === undefined) return '';
   const plain = plainOf(outline);

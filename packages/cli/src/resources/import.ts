@@ -19,7 +19,7 @@ type Row = Pick<Report['diff'][number], 'line'> &
   Partial<Report['diff'][number] & Report['problems'][number]>;
 
 const MIB = 1024 * 1024;
-const PROGRESS_EVERY_MS = 500;
+const PROGRESS_INTERVAL_MS = 500;
 
 export const importCommand = defineCommand({
   path: 'import',
@@ -84,13 +84,12 @@ export const importCommand = defineCommand({
         const effects = options.effects && !isWriting ? 'true' : undefined;
         return upload(session, source, { replace_secrets, effects, ...query });
       });
-    } catch (thrown) {
+    } catch (error) {
       const outcome = isWriting
         ? 'either all records were imported or none; use --dry-run to find out which'
         : 'nothing was imported';
-      if (session.signal.aborted || thrown instanceof Interrupted)
-        session.out.note(`interrupted: ${outcome}`);
-      throw thrown;
+      if (session.signal.aborted || error instanceof Interrupted) session.out.note(`interrupted: ${outcome}`);
+      throw error;
     }
   },
 });
@@ -106,15 +105,15 @@ async function planAndImport(
     return EXIT.ok;
   }
   const plan = await send({ dry_run: 'true' });
-  const refused = !plan.acceptable;
-  if (dryRun || refused || !session.json) await showReport(session, plan, source);
-  if (refused) return EXIT.refused;
+  const isRefused = !plan.acceptable;
+  if (dryRun || isRefused || !session.json) await showReport(session, plan, source);
+  if (isRefused) return EXIT.refused;
   if (dryRun && !session.json) session.out.note('dry run: nothing was imported');
   if (dryRun) return EXIT.ok;
   await confirm('make these changes', yes);
-  const done = await send({ confirm: plan.confirm });
-  if (session.json) await session.out.json(done);
-  else session.out.note(`done, clock ${done.clock}`);
+  const report = await send({ confirm: plan.confirm });
+  if (session.json) await session.out.json(report);
+  else session.out.note(`done, clock ${report.clock}`);
   return EXIT.ok;
 }
 
@@ -128,19 +127,21 @@ export async function upload(
   let bytes = 0;
   const startMs = performance.now();
   // A timer shows the progress, because pillar-api keeps working long after the last byte is sent.
-  using _ticks = setInterval(() => {
+  using _progressTimer = setInterval(() => {
     const seconds = Math.round((performance.now() - startMs) / 1000);
-    const work = query.dry_run === undefined ? 'importing' : 'comparing';
-    progress.say(`${work}: ${(bytes / MIB).toFixed(1)} MiB sent, ${seconds} s`);
-  }, PROGRESS_EVERY_MS);
+    const activity = query.dry_run === undefined ? 'importing' : 'comparing';
+    progress.say(`${activity}: ${(bytes / MIB).toFixed(1)} MiB sent, ${seconds} s`);
+  }, PROGRESS_INTERVAL_MS);
   const content = await source.open();
-  const counted = async function* () {
+  const countBytes = async function* () {
     for await (const chunk of content) {
       bytes += chunk.length;
       yield chunk;
     }
   };
-  const body = Readable.toWeb(Readable.from(counted(), { objectMode: false })) as ReadableStream<Uint8Array>;
+  const body = Readable.toWeb(
+    Readable.from(countBytes(), { objectMode: false }),
+  ) as ReadableStream<Uint8Array>;
   const headers = { 'content-type': BULK_MEDIA_TYPES[source.format] };
   return await session
     .api()
@@ -156,14 +157,14 @@ export async function showReport(
   // `outcome` only helps to word the effects for people.
   if (json) return await out.json(objectOf(entriesOf(report).filter(([name]) => name !== 'outcome')));
   const { problems } = report;
-  const counted = Object.entries(report.counts).flatMap(([kind, count]) =>
+  const nonzeroCounts = Object.entries(report.counts).flatMap(([kind, count]) =>
     count !== undefined && count.created + count.updated + count.unchanged > 0
       ? [[kind, count] as const]
       : [],
   );
-  if (counted.length === 0 && problems.length > 0 && problems.every(lacksKind)) {
-    const instead = "use --minion-yaml for a minion's own YAML, or --salt-tree for a pillar tree";
-    return out.note(`the entries in this file have no "kind", so they are not records: ${instead}`);
+  if (nonzeroCounts.length === 0 && problems.length > 0 && problems.every(lacksKind)) {
+    const advice = "use --minion-yaml for a minion's own YAML, or --salt-tree for a pillar tree";
+    return out.note(`the entries in this file have no "kind", so they are not records: ${advice}`);
   }
   const columns: Columns<Row> = {
     ...(describe === undefined
@@ -173,24 +174,25 @@ export async function showReport(
     KIND: ({ kind, field }) => textOf(kind ?? field),
     KEY: ({ key, detail }) =>
       textOf((session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail),
-    BEFORE: ({ before }) => valueText(before),
-    AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
+    BEFORE: ({ before }) => formatJsonCell(before),
+    AFTER: ({ after, holds }) => (holds === undefined ? formatJsonCell(after) : `secret: ${holds}`),
   };
   // On a terminal, print problems below the table, which would truncate them. Scripts expect them in the table.
-  const [listed, told] = out.isTerminal ? [[], problems] : [problems, []];
-  if (told.length === 0 || report.diff.length > 0)
-    await showTableIfAny<Row>(session, [...report.diff, ...listed], columns);
+  const [tableProblems, problemsBelowTable] = out.isTerminal ? [[], problems] : [problems, []];
+  if (problemsBelowTable.length === 0 || report.diff.length > 0)
+    await showTableIfAny<Row>(session, [...report.diff, ...tableProblems], columns);
   if (report.diff_more) out.note('… and more');
-  const placeOf = (line: Row['line']) =>
+  const formatLocation = (line: Row['line']) =>
     describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`;
-  for (const { line, field, detail } of told)
-    out.note(`refused: ${placeOf(line)}${field ? `, ${field}` : ''}: ${detail}`);
+  for (const { line, field, detail } of problemsBelowTable)
+    out.note(`refused: ${formatLocation(line)}${field ? `, ${field}` : ''}: ${detail}`);
   // Older versions of pillar-api send no warnings.
-  for (const { line, detail } of report.warnings ?? []) out.note(`warning: ${placeOf(line)}: ${detail}`);
-  for (const [kind, { created, updated, unchanged }] of counted) {
+  for (const { line, detail } of report.warnings ?? [])
+    out.note(`warning: ${formatLocation(line)}: ${detail}`);
+  for (const [kind, { created, updated, unchanged }] of nonzeroCounts) {
     out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} unchanged`);
   }
-  if (counted.length + problems.length === 0) out.note('the file has no records to import');
+  if (nonzeroCounts.length + problems.length === 0) out.note('the file has no records to import');
   if (report.effects !== undefined) await showEffects(session, report.effects, report.outcome);
   if (!report.acceptable) out.note('nothing was imported, because a record was refused');
 }
@@ -199,6 +201,6 @@ function lacksKind({ field, reason, detail }: Report['problems'][number]): boole
   return field === 'kind' && (reason ?? inferReason(detail)?.reason) === 'missing_field';
 }
 
-function valueText(value: Value | undefined): string {
+function formatJsonCell(value: Value | undefined): string {
   return value === undefined ? '' : orderedText(value);
 }

@@ -11,11 +11,11 @@ import { createProgress } from '../terminal/output.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;
 const version = { help: 'version number' } as const;
-const versionBody = (given: { args: { version: string } }) => ({
-  version: BigInt(countOf('version', given.args.version)),
+const buildVersionBody = (input: { args: { version: string } }) => ({
+  version: BigInt(countOf('version', input.args.version)),
 });
 
-const RELOAD_KEYS =
+const RELOAD_KEYS_WARNING =
   'warning: other systems that verify identities, such as OpenBao, may keep accepting the blocked versions. Make them reload their keys, or restart them.';
 
 /** The key commands, listed in the order they are typically used. */
@@ -78,16 +78,16 @@ export const KEYS = [
     ],
     calls: ['POST /keys/:name/rewrap'],
     async run(session, { args: { name }, options: { wait, status } }) {
-      let now = await session
+      let rewrap = await session
         .api()
         .call(status ? 'GET /keys/:name/rewrap' : 'POST /keys/:name/rewrap', { params: { name } });
-      if (now.pending !== undefined)
+      if (rewrap.pending !== undefined)
         session.out.note(
-          `The rewrap can start once ${now.pending.kid} is active, at ${now.pending.active_from}.`,
+          `The rewrap can start once ${rewrap.pending.kid} is active, at ${rewrap.pending.active_from}.`,
         );
-      if (wait && !status) now = await waitForEnd(session, name, now);
-      await show(session, now, rewrapFields, describeRewrap);
-      return wait && now.state === 'idle' && now.left !== 0n ? EXIT.differs : EXIT.ok;
+      if (wait && !status) rewrap = await waitForRewrap(session, name, rewrap);
+      await show(session, rewrap, getRewrapFields, describeRewrap);
+      return wait && rewrap.state === 'idle' && rewrap.left !== 0n ? EXIT.differs : EXIT.ok;
     },
   }),
   apiCommand('key min-version', {
@@ -99,12 +99,13 @@ export const KEYS = [
       ['key min-version pillars 3 --yes', 'versions 1 and 2 no longer decrypt'],
       ['key min-version identity 3 --yes', 'refuse tokens that versions 1 and 2 signed'],
     ],
-    asks: (of) => `block the versions of ${of.name} below ${of.version}, and allow all later versions`,
+    asks: (key) => `block the versions of ${key.name} below ${key.version}, and allow all later versions`,
     calls: 'POST /keys/:name/min-version',
-    body: versionBody,
-    async shows(session, { items }, given) {
-      await show(session, { name: given.args.name, min_version: versionBody(given).version }, allFields);
-      if (items.some(({ purpose, opens }) => purpose === 'sign' && !opens)) session.out.note(RELOAD_KEYS);
+    body: buildVersionBody,
+    async shows(session, { items }, input) {
+      await show(session, { name: input.args.name, min_version: buildVersionBody(input).version }, allFields);
+      if (items.some(({ purpose, opens }) => purpose === 'sign' && !opens))
+        session.out.note(RELOAD_KEYS_WARNING);
     },
   }),
   apiCommand('key destroy', {
@@ -113,10 +114,10 @@ export const KEYS = [
       'The version must be below the minimum, and no stored secret may use it. Until it is erased, "key undestroy" can restore it. After that, you need a backup of the keyring to read backups that use this version.',
     args: { ...args, version },
     examples: [['key destroy pillars 1 --yes', 'without asking']],
-    asks: (of) =>
-      `destroy version ${of.version} of ${of.name}: backups that use it can no longer be decrypted`,
+    asks: (key) =>
+      `destroy version ${key.version} of ${key.name}: backups that use it can no longer be decrypted`,
     calls: 'POST /keys/:name/destroy',
-    body: versionBody,
+    body: buildVersionBody,
   }),
   apiCommand('key undestroy', {
     summary: 'restore a destroyed key version that has not been erased yet',
@@ -124,25 +125,25 @@ export const KEYS = [
     args: { ...args, version },
     examples: [['key undestroy pillars 1', 'before it is erased']],
     calls: 'POST /keys/:name/undestroy',
-    body: versionBody,
+    body: buildVersionBody,
   }),
 ];
 
 type Rewrap = Answer<'GET /keys/:name/rewrap'>;
 
-const EVERY_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
-async function waitForEnd(session: Session, name: string, begun: Rewrap): Promise<Rewrap> {
+async function waitForRewrap(session: Session, name: string, initial: Rewrap): Promise<Rewrap> {
   using progress = createProgress();
-  let now = begun;
-  while (now.state === 'running') {
-    progress.say(`${now.run?.rewrapped ?? 0} rewrapped, ${now.left} left`);
-    await delay(EVERY_MS, undefined, { signal: session.signal });
-    now = await session.api().call('GET /keys/:name/rewrap', { params: { name } });
+  let rewrap = initial;
+  while (rewrap.state === 'running') {
+    progress.say(`${rewrap.run?.rewrapped ?? 0} rewrapped, ${rewrap.left} left`);
+    await delay(POLL_INTERVAL_MS, undefined, { signal: session.signal });
+    rewrap = await session.api().call('GET /keys/:name/rewrap', { params: { name } });
   }
-  return now;
+  return rewrap;
 }
 
-function rewrapFields({ run, pending: _, ...rest }: Rewrap) {
+function getRewrapFields({ run, pending: _, ...rest }: Rewrap) {
   return allFields({ ...rest, ...run, kid: rest.kid });
 }

@@ -53,13 +53,13 @@ export const MASTERS = [
       ['master create salt-west --on-unknown-minion refuse', 'serve only registered minions'],
     ],
     calls: ['POST /masters'],
-    async run(session, { args: { id }, options: { env, save, ...more } }) {
+    async run(session, { args: { id }, options: { env, save, ...otherOptions } }) {
       const body = {
         id,
         envs: [...env],
-        on_unknown_minion: more['on-unknown-minion'],
-        serve: more.serve,
-        token_lifetime_s: secondsIfGiven('token-lifetime', more['token-lifetime']),
+        on_unknown_minion: otherOptions['on-unknown-minion'],
+        serve: otherOptions.serve,
+        token_lifetime_s: secondsIfGiven('token-lifetime', otherOptions['token-lifetime']),
       };
       const api = session.api();
       if (save !== undefined) await checkFolder(save, ['token', 'redis-password', 'users.acl']);
@@ -67,7 +67,7 @@ export const MASTERS = [
       const { token, bridge, ...master } = created;
       const { redis_user: user, redis_password } = bridge;
       const rules = bridge.redis_acl_rules.join(' ');
-      const sealing: Record<string, string> =
+      const bridgeKeyField: Record<string, string> =
         bridge.bridge_key === undefined ? {} : { bridge_key: bridge.bridge_key };
       if (save !== undefined) {
         await saveCredentials(save, {
@@ -76,10 +76,10 @@ export const MASTERS = [
           'users.acl': `user ${user} ${rules}`,
         });
       }
-      if (await tellWritten(session, master, credentialLines(created, save))) return;
+      if (await tellWritten(session, master, formatCredentialLines(created, save))) return;
       if (save !== undefined) {
         session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
-        return await show(session, { ...master, redis_user: user, ...sealing }, allFields);
+        return await show(session, { ...master, redis_user: user, ...bridgeKeyField }, allFields);
       }
       session.out.note('the token and the password are shown only once: save them now');
       await show(session, created, () => [
@@ -89,7 +89,7 @@ export const MASTERS = [
         ['redis_user', user],
         ['redis_password', redis_password],
         ['redis_acl', `ACL SETUSER ${user} ${rules}`],
-        ...allFields(sealing),
+        ...allFields(bridgeKeyField),
       ]);
     },
   }),
@@ -146,19 +146,19 @@ export const MASTERS = [
     },
     examples: [['master set salt-east --env prod --env stage', 'two environments']],
     calls: ['PUT /masters/:id'],
-    run: (session, { args: { id }, options: { env, yes, ...more } }) =>
+    run: (session, { args: { id }, options: { env, yes, ...otherOptions } }) =>
       readModifyWrite(
         session,
         'PUT /masters/:id',
-        { params: { id }, etag: more['if-match'] },
+        { params: { id }, etag: otherOptions['if-match'] },
         async (before) => {
-          const envs = env.length > 0 || more['clear-envs'] ? [...env] : before.envs;
+          const envs = env.length > 0 || otherOptions['clear-envs'] ? [...env] : before.envs;
           const effect = listChange([id, 'environments'], before.envs, envs);
           await confirmLoss(session.out, effect, yes);
           return {
-            serve: more.serve,
+            serve: otherOptions.serve,
             envs,
-            on_unknown_minion: more['on-unknown-minion'] ?? before.on_unknown_minion,
+            on_unknown_minion: otherOptions['on-unknown-minion'] ?? before.on_unknown_minion,
           };
         },
       ),
@@ -171,8 +171,8 @@ export const MASTERS = [
     options: LIFETIME_OPTION,
     examples: [['master token create salt-east --save renewed', 'save the token to a file']],
     calls: 'POST /masters/:id/tokens',
-    body: (asked) => ({
-      token_lifetime_s: secondsIfGiven('token-lifetime', asked.options['token-lifetime']),
+    body: (input) => ({
+      token_lifetime_s: secondsIfGiven('token-lifetime', input.options['token-lifetime']),
     }),
     makesToken: true,
   }),
@@ -189,7 +189,10 @@ export const MASTERS = [
 ];
 
 /** Tells a person what the new master's configuration needs. */
-function credentialLines({ token, bridge }: Answer<'POST /masters'>, folder: string | undefined): string[] {
+function formatCredentialLines(
+  { token, bridge }: Answer<'POST /masters'>,
+  folder: string | undefined,
+): string[] {
   const { redis_user: user, redis_password: password, redis_acl_rules: rules, bridge_key: key } = bridge;
   const settings = [`  redis_user      ${user}`, ...(key === undefined ? [] : [`  bridge_key      ${key}`])];
   const expiry = `The token expires ${ageText(token.expires_at)}.`;

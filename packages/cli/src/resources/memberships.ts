@@ -29,11 +29,11 @@ const ADD_OPTIONS = {
   like: { value: 'MINION', help: 'copy the collections that this minion of the same master was added to' },
   yes: { short: 'y', help: 'do not ask before --like grants secrets' },
 } as const;
-const MANY =
+const BULK_HELP =
   'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
-const MOST_CHECKED = 100;
+const MAX_CHECKED = 100;
 
-type Given = {
+type MembershipInput = {
   args: Arguments<typeof ARGS>;
   options: Options<typeof OPTIONS> & { like?: string | undefined };
 };
@@ -46,13 +46,13 @@ type Target = {
   collections: string[];
   warnings?: string[] | undefined;
 };
-type Change = Pick<Target, 'master' | 'id' | 'etag'> & { before: string[]; after: string[] };
+type MembershipChange = Pick<Target, 'master' | 'id' | 'etag'> & { before: string[]; after: string[] };
 
 export const MEMBERSHIPS = [
   defineCommand({
     path: 'minion add',
     summary: 'add minions to collections',
-    details: `New collections are added last, and later collections win. Use "minion set" to change the order. ${MANY} With --like, the copied collections come first, and a minion that is not registered yet is registered.`,
+    details: `New collections are added last, and later collections win. Use "minion set" to change the order. ${BULK_HELP} With --like, the copied collections come first, and a minion that is not registered yet is registered.`,
     args: ARGS,
     options: ADD_OPTIONS,
     examples: [
@@ -62,12 +62,12 @@ export const MEMBERSHIPS = [
       ['colonnade minion add salt-east - --collection shop < minions.txt', 'the minions in a file'],
     ],
     calls: ['PUT /masters/:master/minions/:id'],
-    run: (session, given) => change(session, given, 'add'),
+    run: (session, input) => changeMemberships(session, input, 'add'),
   }),
   defineCommand({
     path: 'minion remove',
     summary: 'remove minions from collections',
-    details: `A minion that was added by a rule leaves only when the rule or its inventory changes. ${MANY}`,
+    details: `A minion that was added by a rule leaves only when the rule or its inventory changes. ${BULK_HELP}`,
     args: ARGS,
     options: OPTIONS,
     examples: [
@@ -75,46 +75,51 @@ export const MEMBERSHIPS = [
       [`minion remove salt-east 'shop-*' --collection shop --yes`, 'many, without asking'],
     ],
     calls: ['PUT /masters/:master/minions/:id'],
-    run: (session, given) => change(session, given, 'remove'),
+    run: (session, input) => changeMemberships(session, input, 'remove'),
   }),
 ];
 
 const isGlob = (text: string) => /[*?[]/u.test(text);
-const isPattern = ({ master, id }: Given['args']) => id.includes('-') || [master, ...id].some(isGlob);
+const isPattern = ({ master, id }: MembershipInput['args']) =>
+  id.includes('-') || [master, ...id].some(isGlob);
 
-function apply(action: Action, before: readonly string[], named: readonly string[]): string[] {
+function applyAction(action: Action, before: readonly string[], collections: readonly string[]): string[] {
   return action === 'add'
-    ? [...new Set([...before, ...named])]
-    : before.filter((one) => !named.includes(one));
+    ? [...new Set([...before, ...collections])]
+    : before.filter((collection) => !collections.includes(collection));
 }
 
-function change(session: Session, given: Given, action: Action): Promise<void> {
-  const { args, options } = given;
-  const [id = '', ...more] = args.id;
+function changeMemberships(session: Session, input: MembershipInput, action: Action): Promise<void> {
+  const { args, options } = input;
+  const [id = '', ...otherIds] = args.id;
   if (options.collection.length === 0 && options.like === undefined)
     throw usageError('name the collections with --collection or --like');
-  if (more.length > 0 || isPattern(args) || options['dry-run'] || options.like !== undefined)
-    return changeMany(session, given, action);
+  if (otherIds.length > 0 || isPattern(args) || options['dry-run'] || options.like !== undefined)
+    return changeMany(session, input, action);
   const params = { master: args.master, id };
   return readModifyWrite(
     session,
     'PUT /masters/:master/minions/:id',
     { params },
     async ({ collections: before }) => {
-      const other = options.collection.find((one) => !before.includes(one));
-      if (action === 'remove' && other !== undefined)
+      const unjoinedCollection = options.collection.find((collection) => !before.includes(collection));
+      if (action === 'remove' && unjoinedCollection !== undefined)
         throw new ColonnadeError(
           'not_found',
-          `${id} was never added to ${other}; it was added to: ${textOf(before)}`,
+          `${id} was never added to ${unjoinedCollection}; it was added to: ${textOf(before)}`,
         );
-      const collections = apply(action, before, options.collection);
+      const collections = applyAction(action, before, options.collection);
       await confirmLoss(session.out, listChange([id, 'collections'], before, collections), options.yes);
       return { collections };
     },
   );
 }
 
-async function changeMany(session: Session, { args, options }: Given, action: Action): Promise<void> {
+async function changeMany(
+  session: Session,
+  { args, options }: MembershipInput,
+  action: Action,
+): Promise<void> {
   const { out, json } = session;
   const { collection, like, 'dry-run': dryRun, yes } = options;
   for (const id of collection) await session.api().call('GET /collections/:id', { params: { id } });
@@ -122,17 +127,19 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   const model = like === undefined ? undefined : await readModel(session.api(), args.master, like);
   for (const warning of model?.warnings ?? []) out.note(`warning: ${warning}`);
   const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
-  const lifts = model && (await findLifts(session, model, minions, collection));
-  const changes = minions.flatMap(({ master, id, etag, collections: before, warnings }): Change[] => {
-    const after = apply(
-      action,
-      [...(lifts?.get(id) ?? []), ...(model?.collections ?? []), ...before],
-      collection,
-    );
-    // Writing a minion unchanged ends the warning that it may lack collections.
-    if (etag !== undefined && warnings === undefined && after.join() === before.join()) return [];
-    return [{ master, id, etag, before, after }];
-  });
+  const liftingCollections = model && (await findLiftingCollections(session, model, minions, collection));
+  const changes = minions.flatMap(
+    ({ master, id, etag, collections: before, warnings }): MembershipChange[] => {
+      const after = applyAction(
+        action,
+        [...(liftingCollections?.get(id) ?? []), ...(model?.collections ?? []), ...before],
+        collection,
+      );
+      // Writing a minion unchanged ends the warning that it may lack collections.
+      if (etag !== undefined && warnings === undefined && after.join() === before.join()) return [];
+      return [{ master, id, etag, before, after }];
+    },
+  );
   if (!json)
     await showTableIfAny(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
   const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
@@ -149,46 +156,53 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
       );
     await writeAll(session, changes, model !== undefined);
   }
-  if (dryRun) await checkSome(session, changes);
-  if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...shown }) => shown) });
+  if (dryRun) await previewSample(session, changes);
+  if (json) await out.json({ dry_run: dryRun, items: changes.map(({ etag: _, ...change }) => change) });
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
 }
 
 /** Returns, by minion, the further collections that lift its stops. */
-async function findLifts(
+async function findLiftingCollections(
   session: Session,
   model: Model,
   minions: readonly Target[],
   added: readonly string[],
 ) {
-  const lifts = new Map<string, string[]>();
+  const liftingCollections = new Map<string, string[]>();
   for (const minion of minions) {
-    const named = apply('add', [...model.collections, ...minion.collections], added);
+    const explicitCollections = applyAction('add', [...model.collections, ...minion.collections], added);
     const { collections, warnings } = await withinRate(session, () =>
-      liftStops(session.api(), model, minion, named),
+      liftStops(session.api(), model, minion, explicitCollections),
     );
     for (const warning of new Set(warnings)) session.out.note(`warning: ${warning}`);
-    lifts.set(minion.id, collections);
+    liftingCollections.set(minion.id, collections);
   }
-  return lifts;
+  return liftingCollections;
 }
 
 /** Existing scripts pass no --yes, so this asks only on a terminal, and only after an export with stops. */
-async function confirmSecrets(session: Session, changes: readonly Change[], isConfirmed: boolean) {
-  const joined = changes.flatMap(({ before, after }) => after.filter((id) => !before.includes(id)));
-  const { secrets } = await withinRate(session, () => readGrants(session.api(), joined));
+async function confirmSecrets(session: Session, changes: readonly MembershipChange[], isConfirmed: boolean) {
+  const joinedCollections = changes.flatMap(({ before, after }) =>
+    after.filter((id) => !before.includes(id)),
+  );
+  const { secrets } = await withinRate(session, () => readGrants(session.api(), joinedCollections));
   if (secrets.length === 0) return;
   const text = `The new collections grant these secrets: ${secrets.join(', ')}`;
   if (isConfirmed || !canAsk()) session.out.note(text);
   else await confirmEffect(text, false);
 }
 
-async function readTargets(session: Session, { master, id: ids }: Given['args']): Promise<Target[]> {
+async function readTargets(
+  session: Session,
+  { master, id: ids }: MembershipInput['args'],
+): Promise<Target[]> {
   const targets: Target[] = [];
   for (const id of new Set(ids)) {
-    const found = await session.api().tryCall('GET /masters/:master/minions/:id', { params: { master, id } });
-    if (found === undefined) session.out.note(`${id} is not registered yet, so this also registers it`);
-    targets.push(found ?? { master, id, collections: [] });
+    const minion = await session
+      .api()
+      .tryCall('GET /masters/:master/minions/:id', { params: { master, id } });
+    if (minion === undefined) session.out.note(`${id} is not registered yet, so this also registers it`);
+    targets.push(minion ?? { master, id, collections: [] });
   }
   return targets;
 }
@@ -196,83 +210,96 @@ async function readTargets(session: Session, { master, id: ids }: Given['args'])
 /** @throws ColonnadeError `not_found` if an ID or a glob matches no minion */
 async function selectMinions(
   session: Session,
-  { master, id: ids }: Given['args'],
+  { master, id: ids }: MembershipInput['args'],
 ): Promise<Item<'GET /minions'>[]> {
   const lines = ids.includes('-')
     ? (await readTextFile('-')).split(/[\r\n]+/u).map((line) => line.trim())
     : [];
   const patterns = [...ids.filter((id) => id !== '-'), ...lines.filter((line) => /^[^#]/u.test(line))];
   if (patterns.length === 0) throw usageError('standard input lists no minions');
-  const all = await session.api().readAll('GET /minions', { master: isGlob(master) ? undefined : master });
+  const minions = await session
+    .api()
+    .readAll('GET /minions', { master: isGlob(master) ? undefined : master });
   const byId = Map.groupBy(
-    all.filter((one) => matchesGlob(master, one.master)),
-    (one) => one.id,
+    minions.filter((minion) => matchesGlob(master, minion.master)),
+    (minion) => minion.id,
   );
-  const known = [...byId.keys()];
-  const chosen = patterns.flatMap((pattern) => {
-    const found = byId.has(pattern) ? [pattern] : known.filter((id) => matchesGlob(pattern, id));
-    if (found.length > 0) return found;
-    const near = closest(pattern, known);
-    const why = `no minion of ${master} matches ${pattern}, so nothing was changed`;
-    throw near === undefined
-      ? new ColonnadeError('not_found', why)
-      : new NotFoundWithHint(`${why}; did you mean ${near}?`);
+  const knownIds = [...byId.keys()];
+  const selectedIds = patterns.flatMap((pattern) => {
+    const matches = byId.has(pattern) ? [pattern] : knownIds.filter((id) => matchesGlob(pattern, id));
+    if (matches.length > 0) return matches;
+    const suggestion = closest(pattern, knownIds);
+    const reason = `no minion of ${master} matches ${pattern}, so nothing was changed`;
+    throw suggestion === undefined
+      ? new ColonnadeError('not_found', reason)
+      : new NotFoundWithHint(`${reason}; did you mean ${suggestion}?`);
   });
-  return [...new Set(chosen)].flatMap((id) => byId.get(id) ?? []);
+  return [...new Set(selectedIds)].flatMap((id) => byId.get(id) ?? []);
 }
 
-async function writeAll(session: Session, changes: readonly Change[], isCopy: boolean): Promise<void> {
+async function writeAll(
+  session: Session,
+  changes: readonly MembershipChange[],
+  isCopy: boolean,
+): Promise<void> {
   if (session.review !== undefined && changes.length > 1)
     throw usageError(
       `--${session.review} takes one minion here, because each minion is a separate write; for several, use "colonnade import"`,
     );
   using progress = createProgress();
-  for (const [done, one] of changes.entries()) {
-    progress.say(`${done} of ${quantity(changes.length, 'minion')} changed`);
-    const { etag, warnings = [] } = await write(session, one).catch((thrown) => {
+  for (const [index, change] of changes.entries()) {
+    progress.say(`${index} of ${quantity(changes.length, 'minion')} changed`);
+    const { etag, warnings = [] } = await writeChange(session, change).catch((error) => {
       if (changes.length > 1)
-        session.out.note(`stopped at ${one.id}, after ${done} of ${quantity(changes.length, 'minion')}`);
-      throw thrown;
+        session.out.note(`stopped at ${change.id}, after ${index} of ${quantity(changes.length, 'minion')}`);
+      throw error;
     });
     if (!isCopy) for (const warning of warnings) session.out.note(`warning: ${warning}`);
     // The model is in none of the collections that the server misses either, so confirm that by writing it unchanged.
-    else if (warnings.length > 0 && one.etag !== undefined) await write(session, { ...one, etag });
+    else if (warnings.length > 0 && change.etag !== undefined)
+      await writeChange(session, { ...change, etag });
   }
 }
 
 /**
  * Asks for a preview, which a viewer may do too. Problems are only warnings, because someone else may make the change.
  */
-async function checkSome(session: Session, changes: readonly Change[]): Promise<void> {
+async function previewSample(session: Session, changes: readonly MembershipChange[]): Promise<void> {
   // Minions with the same collections usually get the same answer, so start with one of each kind.
   const kinds = Map.groupBy(changes, ({ master, before }) => `${master} ${before}`);
-  const some = [...new Set([...[...kinds.values()].flatMap((kind) => kind.slice(0, 1)), ...changes])];
-  const warned = new Map<string, string[]>();
-  let checked = 0;
-  let why = `a dry run checks up to ${MOST_CHECKED}`;
+  const orderedChanges = [
+    ...new Set([...[...kinds.values()].flatMap((kind) => kind.slice(0, 1)), ...changes]),
+  ];
+  const minionsByWarning = new Map<string, string[]>();
+  let checkedCount = 0;
+  let reason = `a dry run checks up to ${MAX_CHECKED}`;
   try {
-    for (const { master, id, after: collections } of some.slice(0, MOST_CHECKED)) {
+    for (const { master, id, after: collections } of orderedChanges.slice(0, MAX_CHECKED)) {
       const body = { master, minion_id: id, collections, with_rules: true, values: 'omit' } as const;
-      const found = await withinRate(session, () => session.api().call('POST /explain/preview', { body }));
-      for (const warning of found.warnings ?? []) warned.set(warning, [...(warned.get(warning) ?? []), id]);
-      checked += 1;
+      const preview = await withinRate(session, () => session.api().call('POST /explain/preview', { body }));
+      for (const warning of preview.warnings ?? [])
+        minionsByWarning.set(warning, [...(minionsByWarning.get(warning) ?? []), id]);
+      checkedCount += 1;
     }
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || session.signal.aborted) throw thrown;
-    why = thrown.message;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || session.signal.aborted) throw error;
+    reason = error.message;
   }
-  for (const [warning, [id, ...others]] of warned)
+  for (const [warning, [id, ...others]] of minionsByWarning)
     session.out.note(`warning: ${id}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`);
-  if (checked < changes.length)
-    session.out.note(`checked ${checked} of ${quantity(changes.length, 'minion')}: ${why}`);
+  if (checkedCount < changes.length)
+    session.out.note(`checked ${checkedCount} of ${quantity(changes.length, 'minion')}: ${reason}`);
 }
 
-function write(session: Session, one: Change): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
+function writeChange(
+  session: Session,
+  change: MembershipChange,
+): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
   return withinRate(session, () =>
     session.api().call('PUT /masters/:master/minions/:id', {
-      params: { master: one.master, id: one.id },
-      body: { collections: one.after },
-      headers: conditionOn(one.etag),
+      params: { master: change.master, id: change.id },
+      body: { collections: change.after },
+      headers: conditionOn(change.etag),
     }),
   );
 }

@@ -31,10 +31,15 @@ const COLUMNS = {
 } as const;
 
 /** These errors concern one minion. Any other would stop the rest as well. */
-const REFUSALS: readonly ErrorCode[] = ['conflict', 'forbidden', 'precondition_failed', 'unprocessable'];
+const PER_MINION_ERROR_CODES: readonly ErrorCode[] = [
+  'conflict',
+  'forbidden',
+  'precondition_failed',
+  'unprocessable',
+];
 
 type Minion = Item<'GET /minions'>;
-type Given = Options<typeof OPTIONS>;
+type DeleteOptions = Options<typeof OPTIONS>;
 /** `isGone` means that the key has been gone for the whole span. */
 type Step = { minion: Minion; isGone: boolean; action: 'delete' | 'keep'; reason: string };
 
@@ -71,7 +76,7 @@ export const MINION_DELETE = [
 async function deleteNamed(
   session: Session,
   params: { master: string; id: string },
-  options: Given,
+  options: DeleteOptions,
 ): Promise<void> {
   if (options.gone || options['dry-run'])
     throw usageError('--gone and --dry-run need --unseen instead of a minion');
@@ -86,49 +91,49 @@ async function deleteUnseen(
   session: Session,
   master: string | undefined,
   span: string,
-  options: Given,
+  options: DeleteOptions,
 ): Promise<number> {
   const { out, json, review } = session;
   const { 'dry-run': dryRun, yes } = options;
   if (review !== undefined || options['if-match'] !== undefined)
     throw usageError(`--${review ?? 'if-match'} takes one minion, so name it instead of using --unseen`);
-  const steps = await plan(session, master, span, options);
-  const doomed = steps.filter(({ action }) => action === 'delete');
-  const asks = !dryRun && !yes && canAsk();
-  if (!json) await showTableIfAny(session, steps.map(viewStep), COLUMNS);
+  const steps = await planDeletions(session, master, span, options);
+  const deletions = steps.filter(({ action }) => action === 'delete');
+  const shouldConfirm = !dryRun && !yes && canAsk();
+  if (!json) await showTableIfAny(session, steps.map(toStepRow), COLUMNS);
   // The table may have gone to a file, so repeat the names before asking for confirmation.
-  if (asks && !session.isForPerson)
-    for (const { minion, reason } of doomed) out.note(`${nameOf(minion)}: ${reason}`);
-  if (!dryRun && doomed.length > 0) await confirm(describeDeletion(doomed, span), yes);
-  const code = dryRun ? EXIT.ok : await deleteAll(session, doomed);
-  const count = doomed.filter(({ action }) => action === 'delete').length;
-  if (json) await out.json({ dry_run: dryRun, items: steps.map(viewStep) });
+  if (shouldConfirm && !session.isForPerson)
+    for (const { minion, reason } of deletions) out.note(`${formatMinion(minion)}: ${reason}`);
+  if (!dryRun && deletions.length > 0) await confirm(describeDeletion(deletions, span), yes);
+  const code = dryRun ? EXIT.ok : await deleteAll(session, deletions);
+  const count = deletions.filter(({ action }) => action === 'delete').length;
+  if (json) await out.json({ dry_run: dryRun, items: steps.map(toStepRow) });
   else out.note(`${count} of ${quantity(steps.length, 'minion')} ${dryRun ? 'would be deleted' : 'deleted'}`);
   return code;
 }
 
 /** The server measures both spans, so that a wrong date on this host can't delete a minion early. */
-async function plan(
+async function planDeletions(
   session: Session,
   master: string | undefined,
   span: string,
-  { gone: onlyGone, yes }: Given,
+  { gone: onlyGone, yes }: DeleteOptions,
 ): Promise<Step[]> {
   const api = session.api();
   const query = { master, unseen_s: spanOf('unseen', span) };
-  const gone = await api.readAll('GET /minions', { ...query, gone_s: query.unseen_s });
-  const minions = onlyGone ? gone : await api.readAll('GET /minions', query);
+  const goneMinions = await api.readAll('GET /minions', { ...query, gone_s: query.unseen_s });
+  const minions = onlyGone ? goneMinions : await api.readAll('GET /minions', query);
   if (minions.length === 0) {
     // Unlike the list of all minions, this one fails for a mistyped master.
     if (master !== undefined)
       await api.call('GET /masters/:master/minions', { params: { master }, query: { limit: '1' } });
     await checkEmptyList(session, query);
   }
-  const goneSince = new Map(gone.map((one) => [nameOf(one), one.key_gone_since]));
+  const goneSince = new Map(goneMinions.map((minion) => [formatMinion(minion), minion.key_gone_since]));
   return minions.map((minion) => {
-    const { key_gone_since: since, master_silent_since: silent } = minion;
-    const isGone = since !== undefined && since === goneSince.get(nameOf(minion));
-    if (silent !== undefined) return { minion, isGone, action: 'keep', reason: 'its master is silent' };
+    const { key_gone_since: since, master_silent_since: silentSince } = minion;
+    const isGone = since !== undefined && since === goneSince.get(formatMinion(minion));
+    if (silentSince !== undefined) return { minion, isGone, action: 'keep', reason: 'its master is silent' };
     if (isGone) return { minion, isGone, action: 'delete', reason: 'its key is gone' };
     const reason = since === undefined ? 'only unseen' : `key gone for less than ${span}`;
     if (!yes && canAsk()) return { minion, isGone, action: 'delete', reason };
@@ -136,55 +141,56 @@ async function plan(
   });
 }
 
-function describeDeletion(doomed: readonly Step[], span: string): string {
-  const unsure = doomed.filter(({ isGone }) => !isGone).length;
-  const including = unsure === 0 ? '' : `, including ${unsure} whose Salt key has not been gone for ${span}`;
-  return `delete ${quantity(doomed.length, 'minion with its', 'minions with their')} generated values${including}`;
+function describeDeletion(deletions: readonly Step[], span: string): string {
+  const uncertainCount = deletions.filter(({ isGone }) => !isGone).length;
+  const including =
+    uncertainCount === 0 ? '' : `, including ${uncertainCount} whose Salt key has not been gone for ${span}`;
+  return `delete ${quantity(deletions.length, 'minion with its', 'minions with their')} generated values${including}`;
 }
 
 /**
  * Changes the step of each refused minion to `keep`.
  * @returns the exit code
  */
-async function deleteAll(session: Session, doomed: readonly Step[]): Promise<number> {
+async function deleteAll(session: Session, deletions: readonly Step[]): Promise<number> {
   let code: number = EXIT.ok;
-  for (const [done, step] of doomed.entries()) {
-    const count = `${done} of ${quantity(doomed.length, 'minion')}`;
+  for (const [index, step] of deletions.entries()) {
+    const count = `${index} of ${quantity(deletions.length, 'minion')}`;
     try {
       // The progress line must be cleared before a refusal is printed.
       using progress = createProgress();
       progress.say(count);
-      await deleteUnchanged(session, step.minion);
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError && REFUSALS.includes(thrown.code))) {
-        session.out.note(`stopped at ${nameOf(step.minion)}, after ${count}`);
-        throw thrown;
+      await deleteIfUnchanged(session, step.minion);
+    } catch (error) {
+      if (!(error instanceof ColonnadeError && PER_MINION_ERROR_CODES.includes(error.code))) {
+        session.out.note(`stopped at ${formatMinion(step.minion)}, after ${count}`);
+        throw error;
       }
-      Object.assign(step, { action: 'keep', reason: thrown.message });
-      session.out.note(`kept ${nameOf(step.minion)}: ${thrown.message}`);
-      code = exitCodeOf(thrown);
+      Object.assign(step, { action: 'keep', reason: error.message });
+      session.out.note(`kept ${formatMinion(step.minion)}: ${error.message}`);
+      code = exitCodeOf(error);
     }
   }
   return code;
 }
 
 /** A host can come back while the user reads the list, which doesn't change its ETag. */
-async function deleteUnchanged(session: Session, listed: Minion): Promise<void> {
-  const params = { master: listed.master, id: listed.id };
+async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void> {
+  const params = { master: minion.master, id: minion.id };
   const latest = await withinRate(session, () => session.api().tryCall(GET, { params }));
   if (latest === undefined) return;
   const evidence = ['unseen_since', 'key_gone_since', 'master_silent_since'] as const;
-  if (evidence.some((field) => latest[field] !== listed[field]))
+  if (evidence.some((field) => latest[field] !== minion[field]))
     throw new ColonnadeError(
       'conflict',
       'its last request, its key or its master has changed since it was listed',
     );
-  await withinRate(session, () => session.api().call(DELETE, { params, headers: conditionOn(listed.etag) }));
+  await withinRate(session, () => session.api().call(DELETE, { params, headers: conditionOn(minion.etag) }));
 }
 
-const nameOf = ({ master, id }: Minion): string => `${master}/${id}`;
+const formatMinion = ({ master, id }: Minion): string => `${master}/${id}`;
 
-function viewStep({ minion: { master, id, unseen_since, key_gone_since }, action, reason }: Step) {
+function toStepRow({ minion: { master, id, unseen_since, key_gone_since }, action, reason }: Step) {
   return {
     master,
     id,

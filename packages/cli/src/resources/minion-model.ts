@@ -20,24 +20,29 @@ export type Model = Awaited<ReturnType<typeof readModel>>;
 export async function readModel(api: Api, master: string, id: string) {
   const minion = await api.call('GET /masters/:master/minions/:id', { params: { master, id } });
   const { collections, rule_collections: byRule = [] } = minion;
-  const ruled: string[] = [];
-  for (const one of collections)
-    if ((await api.call('GET /collections/:id', { params: { id: one } })).rule !== undefined) ruled.push(one);
+  const collectionsWithRules: string[] = [];
+  for (const collectionId of collections)
+    if ((await api.call('GET /collections/:id', { params: { id: collectionId } })).rule !== undefined)
+      collectionsWithRules.push(collectionId);
   const names = (await readScope(api, minionEnv(id, master))).map(({ name }) => name);
   const hasStops = await readHasStops(api, master);
-  const older = hasStops ? [] : collections.filter((one) => one.startsWith(`${master}.sls.`));
-  const doubts = [
+  const legacyCollections = hasStops
+    ? []
+    : collections.filter((collectionId) => collectionId.startsWith(`${master}.sls.`));
+  const caveats = [
     [
       `${id} also has pillars of its own, which are not copied (set any that are needed with "colonnade pillar create")`,
       names.filter((name) => !isGeneratedName(name) && !isStopName(name)).sort(),
     ],
-    ['these collections are copied even if a minion does not match their rules', ruled],
+    ['these collections are copied even if a minion does not match their rules', collectionsWithRules],
     [
       `these secrets may belong to ${id} alone, which an older export can't tell (export again with restructure=True)`,
-      (await readGrants(api, older)).secrets,
+      (await readGrants(api, legacyCollections)).secrets,
     ],
   ] as const;
-  const warnings = doubts.flatMap(([what, some]) => (some.length > 0 ? `${what}: ${some.join(', ')}` : []));
+  const warnings = caveats.flatMap(([message, subjects]) =>
+    subjects.length > 0 ? `${message}: ${subjects.join(', ')}` : [],
+  );
   return { master, id, collections, byRule, hasStops, warnings };
 }
 
@@ -45,10 +50,10 @@ async function readHasStops(api: Api, master: string): Promise<boolean> {
   try {
     await api.call('GET /collections/:id', { params: { id: master + STOPS_MARKER } });
     return true;
-  } catch (thrown) {
+  } catch (error) {
     // A token that is limited to some collections can still copy those.
-    if (thrown instanceof ColonnadeError && ['not_found', 'forbidden'].includes(thrown.code)) return false;
-    throw thrown;
+    if (error instanceof ColonnadeError && ['not_found', 'forbidden'].includes(error.code)) return false;
+    throw error;
   }
 }
 
@@ -62,7 +67,7 @@ export async function readGrants(api: Api, collections: readonly string[]) {
     for (const ancestor of ancestors) ids.add(ancestor.id);
     pillars.push(...(await readScope(api, collectionEnv(id, owner))));
   }
-  return { pillars, secrets: [...new Set(pillars.flatMap(secretsOf))].sort() };
+  return { pillars, secrets: [...new Set(pillars.flatMap(listSecretPaths))].sort() };
 }
 
 async function readScope(api: Api, scope: string, cursor?: string): Promise<Pillar[]> {
@@ -71,7 +76,7 @@ async function readScope(api: Api, scope: string, cursor?: string): Promise<Pill
   return next ? [...items, ...(await readScope(api, scope, next))] : items;
 }
 
-function secretsOf({ name, outline, is_secret }: Pillar): string[] {
+function listSecretPaths({ name, outline, is_secret }: Pillar): string[] {
   if (outline === undefined) return is_secret ? [name] : [];
   return markersIn(outline)
     .filter(({ tag, marker }) =>

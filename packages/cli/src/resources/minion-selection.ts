@@ -26,9 +26,9 @@ export async function checkEmptyList({ api, out }: Session, selection: Selection
   const warn = (text: string) => out.note(`warning: ${text}`);
   const { state } = selection;
   if (state === undefined)
-    return await requireVisible(api(), selection).catch((thrown: unknown) => {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      warn(thrown.message);
+    return await requireVisible(api(), selection).catch((error: unknown) => {
+      if (!(error instanceof ColonnadeError)) throw error;
+      warn(error.message);
     });
   if (!(await hasMinion(api(), { ...selection, state: undefined }))) {
     await requireVisible(api(), selection);

@@ -27,17 +27,21 @@ const COLUMNS_WITH_STATE = {
   ...COLUMNS,
   STATE: 'state',
   'LAST REQUEST': 'last_request_at',
-  CAUSE: ({ error, rejected_by_generation: rejecting, lacks_generation: lacking }: Minion) =>
+  CAUSE: ({
+    error,
+    rejected_by_generation: rejectingGeneration,
+    lacks_generation: missingGeneration,
+  }: Minion) =>
     error?.message ??
-    (rejecting
-      ? `rejected by generation ${rejecting}`
-      : lacking
-        ? `lacks generation ${lacking}`
+    (rejectingGeneration
+      ? `rejected by generation ${rejectingGeneration}`
+      : missingGeneration
+        ? `lacks generation ${missingGeneration}`
         : textOf(undefined)),
 } as const;
 
 /** Scripts compare the state, so only a terminal adds what became of the minion's key. */
-const COLUMNS_FOR_PERSON = {
+const TERMINAL_COLUMNS = {
   ...COLUMNS_WITH_STATE,
   STATE: ({ state, key_gone_since: gone, key_changed_at: changed }: Minion) =>
     textOf(state) + (gone ? ' (gone)' : changed ? ' (re-keyed)' : ''),
@@ -118,7 +122,7 @@ export const MINIONS = [
     args,
     examples: [['minion diff salt-east shop-1.example', 'what the last change did to a minion']],
     calls: 'GET /masters/:master/minions/:id/policies/diff',
-    fields: diffFields,
+    fields: getDiffFields,
   }),
   apiCommand('minion get', {
     summary: 'show one minion, and whether it has its current pillar',
@@ -181,9 +185,9 @@ export const MINIONS = [
       const { collection, search, state, gone, 'not-gone': notGone, rekeyed, unseen, limit } = options;
       if (gone && notGone) throw usageError('use either --gone or --not-gone, not both');
       // Scripts rely on the columns of earlier releases.
-      const piped = state === undefined ? COLUMNS : COLUMNS_WITH_STATE;
+      const pipedColumns = state === undefined ? COLUMNS : COLUMNS_WITH_STATE;
       const columns =
-        gone || rekeyed || unseen ? COLUMNS_WITH_KEY : session.isForPerson ? COLUMNS_FOR_PERSON : piped;
+        gone || rekeyed || unseen ? COLUMNS_WITH_KEY : session.isForPerson ? TERMINAL_COLUMNS : pipedColumns;
       const selection = {
         master,
         collection,
@@ -194,8 +198,8 @@ export const MINIONS = [
         unseen_s: unseen === undefined ? undefined : spanOf('unseen', unseen),
       } as const;
       let isEmpty = true;
-      const read = async (asked: { limit: number; cursor: string | undefined }) => {
-        const page = await readMinions(session.api(), selection, asked);
+      const read = async (pageRequest: { limit: number; cursor: string | undefined }) => {
+        const page = await readMinions(session.api(), selection, pageRequest);
         isEmpty &&= page.items.length === 0;
         if (isEmpty && page.next_cursor === null) await checkEmptyList(session, selection);
         return page;
@@ -246,15 +250,15 @@ export const MINIONS = [
   }),
 ];
 
-function diffFields({
+function getDiffFields({
   at,
   before_at,
   changes,
   values_left_out,
 }: Answer<'GET /masters/:master/minions/:id/policies/diff'>) {
   const rows = changes.map(({ name, kind, is_secret, before, after }) => {
-    const what = is_secret ? `${kind} (secret)` : `${kind} ${step(before, after)}`;
-    return [name, what.trimEnd()] as const;
+    const description = is_secret ? `${kind} (secret)` : `${kind} ${formatTransition(before, after)}`;
+    return [name, description.trimEnd()] as const;
   });
   return [
     ['in force since', textOf(at)] as const,
@@ -264,6 +268,6 @@ function diffFields({
   ];
 }
 
-function step(before: Value | undefined, after: Value | undefined): string {
-  return [before, after].flatMap((one) => (one === undefined ? [] : [orderedText(one)])).join(' -> ');
+function formatTransition(before: Value | undefined, after: Value | undefined): string {
+  return [before, after].flatMap((value) => (value === undefined ? [] : [orderedText(value)])).join(' -> ');
 }

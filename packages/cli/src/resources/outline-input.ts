@@ -49,16 +49,18 @@ export function contentOptionsIn(options: ContentOptions): string[] {
  * Reads the new outline from the options or from the input.
  * @throws ColonnadeError `misconfigured` | `too_large` | `value_invalid`
  */
-export async function readContent(out: Output, options: ContentOptions, mayBeEmpty = false): Promise<Value> {
-  const name = MARKER_NAMES.find((one) => options[one] !== undefined);
-  if (name === undefined) return await readValue(out, options, { isSecret: options.secret, mayBeEmpty });
-  const other = contentOptionsIn(options).find((one) => one !== name);
-  if (other !== undefined) throw usageError(`use either --${name} or --${other}, not both`);
+export async function readContent(out: Output, options: ContentOptions, allowEmpty = false): Promise<Value> {
+  const name = MARKER_NAMES.find((option) => options[option] !== undefined);
+  if (name === undefined)
+    return await readValue(out, options, { isSecret: options.secret, mayBeEmpty: allowEmpty });
+  const conflictingOption = contentOptionsIn(options).find((option) => option !== name);
+  if (conflictingOption !== undefined)
+    throw usageError(`use either --${name} or --${conflictingOption}, not both`);
   const text = options[name] ?? '';
-  return markerOf(`!${name}`, name === 'generate' ? readRecipe(text) : text);
+  return markerOf(`!${name}`, name === 'generate' ? parseRecipe(text) : text);
 }
 
-function readRecipe(text: string): Value {
+function parseRecipe(text: string): Value {
   if (!text.startsWith('{')) return objectOf([['type', text]]);
   return asUsage('--generate', () => valueFromSaltYaml(text));
 }
@@ -78,8 +80,8 @@ export function readPath(path: string, option = '--field'): string[] {
 export function asUsage<Result>(option: string, work: () => Result): Result {
   try {
     return work();
-  } catch (thrown) {
-    throw thrown instanceof ValueError ? usageError(`${option}: ${thrown.message}`) : thrown;
+  } catch (error) {
+    throw error instanceof ValueError ? usageError(`${option}: ${error.message}`) : error;
   }
 }
 
@@ -110,28 +112,29 @@ export async function newContent(
  * @throws ColonnadeError `misconfigured` without a terminal | `value_invalid`
  */
 export async function askForSecrets(outline: Value, stored: Value): Promise<Value> {
-  const kept = new Set(
-    markersIn(stored).flatMap((found) =>
-      found.tag === '!sealed' && !isInList(found) ? [writePath(found.path)] : [],
+  const storedPaths = new Set(
+    markersIn(stored).flatMap((foundMarker) =>
+      foundMarker.tag === '!sealed' && !isInList(foundMarker) ? [writePath(foundMarker.path)] : [],
     ),
   );
-  const typed = new Map<string, ValueObject>();
-  for (const found of markersIn(outline)) {
-    const path = writePath(found.path);
-    if (found.tag !== '!secret' || contentOf(found.marker) !== null) continue;
-    if (isInList(found) || !kept.has(path)) typed.set(path, markerOf('!secret', await askForSecret(found)));
+  const enteredSecrets = new Map<string, ValueObject>();
+  for (const foundMarker of markersIn(outline)) {
+    const path = writePath(foundMarker.path);
+    if (foundMarker.tag !== '!secret' || contentOf(foundMarker.marker) !== null) continue;
+    if (isInList(foundMarker) || !storedPaths.has(path))
+      enteredSecrets.set(path, markerOf('!secret', await askForSecret(foundMarker)));
   }
-  return mapMarkers(outline, ({ path, marker }) => typed.get(writePath(path)) ?? marker);
+  return mapMarkers(outline, ({ path, marker }) => enteredSecrets.get(writePath(path)) ?? marker);
 }
 
-async function askForSecret(found: FoundMarker): Promise<string> {
-  const path = showPath(found.path);
+async function askForSecret(foundMarker: FoundMarker): Promise<string> {
+  const path = showPath(foundMarker.path);
   if (!canAsk()) {
-    const how = isInList(found)
+    const advice = isInList(foundMarker)
       ? 'to keep a secret field that is in a list, copy its !sealed ID from "pillar get", or write !secret TEXT'
       : 'no secret field is stored there, so write !secret TEXT';
     throw usageError(
-      `the !secret at ${path} is empty, and there is no terminal to prompt on; ${how} in a file`,
+      `the !secret at ${path} is empty, and there is no terminal to prompt on; ${advice} in a file`,
     );
   }
   const text = await askHiddenTwice(`Secret for ${path}`);

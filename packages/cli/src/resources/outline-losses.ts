@@ -10,30 +10,33 @@ import {
   writePath,
 } from '@colonnade/value/outline';
 
-const MOST_NAMED = 10;
+const MAX_PATHS_LISTED = 10;
 
 /** Formats marker paths for a message, abbreviating a long list. */
-export function pathsText(found: readonly Pick<FoundMarker, 'path'>[]): string {
-  const named = found.slice(0, MOST_NAMED).map(({ path }) => showPath(path));
-  return `${named.join(', ')}${found.length > MOST_NAMED ? ` and ${found.length - MOST_NAMED} more` : ''}`;
+export function pathsText(markers: readonly Pick<FoundMarker, 'path'>[]): string {
+  const paths = markers.slice(0, MAX_PATHS_LISTED).map(({ path }) => showPath(path));
+  return `${paths.join(', ')}${markers.length > MAX_PATHS_LISTED ? ` and ${markers.length - MAX_PATHS_LISTED} more` : ''}`;
 }
 
-function tagged(outline: Value, tag: FoundMarker['tag']): FoundMarker[] {
-  return markersIn(outline).filter((found) => found.tag === tag);
+function findMarkersByTag(outline: Value, tag: FoundMarker['tag']): FoundMarker[] {
+  return markersIn(outline).filter((marker) => marker.tag === tag);
 }
 
 /** Describes the secret fields and generated values that a write would lose, as phrases to follow the word "drop". */
 export function lossesOf(before: Value, after: Value): string[] {
-  const ids = new Set(tagged(after, '!sealed').map(({ marker }) => contentOf(marker)));
-  const rewritten = new Set(tagged(after, '!secret').map(({ path }) => writePath(path)));
-  const fields = tagged(before, '!sealed').filter(
+  const ids = new Set(findMarkersByTag(after, '!sealed').map(({ marker }) => contentOf(marker)));
+  const rewritten = new Set(findMarkersByTag(after, '!secret').map(({ path }) => writePath(path)));
+  const fields = findMarkersByTag(before, '!sealed').filter(
     ({ path, marker }) => !ids.has(contentOf(marker)) && !rewritten.has(writePath(path)),
   );
-  const [dropped, made] = [recipesOnlyIn(before, after), recipesOnlyIn(after, before)];
-  const instead = made.length === 0 ? '' : `, and generate a new one at ${pathsText(made)}`;
+  const [droppedRecipes, addedRecipes] = [recipesOnlyIn(before, after), recipesOnlyIn(after, before)];
+  const replacementText =
+    addedRecipes.length === 0 ? '' : `, and generate a new one at ${pathsText(addedRecipes)}`;
   return [
     ...(fields.length === 0 ? [] : [`the secret at ${pathsText(fields)}`]),
-    ...(dropped.length === 0 ? [] : [`the generated value at ${pathsText(dropped)}${instead}`]),
+    ...(droppedRecipes.length === 0
+      ? []
+      : [`the generated value at ${pathsText(droppedRecipes)}${replacementText}`]),
   ];
 }
 
@@ -41,29 +44,29 @@ export function lossesOf(before: Value, after: Value): string[] {
  * Finds the recipes that `other` lacks. A generated value survives as long as its path, `type` and `per` are unchanged.
  */
 export function recipesOnlyIn(outline: Value, other: Value): FoundMarker[] {
-  const keyOf = ({ path, marker }: FoundMarker) => {
+  const getRecipeKey = ({ path, marker }: FoundMarker) => {
     const { type = null, per = null } = recipeOf(marker);
     return canonicalText([writePath(path), type, per]);
   };
-  const others = new Set(tagged(other, '!generate').map(keyOf));
-  return tagged(outline, '!generate').filter((found) => !others.has(keyOf(found)));
+  const otherKeys = new Set(findMarkersByTag(other, '!generate').map(getRecipeKey));
+  return findMarkersByTag(outline, '!generate').filter((marker) => !otherKeys.has(getRecipeKey(marker)));
 }
 
 /** Whether a new secret field holds a value that used to be readable, in which case pillar-api purges the history. */
 export function sealsPlainValue(before: Value, after: Value): boolean {
-  const textsIn = (outline: Value) =>
-    tagged(outline, '!secret')
+  const listSecretTexts = (outline: Value) =>
+    findMarkersByTag(outline, '!secret')
       .map(({ marker }) => contentOf(marker))
       .filter((content) => content !== null)
       .map((content) => (typeof content === 'string' ? content : canonicalText(content)));
-  const readable = new Set(textsIn(sealScalars(before)));
-  return textsIn(after).some((text) => readable.has(text));
+  const readable = new Set(listSecretTexts(sealScalars(before)));
+  return listSecretTexts(after).some((text) => readable.has(text));
 }
 
 /** Finds the secret fields and generated values of an earlier outline that have since been replaced or removed. */
-export function revivedBy(earlier: Value, present: Value): FoundMarker[] {
-  const ids = new Set(sealedIn(present).map(({ id }) => id));
-  const recipes = new Set(recipesOnlyIn(earlier, present).map(({ marker }) => marker));
+export function revivedBy(earlier: Value, current: Value): FoundMarker[] {
+  const ids = new Set(sealedIn(current).map(({ id }) => id));
+  const recipes = new Set(recipesOnlyIn(earlier, current).map(({ marker }) => marker));
   return markersIn(earlier).filter(
     ({ marker }) => recipes.has(marker) || sealedIn(marker).some(({ id }) => !ids.has(id)),
   );

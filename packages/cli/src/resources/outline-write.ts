@@ -27,11 +27,11 @@ import { resolvePid, type TargetOptions } from './target.ts';
  */
 export async function readPillar(
   session: Session,
-  given: { args: { pillar: string }; options: TargetOptions & { 'if-match'?: string | undefined } },
+  input: { args: { pillar: string }; options: TargetOptions & { 'if-match'?: string | undefined } },
 ): Promise<Pillar> {
-  const pid = await resolvePid(session.api(), given);
+  const pid = await resolvePid(session.api(), input);
   const pillar = await session.api().call('GET /pillars/:pid', { params: { pid } });
-  return { ...pillar, pid, etag: given.options['if-match'] ?? pillar.etag };
+  return { ...pillar, pid, etag: input.options['if-match'] ?? pillar.etag };
 }
 
 /** Returns the path parameters and conditional headers for a request that changes this pillar. */
@@ -53,15 +53,15 @@ export function outlineIn(pillar: Pillar): Value {
 
 /** @throws ColonnadeError `not_found` */
 export function requireField(outline: Value, keys: readonly string[]): { path: Step[]; value: Value } {
-  const found = findField(outline, keys);
-  if (found !== undefined) return found;
+  const field = findField(outline, keys);
+  if (field !== undefined) return field;
   throw new ColonnadeError(
     'not_found',
     `the pillar has no field ${showPath(keys)}: specify the full path, with keys separated by colons`,
   );
 }
 
-type Write = {
+type WriteOptions = {
   /** Undefined keeps the current setting. */
   hidden?: boolean | undefined;
   yes: boolean;
@@ -75,23 +75,23 @@ type Write = {
 export async function writeOutline(
   session: Session,
   pillar: Pillar,
-  wanted: Value,
-  { hidden, yes }: Write,
+  desired: Value,
+  { hidden, yes }: WriteOptions,
 ): Promise<void> {
   const { out } = session;
   const before = isWholeSecret(pillar) ? null : outlineIn(pillar);
-  const losses = lossesOf(before, wanted);
+  const losses = lossesOf(before, desired);
   if (losses.length > 0) await confirm(`drop ${losses.join(', and ')}`, yes);
-  const outline = withoutState(await askForSecrets(wanted, before));
+  const outline = withoutState(await askForSecrets(desired, before));
   if (sealsPlainValue(before, outline)) await confirmLoss(out, historyLoss(pillar.name), yes);
   const value = pillar.is_secret || hidden ? undefined : plainOf(outline);
   const request = requestFor(pillar);
-  const answer = await (value === undefined
+  const updatedPillar = await (value === undefined
     ? session.api().call('PUT /pillars/:pid/outline', { ...request, body: { outline, hidden } })
     : session.api().call('PUT /pillars/:pid', { ...request, body: { value } }));
-  await show(session, answer, pillarFields);
+  await show(session, updatedPillar, pillarFields);
   describeFields(out, outline, before);
-  warnOfCertificates(out, answer, before);
+  warnOfCertificates(out, updatedPillar, before);
 }
 
 /** @param before the pillar's previous outline, or undefined for a new pillar */
@@ -104,14 +104,14 @@ export function historyLoss(name: string) {
 }
 
 /** Describes each secret field that was written, without revealing it, and lists newly generated values. */
-export function describeFields(out: Output, sent: Value, before: Value): void {
-  for (const { path, marker } of markersIn(sent).filter(({ tag }) => tag === '!secret')) {
+export function describeFields(out: Output, outline: Value, before: Value): void {
+  for (const { path, marker } of markersIn(outline).filter(({ tag }) => tag === '!secret')) {
     const content = contentOf(marker);
-    const what = path.length === 0 ? 'the secret' : `the secret field ${showPath(path)}`;
-    out.note(content === null ? `${what} is unchanged` : `${what} is saved: ${describeScalar(content)}`);
+    const label = path.length === 0 ? 'the secret' : `the secret field ${showPath(path)}`;
+    out.note(content === null ? `${label} is unchanged` : `${label} is saved: ${describeScalar(content)}`);
   }
-  const made = recipesOnlyIn(sent, before);
-  if (made.length > 0) out.note(`newly generated: ${pathsText(made)}`);
+  const addedRecipes = recipesOnlyIn(outline, before);
+  if (addedRecipes.length > 0) out.note(`newly generated: ${pathsText(addedRecipes)}`);
 }
 
 function describeScalar(scalar: Value): string {

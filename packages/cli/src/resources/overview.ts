@@ -37,7 +37,7 @@ const AUDIT_COLUMNS = {
   STATUS: 'status',
 } as const;
 
-const AUDIT_SENTENCES = {
+const AUDIT_SENTENCE_COLUMNS = {
   TIME: 'at',
   USER: 'user',
   STATUS: 'status',
@@ -50,8 +50,8 @@ const CHANGE_COLUMNS = {
   OP: 'op',
   TARGET: TARGET_COLUMN,
   NAME: 'name',
-  BEFORE: ({ previous }: { previous?: Version | undefined }) => versionText(previous),
-  AFTER: versionText,
+  BEFORE: ({ previous }: { previous?: Version | undefined }) => formatVersion(previous),
+  AFTER: formatVersion,
 } as const;
 
 export const OVERVIEW = [
@@ -73,7 +73,17 @@ export const OVERVIEW = [
     calls: 'GET /audit',
     async run(session, { options }) {
       const { user, verb, resource, namespace, name, cluster, kind, 'audit-id': audit_id } = options;
-      const filter = { user, verb, resource, namespace, name, cluster, kind, audit_id, ...spanOf(options) };
+      const filter = {
+        user,
+        verb,
+        resource,
+        namespace,
+        name,
+        cluster,
+        kind,
+        audit_id,
+        ...parseTimeRange(options),
+      };
       const notes = session.isForPerson ? 'show' : undefined;
       let unverified = 0;
       const read = async ({ limit, cursor }: { limit: number; cursor: string | undefined }) => {
@@ -91,7 +101,12 @@ export const OVERVIEW = [
           );
         return page;
       };
-      await showPages(session, options.limit, read, session.isForPerson ? AUDIT_SENTENCES : AUDIT_COLUMNS);
+      await showPages(
+        session,
+        options.limit,
+        read,
+        session.isForPerson ? AUDIT_SENTENCE_COLUMNS : AUDIT_COLUMNS,
+      );
       if (unverified === 0) return EXIT.ok;
       session.out.note(
         `warning: skipped lines that do not match the hash chain: ${unverified}. Run "colonnade audit verify".`,
@@ -124,9 +139,9 @@ export const OVERVIEW = [
         session.out.note(`${options.forget} is no longer expected`);
       }
       const report = await api.call('GET /health', {});
-      await show(session, report, () => healthFields(report, session));
+      await show(session, report, () => getHealthFields(report, session));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
-      if (!session.json) for (const step of nextSteps(report)) session.out.note(`to do: ${step}`);
+      if (!session.json) for (const step of listNextSteps(report)) session.out.note(`to do: ${step}`);
     },
   }),
   apiCommand('minion changes', {
@@ -135,7 +150,7 @@ export const OVERVIEW = [
     options: TIME_OPTIONS,
     examples: [['minion changes salt-east shop-1.example --since 12h', 'what changed overnight']],
     calls: 'GET /masters/:master/minions/:id/changes',
-    query: ({ options }) => spanOf(options),
+    query: ({ options }) => parseTimeRange(options),
     columns: { TIME: 'at', ...CHANGE_COLUMNS },
     columnsForPerson: { WHEN: 'at', ...CHANGE_COLUMNS },
   }),
@@ -145,8 +160,8 @@ export const OVERVIEW = [
     calls: 'GET /counts',
     fields: ({ minions, masters, collections }) => [
       ['all', textOf(minions)],
-      ...masters.map((one): Field => [`master ${one.id}`, textOf(one.minions)]),
-      ...collections.map((one): Field => [`collection ${one.id}`, textOf(one.minions)]),
+      ...masters.map((master): Field => [`master ${master.id}`, textOf(master.minions)]),
+      ...collections.map((collection): Field => [`collection ${collection.id}`, textOf(collection.minions)]),
     ],
   }),
   apiCommand('pillar impact', {
@@ -157,75 +172,79 @@ export const OVERVIEW = [
     fields: ({ reached, overridden, overrides, used_by = [] }) => [
       ['reached', textOf(reached)],
       ['overridden', textOf(overridden)],
-      ...overrides.map((one): Field => [`${one.master}/${one.minion_id}`, one.pillarenv]),
-      ...used_by.map((one): Field => ['used by', `${one.name} in ${targetText(one)}`]),
+      ...overrides.map((override): Field => [`${override.master}/${override.minion_id}`, override.pillarenv]),
+      ...used_by.map((referrer): Field => ['used by', `${referrer.name} in ${targetText(referrer)}`]),
     ],
   }),
 ];
 
 /** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
-function healthFields(report: Answer<'GET /health'>, { out, isForPerson }: Session): Field[] {
+function getHealthFields(report: Answer<'GET /health'>, { out, isForPerson }: Session): Field[] {
   const isPiped = !out.isTerminal;
-  const { problems, services, processes = [], members = [], minions, readers, ends } = report;
+  const { problems, services, processes = [], members = [], minions, readers, ends: expiries } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
     ['problems', String(problems.length)],
-    ...problems.map((one): Field => [one.urgency, describeProblem(one)]),
+    ...problems.map((problem): Field => [problem.urgency, describeProblem(problem)]),
     ...Array.from(
       Map.groupBy(services, ({ name }) => name),
-      ([name, all]): Field => {
-        const versions = [...new Set(all.map(({ version }) => version))].join(' and ');
-        const since = all
+      ([name, instances]): Field => {
+        const versions = [...new Set(instances.map(({ version }) => version))].join(' and ');
+        const since = instances
           .map(({ started_at }) => started_at)
           .sort()
           .at(-1);
         return [
           name,
-          `${versions}, ${all.length > 1 ? `${all.length} processes, the newest ` : ''}${isForPerson ? `started ${ageText(textOf(since))}` : `since ${since}`}`,
+          `${versions}, ${instances.length > 1 ? `${instances.length} processes, the newest ` : ''}${isForPerson ? `started ${ageText(textOf(since))}` : `since ${since}`}`,
         ];
       },
     ),
     ...services
       // The summary of a service with one process is already that process's row.
-      .filter((one) => isPiped && services.some((other) => other !== one && other.name === one.name))
-      .map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
-    ...(minions ? [['minions', countsText(minions)] satisfies Field] : []),
+      .filter(
+        (service) => isPiped && services.some((other) => other !== service && other.name === service.name),
+      )
+      .map((service): Field => [service.name, `${service.version}, since ${service.started_at}`]),
+    ...(minions ? [['minions', formatMinionCounts(minions)] satisfies Field] : []),
     ...Array.from(
       hosts,
-      ([host, running]): Field => [
+      ([host, hostProcesses]): Field => [
         `host ${host}`,
-        running.map(({ service, role }) => (role ? `${service} (${role})` : service)).join(', '),
+        hostProcesses.map(({ service, role }) => (role ? `${service} (${role})` : service)).join(', '),
       ],
     ),
     ...Array.from(
       Map.groupBy(members, ({ kind }) => kind),
-      ([kind, all]): Field => {
-        const working = all.filter(({ fault }) => fault === null).length;
-        return [kind, `${working} of ${quantity(all.length, 'member')} working`];
+      ([kind, group]): Field => {
+        const workingCount = group.filter(({ fault }) => fault === null).length;
+        return [kind, `${workingCount} of ${quantity(group.length, 'member')} working`];
       },
     ),
     ...readers
       .filter(({ waiting }) => isPiped || Number(waiting) > 0)
-      .map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
+      .map((reader): Field => [`${reader.stream}/${reader.name}`, `${reader.waiting} waiting`]),
     // The list starts with the earliest expiry.
     ...Array.from(
-      Map.groupBy(ends, ({ kind }) => kind),
+      Map.groupBy(expiries, ({ kind }) => kind),
       ([kind, [first, ...later]]): Field => [
         `${kind}s`,
         `${later.length + 1}, and the first expires ${isForPerson ? ageText(textOf(first?.at)) : first?.at} (${kind} ${first?.name})`,
       ],
     ),
-    ...(isPiped ? ends : []).map((one): Field => [`${one.kind} ${one.name}`, `expires ${one.at}`]),
+    ...(isPiped ? expiries : []).map(
+      (expiry): Field => [`${expiry.kind} ${expiry.name}`, `expires ${expiry.at}`],
+    ),
   ];
 }
 
-function countsText(counts: NonNullable<Answer<'GET /health'>['minions']>): string {
-  const some = MINION_STATES.toReversed().filter((state) => Number(counts[state]) > 0);
-  return some.map((state) => `${counts[state]} ${state}`).join(', ') || 'none';
+function formatMinionCounts(counts: NonNullable<Answer<'GET /health'>['minions']>): string {
+  const states = MINION_STATES.toReversed().filter((state) => Number(counts[state]) > 0);
+  return states.map((state) => `${counts[state]} ${state}`).join(', ') || 'none';
 }
 
 /** Tells the user where to look next, because a failed hook's detail contains only the hook's own output. */
-function nextSteps({ problems }: Answer<'GET /health'>): string[] {
+function listNextSteps({ problems }: Answer<'GET /health'>): string[] {
   if (problems.length === 0) return [];
   const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));
   return [
@@ -234,10 +253,10 @@ function nextSteps({ problems }: Answer<'GET /health'>): string[] {
   ];
 }
 
-function spanOf({ since, until }: Record<'since' | 'until', string | undefined>) {
+function parseTimeRange({ since, until }: Record<'since' | 'until', string | undefined>) {
   return { since: timeOf('since', since, Date.now()), until: timeOf('until', until, Date.now()) };
 }
 
-function versionText(version: Version | undefined): string {
+function formatVersion(version: Version | undefined): string {
   return version === undefined || version.op === 'delete' ? '-' : versionValue(version);
 }

@@ -11,9 +11,9 @@ export async function adviseOnOwnValue(
   api: Api,
   pid: string,
   field: string,
-  thrown: unknown,
+  error: unknown,
 ): Promise<ColonnadeError | undefined> {
-  if (!(thrown instanceof ColonnadeError) || !['conflict', 'unprocessable'].includes(thrown.code))
+  if (!(error instanceof ColonnadeError) || !['conflict', 'unprocessable'].includes(error.code))
     return undefined;
   const pillar = await api.call('GET /pillars/:pid', { params: { pid } }).catch(() => undefined);
   if (pillar?.outline === undefined) return undefined;
@@ -22,18 +22,18 @@ export async function adviseOnOwnValue(
   // The path may continue into the generated value, for example to the private half of a key pair.
   const depth = keys.findIndex((_, i) => tagOf(findField(outline, keys.slice(0, i))?.value) === '!generate');
   const [outer, inner] = depth < 0 ? [keys, []] : [keys.slice(0, depth), keys.slice(depth)];
-  const found = findField(outline, outer);
-  const own = markersIn(found?.value ?? null).find(
+  const outerField = findField(outline, outer);
+  const perMinionMarker = markersIn(outerField?.value ?? null).find(
     ({ tag, marker }) => tag === '!generate' && generatedNameOf(marker) !== undefined,
   );
-  if (found === undefined || own === undefined) return undefined;
+  if (outerField === undefined || perMinionMarker === undefined) return undefined;
   const env = parseEnv(pillarenv);
   const minion = env.kind === 'minion' ? `${pillar.tgt_id} --master ${env.master}` : 'MINION --master MASTER';
-  const part = inner.length === 0 ? '' : ` --field ${showPath(inner)}`;
-  const command = `colonnade pillar reveal ${generatedNameOf(own.marker)} --minion ${minion}${part}`;
-  const what = showPath([...found.path, ...own.path], name);
+  const fieldOption = inner.length === 0 ? '' : ` --field ${showPath(inner)}`;
+  const command = `colonnade pillar reveal ${generatedNameOf(perMinionMarker.marker)} --minion ${minion}${fieldOption}`;
+  const label = showPath([...outerField.path, ...perMinionMarker.path], name);
   return new ColonnadeError(
-    thrown.code,
-    `${what} is generated for each minion: "${command}" shows its value`,
+    error.code,
+    `${label} is generated for each minion: "${command}" shows its value`,
   );
 }

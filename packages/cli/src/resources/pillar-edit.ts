@@ -45,8 +45,8 @@ export const pillarEdit = defineCommand({
     ['EDITOR="code --wait" colonnade pillar edit motd --base', 'with a graphical editor'],
   ],
   calls: ['PUT /pillars/:pid', 'PUT /pillars/:pid/outline'],
-  async run(session, given) {
-    const pillar = await readPillar(session, given);
+  async run(session, input) {
+    const pillar = await readPillar(session, input);
     if (isWholeSecret(pillar)) {
       throw new ColonnadeError(
         'secret_immutable',
@@ -63,22 +63,22 @@ export const pillarEdit = defineCommand({
       );
     warnOfOutlineRespellings(session.out, pillar.name, edited);
     if (valuesIdentical(before, edited.value)) return session.out.note('nothing was changed');
-    await writeOutline(session, pillar, edited.value, given.options).catch(async (thrown) => {
-      if (thrown instanceof ProposalCreated) throw thrown;
+    await writeOutline(session, pillar, edited.value, input.options).catch(async (error) => {
+      if (error instanceof ProposalCreated) throw error;
       const file = draft.keep();
       session.out.note(`your edits are saved in ${file}`);
-      if (thrown instanceof ColonnadeError && thrown.code === 'precondition_failed') {
-        await showTheirs(session, pillar.pid, outlineToYaml(before));
+      if (error instanceof ColonnadeError && error.code === 'precondition_failed') {
+        await showConcurrentChange(session, pillar.pid, outlineToYaml(before));
       }
-      throw thrown;
+      throw error;
     });
   },
 });
 
-async function showTheirs(session: Session, pid: string, before: string): Promise<void> {
+async function showConcurrentChange(session: Session, pid: string, before: string): Promise<void> {
   const pillar = await session.api().call('GET /pillars/:pid', { params: { pid } });
-  const theirs = outlineToYaml(isWholeSecret(pillar) ? pillar.value : withoutState(outlineIn(pillar)));
-  const patch = createTwoFilesPatch('when you opened it', 'current version', before, theirs);
+  const currentYaml = outlineToYaml(isWholeSecret(pillar) ? pillar.value : withoutState(outlineIn(pillar)));
+  const patch = createTwoFilesPatch('when you opened it', 'current version', before, currentYaml);
   process.stderr.write(escapeText(patch));
 }
 
@@ -98,30 +98,30 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-edit-'));
   const file = path.join(dir, `${name.replaceAll(/[^A-Za-z0-9_-]/gu, '_').slice(0, 64)}.yaml`);
   await writeFile(file, text, { mode: 0o600, flag: 'wx' });
-  let kept = false;
+  let shouldKeep = false;
   return {
     async edit() {
       for (;;) {
         await runEditor(file, env);
-        const fault = await readDraft(file);
-        if (typeof fault !== 'string') return fault;
-        process.stderr.write(`${fault}\n`);
-        const again = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
-        if (again.trim().toLowerCase().startsWith('y')) continue;
+        const result = await readDraft(file);
+        if (typeof result !== 'string') return result;
+        process.stderr.write(`${result}\n`);
+        const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
+        if (reply.trim().toLowerCase().startsWith('y')) continue;
         if (/!secret[ \t]+[^\s#,\]}]/u.test(await readFile(file, 'utf8')))
           throw refusal(
             'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
           );
-        kept = true;
+        shouldKeep = true;
         throw refusal(`the YAML is not a valid value; your edits are saved in ${file}`);
       }
     },
     keep() {
-      kept = true;
+      shouldKeep = true;
       return file;
     },
     async [Symbol.asyncDispose]() {
-      if (!kept) await rm(dir, { recursive: true, force: true });
+      if (!shouldKeep) await rm(dir, { recursive: true, force: true });
     },
   };
 }
@@ -130,13 +130,13 @@ async function readDraft(file: string): Promise<Typed | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
     const typed = readTyped(await readFile(file), asOutlineYaml, limits);
-    const refused = await removeSecrets(file, typed.value);
-    if (refused !== undefined) return refused;
+    const problem = await removeSecrets(file, typed.value);
+    if (problem !== undefined) return problem;
     checkOutline(typed.value, LIMITS.valueDepth);
     return typed;
-  } catch (thrown) {
-    if (thrown instanceof ValueError) return thrown.message;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ValueError) return error.message;
+    throw error;
   }
 }
 
@@ -145,15 +145,15 @@ async function readDraft(file: string): Promise<Typed | string> {
  * @returns an error message if anything was stripped
  */
 async function removeSecrets(file: string, outline: Value): Promise<string | undefined> {
-  const written = markersIn(outline).filter(
+  const filledSecrets = markersIn(outline).filter(
     ({ tag, marker }) => tag === '!secret' && contentOf(marker) !== null,
   );
-  if (written.length === 0) return undefined;
+  if (filledSecrets.length === 0) return undefined;
   const emptied = mapMarkers(outline, ({ tag, marker }) =>
     tag === '!secret' ? markerOf(tag, null) : marker,
   );
   await writeFile(file, outlineToYaml(emptied));
-  return `${pathsText(written)}: secrets do not belong in this file, so the text was removed. Leave !secret empty to be prompted for a new field or to keep a stored one. To change a stored field, use "colonnade pillar replace --field"`;
+  return `${pathsText(filledSecrets)}: secrets do not belong in this file, so the text was removed. Leave !secret empty to be prompted for a new field or to keep a stored one. To change a stored field, use "colonnade pillar replace --field"`;
 }
 
 async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {

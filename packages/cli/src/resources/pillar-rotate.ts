@@ -33,28 +33,28 @@ export const PILLAR_ROTATION = [
       const params = { pid: await resolvePid(api, { args, options: target }) };
       const etag = options['if-match'] ?? (await api.call('GET /pillars/:pid', { params })).etag;
       const body = { field: options.field, minion, drop_previous: options['drop-previous'] };
-      const answer = await api.call('POST /pillars/:pid/rotate', {
+      const pillar = await api.call('POST /pillars/:pid/rotate', {
         params,
         body,
         headers: conditionOn(etag),
       });
-      await show(session, answer, pillarFields);
-      session.out.note(describeRotation(answer, options.field, minion));
+      await show(session, pillar, pillarFields);
+      session.out.note(describeRotation(pillar, options.field, minion));
     },
   }),
 ];
 
 function describeRotation({ name, outline = null }: Pillar, field?: string, minion?: string): string {
-  const named = field === undefined ? undefined : findField(outline, readPath(field))?.value;
+  const fieldValue = field === undefined ? undefined : findField(outline, readPath(field))?.value;
   const rotated = markersIn(outline).find(
-    ({ tag, marker }) => tag === '!generate' && (named === undefined || marker === named),
+    ({ tag, marker }) => tag === '!generate' && (fieldValue === undefined || marker === fieldValue),
   );
-  const what = showPath(rotated?.path ?? [], name);
+  const label = showPath(rotated?.path ?? [], name);
   if (minion !== undefined)
-    return `${what} is replaced for ${minion} only; this creates no new version of ${name} and cannot be undone`;
+    return `${label} is replaced for ${minion} only; this creates no new version of ${name} and cannot be undone`;
   if (rotated !== undefined && recipeOf(rotated.marker).per === 'minion')
-    return `the values of all minions at ${what} are being replaced in the background; this cannot be undone`;
-  return `${what} is replaced for all minions that get it`;
+    return `the values of all minions at ${label} are being replaced in the background; this cannot be undone`;
+  return `${label} is replaced for all minions that get it`;
 }
 
 /**

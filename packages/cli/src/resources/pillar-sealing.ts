@@ -30,7 +30,7 @@ import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
 
 type Keys = readonly string[];
 
-const READERS = 'to everyone who can read the estate';
+const TO_ALL_READERS = 'to everyone who can read the estate';
 
 export const PILLAR_SEALING = [
   defineCommand({
@@ -45,19 +45,19 @@ export const PILLAR_SEALING = [
       ['pillar seal postgres --collection shop --field user', 'one field; the others stay readable'],
     ],
     calls: 'POST /pillars/:pid/seal',
-    async run(session, given) {
-      const { field, yes } = given.options;
-      const pillar = await readPillar(session, given);
+    async run(session, input) {
+      const { field, yes } = input.options;
+      const pillar = await readPillar(session, input);
       if (field !== undefined)
         return await writeOutline(session, pillar, sealField(outlineIn(pillar), readPath(field)), { yes });
-      if (pillar.outline !== undefined) throw needsField(pillar, 'seal');
-      const tell = () =>
-        confirmLoss(session.out, pillar.is_secret ? undefined : historyLoss(given.args.pillar), yes);
-      if (canAsk()) await tell();
-      const answer = await session.api().call('POST /pillars/:pid/seal', requestFor(pillar));
+      if (pillar.outline !== undefined) throw fieldRequiredError(pillar, 'seal');
+      const confirmHistoryLoss = () =>
+        confirmLoss(session.out, pillar.is_secret ? undefined : historyLoss(input.args.pillar), yes);
+      if (canAsk()) await confirmHistoryLoss();
+      const response = await session.api().call('POST /pillars/:pid/seal', requestFor(pillar));
       // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
-      if (!canAsk()) await tell();
-      await show(session, answer, pillarFields);
+      if (!canAsk()) await confirmHistoryLoss();
+      await show(session, response, pillarFields);
     },
   }),
   defineCommand({
@@ -79,20 +79,20 @@ export const PILLAR_SEALING = [
       ['pillar unseal db --collection shop --except password --yes', 'unseal everything except one field'],
     ],
     calls: 'POST /pillars/:pid/unseal',
-    async run(session, given) {
-      const { field, yes } = given.options;
-      const except = given.options.except.map((path) => readPath(path, '--except'));
-      const pillar = await readPillar(session, given);
+    async run(session, input) {
+      const { field, yes } = input.options;
+      const except = input.options.except.map((path) => readPath(path, '--except'));
+      const pillar = await readPillar(session, input);
       if (field === undefined && except.length === 0) {
-        if (pillar.outline !== undefined) throw needsField(pillar, 'unseal');
-        await confirm(`show the secret ${given.args.pillar} ${READERS}`, yes);
-        const answer = await session.api().call('POST /pillars/:pid/unseal', requestFor(pillar));
-        return await show(session, answer, pillarFields);
+        if (pillar.outline !== undefined) throw fieldRequiredError(pillar, 'unseal');
+        await confirm(`show the secret ${input.args.pillar} ${TO_ALL_READERS}`, yes);
+        const response = await session.api().call('POST /pillars/:pid/unseal', requestFor(pillar));
+        return await show(session, response, pillarFields);
       }
       if (session.review === 'propose') {
         // The server decrypts the fields when the proposal is applied, so that the proposal holds no plaintext.
-        await confirm(`propose to show secret fields of ${pillar.name} ${READERS}`, yes);
-        const body = { field, except: [...given.options.except] };
+        await confirm(`propose to show secret fields of ${pillar.name} ${TO_ALL_READERS}`, yes);
+        const body = { field, except: [...input.options.except] };
         return void (await session.api().call('POST /pillars/:pid/unseal', { ...requestFor(pillar), body }));
       }
       const outline = await (field === undefined && isWholeSecret(pillar)
@@ -103,7 +103,7 @@ export const PILLAR_SEALING = [
   }),
 ];
 
-function needsField({ name }: Pillar, verb: string): ColonnadeError {
+function fieldRequiredError({ name }: Pillar, verb: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
     `${name} is a structured value: "colonnade pillar ${verb} --field PATH" ${verb}s one field, and --field '' ${verb}s all of them`,
@@ -122,13 +122,13 @@ function sealField(outline: Value, keys: Keys): Value {
 
 /** Reveals a whole secret and returns an outline in which only the fields in `except` stay secret. */
 async function decryptWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
-  const kept = pathsText(except.map((path) => ({ path })));
-  await confirm(`show all of the secret ${pillar.name} but ${kept} ${READERS}`, yes);
+  const secretPaths = pathsText(except.map((path) => ({ path })));
+  await confirm(`show all of the secret ${pillar.name} but ${secretPaths} ${TO_ALL_READERS}`, yes);
   const { value } = await session.api().call('POST /pillars/:pid/reveal', { params: { pid: pillar.pid } });
-  const opened = outlineOf(value);
+  const decrypted = outlineOf(value);
   return except.reduce(
-    (outline, keys) => setField(outline, keys, sealScalars(requireField(opened, keys).value)),
-    opened,
+    (outline, keys) => setField(outline, keys, sealScalars(requireField(decrypted, keys).value)),
+    decrypted,
   );
 }
 
@@ -141,24 +141,24 @@ async function decryptFields(
   yes: boolean,
 ): Promise<Value> {
   const outline = outlineIn(pillar);
-  const below = (top: Keys) => {
-    const steps = requireField(outline, top).path;
+  const createSubtreeMatcher = (rootKeys: Keys) => {
+    const steps = requireField(outline, rootKeys).path;
     return (path: readonly Step[]) => steps.every((step, i) => path[i] === step);
   };
-  const [isNamed, exceptions] = [below(keys), except.map(below)];
+  const [isSelected, exceptions] = [createSubtreeMatcher(keys), except.map(createSubtreeMatcher)];
   const fields = markersIn(outline).filter(
-    ({ tag, path }) => tag === '!sealed' && isNamed(path) && !exceptions.some((holds) => holds(path)),
+    ({ tag, path }) => tag === '!sealed' && isSelected(path) && !exceptions.some((matches) => matches(path)),
   );
   if (fields.length === 0)
     throw new ColonnadeError(
       'conflict',
       `${showPath(keys, pillar.name)} has no secret field to unseal; "colonnade pillar get" shows each as !sealed`,
     );
-  await confirm(`show ${pathsText(fields)} of ${pillar.name} ${READERS}`, yes);
-  const opened = new Map<string, Value>();
+  await confirm(`show ${pathsText(fields)} of ${pillar.name} ${TO_ALL_READERS}`, yes);
+  const plaintexts = new Map<string, Value>();
   for (const field of fields.map(({ path }) => writePath(path))) {
     const request = { params: { pid: pillar.pid }, query: { field: field || undefined } };
-    opened.set(field, (await session.api().call('POST /pillars/:pid/reveal', request)).value);
+    plaintexts.set(field, (await session.api().call('POST /pillars/:pid/reveal', request)).value);
   }
-  return mapMarkers(outline, ({ path, marker }) => opened.get(writePath(path)) ?? marker);
+  return mapMarkers(outline, ({ path, marker }) => plaintexts.get(writePath(path)) ?? marker);
 }

@@ -52,15 +52,15 @@ export const PILLAR_SECRETS = [
       ['pillar replace postgres --collection shop --field password', 'one secret field'],
     ],
     calls: ['POST /pillars/:pid/replace'],
-    async run(session, given) {
-      const { field } = given.options;
+    async run(session, input) {
+      const { field } = input.options;
       const keys = readPath(field ?? '');
-      const pillar = await readPillar(session, given);
+      const pillar = await readPillar(session, input);
       if (field !== undefined || pillar.outline !== undefined)
-        return await replaceField(session, pillar, keys, given.options);
+        return await replaceField(session, pillar, keys, input.options);
       if (!pillar.is_secret)
         throw new ColonnadeError('conflict', 'this pillar is not a secret', { reason: 'not_secret' });
-      await replaceWhole(session, pillar, given.options);
+      await replaceWhole(session, pillar, input.options);
     },
   }),
   defineCommand({
@@ -82,43 +82,43 @@ export const PILLAR_SECRETS = [
       ['pillar reveal --proposal 0my5sy05jf91', 'before you approve it'],
     ],
     calls: 'POST /pillars/:pid/reveal',
-    async run(session, given) {
-      const { field, proposal, 'output-file': file } = given.options;
-      const { pillar } = given.args;
+    async run(session, input) {
+      const { field, proposal, 'output-file': file } = input.options;
+      const { pillar } = input.args;
       const api = session.api();
       const proposed =
-        proposal === undefined ? undefined : await findProposedSecret(api, proposal, pillar, given.options);
+        proposal === undefined ? undefined : await findProposedSecret(api, proposal, pillar, input.options);
       if (proposed === undefined && pillar === undefined)
         throw usageError('specify a pillar, or --proposal ID');
       const params = {
-        pid: proposed?.pid ?? (await resolvePid(api, { ...given, args: { pillar: pillar ?? '' } })),
+        pid: proposed?.pid ?? (await resolvePid(api, { ...input, args: { pillar: pillar ?? '' } })),
       };
-      const answer = await api
+      const response = await api
         .call('POST /pillars/:pid/reveal', { params, query: { field, proposal } })
-        .catch(async (thrown: unknown) => {
-          if (proposed !== undefined) throw thrown;
-          throw (await adviseOnOwnValue(api, params.pid, field ?? '', thrown)) ?? thrown;
+        .catch(async (error: unknown) => {
+          if (proposed !== undefined) throw error;
+          throw (await adviseOnOwnValue(api, params.pid, field ?? '', error)) ?? error;
         });
       const { out, json } = session;
-      if (json && file === undefined) return await out.json(answer);
-      const isShown = file === undefined && out.isTerminal;
+      if (json && file === undefined) return await out.json(response);
+      const isTerminal = file === undefined && out.isTerminal;
       const secret = json
-        ? orderedText(answer)
-        : await printedSecret(session, answer, isShown, proposed?.is_whole);
-      if (file === undefined) return await out.write(isShown ? `${escapeText(String(secret))}\n` : secret);
+        ? orderedText(response)
+        : await formatRevealedSecret(session, response, isTerminal, proposed?.is_whole);
+      if (file === undefined) return await out.write(isTerminal ? `${escapeText(String(secret))}\n` : secret);
       await writeFile(file, secret, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be created'));
     },
   }),
 ];
 
 /**
- * @param isShown whether the output is a terminal, which must not receive raw bytes
+ * @param isTerminal whether the output is a terminal, which must not receive raw bytes
  * @param isWhole whether the pillar is encrypted as a whole, if that is already known
  */
-async function printedSecret(
+async function formatRevealedSecret(
   session: Session,
   { pid, value }: { pid: string; value: Value },
-  isShown: boolean,
+  isTerminal: boolean,
   isWhole: boolean | undefined,
 ): Promise<string | Buffer> {
   if (typeof value === 'string') return value;
@@ -126,33 +126,34 @@ async function printedSecret(
   // In a whole secret, a key such as "!binary" is an ordinary key.
   if (isWhole ?? isWholeSecret(await session.api().call('GET /pillars/:pid', { params: { pid } })))
     return orderedText(value);
-  if (isShown || tagOf(value) === '!int') return outlineText(value);
+  if (isTerminal || tagOf(value) === '!int') return outlineText(value);
   return Buffer.from(String(contentOf(value as ValueObject)), 'base64');
 }
 
 async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOptions): Promise<void> {
   const [api, request] = [session.api(), requestFor(pillar)];
   // Prompt only now that we know there is a secret to replace.
-  const read = await readValue(session.out, options, { isSecret: true });
-  const typed = plainOf(read);
-  if (typed === undefined) {
+  const content = await readValue(session.out, options, { isSecret: true });
+  const plainValue = plainOf(content);
+  if (plainValue === undefined) {
     await confirm(`turn the whole secret ${pillar.name} into secret fields`, options.yes);
-    return await writeOutline(session, pillar, asSecretFields(session.out, read), options);
+    return await writeOutline(session, pillar, asSecretFields(session.out, content), options);
   }
-  const isSealed = hasEncMarker(typed);
+  const isSealed = hasEncMarker(plainValue);
   // Older versions of pillar-api lack this route.
-  const found = isSealed
+  const typeResponse = isSealed
     ? undefined
     : await api.tryCall('GET /pillars/:pid/type', { params: request.params });
-  const old = found?.type ?? undefined;
-  const value = coerceToOldType(session.out, typed, old, options);
-  refuseJsonAsText(value, old, options);
-  const text = isSealed ? undefined : typeWarning(value, old, options);
+  const oldType = typeResponse?.type ?? undefined;
+  const value = coerceToOldType(session.out, plainValue, oldType, options);
+  refuseJsonAsText(value, oldType, options);
+  const text = isSealed ? undefined : typeWarning(value, oldType, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
-  const answer = await api.call('POST /pillars/:pid/replace', { ...request, body: { value } });
-  await show(session, answer, pillarFields);
-  const was = old === undefined || old === typeOfValue(value) ? '' : `; it was ${nameType(old)}`;
-  if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${was}`);
+  const response = await api.call('POST /pillars/:pid/replace', { ...request, body: { value } });
+  await show(session, response, pillarFields);
+  const oldTypeSuffix =
+    oldType === undefined || oldType === typeOfValue(value) ? '' : `; it was ${nameType(oldType)}`;
+  if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${oldTypeSuffix}`);
 }
 
 async function replaceField(
@@ -162,12 +163,13 @@ async function replaceField(
   options: ReplaceOptions,
 ): Promise<void> {
   const before = outlineIn(pillar);
-  const { value: old } = requireField(before, keys);
-  if (tagOf(old) !== '!sealed') throw new ColonnadeError('conflict', whyNotReplaced(pillar, keys, old));
-  const read = await readValue(session.out, options, { isSecret: true });
-  const asked = { params: { pid: pillar.pid }, query: { field: writePath(keys) || undefined } };
-  const type = (await session.api().tryCall('GET /pillars/:pid/type', asked))?.type ?? undefined;
-  const value = coerceToOldType(session.out, read, type, options);
+  const { value: oldValue } = requireField(before, keys);
+  if (tagOf(oldValue) !== '!sealed')
+    throw new ColonnadeError('conflict', describeUnreplaceableField(pillar, keys, oldValue));
+  const content = await readValue(session.out, options, { isSecret: true });
+  const request = { params: { pid: pillar.pid }, query: { field: writePath(keys) || undefined } };
+  const type = (await session.api().tryCall('GET /pillars/:pid/type', request))?.type ?? undefined;
+  const value = coerceToOldType(session.out, content, type, options);
   const secret = sealScalars(value);
   if (tagOf(secret) !== '!secret')
     throw new ColonnadeError(
@@ -177,14 +179,14 @@ async function replaceField(
   const text = type && typeWarning(value, type, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
   await writeOutline(session, pillar, setField(before, keys, secret), options);
-  if (type === undefined) warnOfStringField(session.out, read, options);
+  if (type === undefined) warnOfStringField(session.out, content, options);
 }
 
-function whyNotReplaced({ name }: Pillar, keys: readonly string[], field: Value): string {
-  const what = showPath(keys, name);
-  if (tagOf(field) === '!generate') return `${what} is generated: "colonnade pillar rotate" replaces it`;
+function describeUnreplaceableField({ name }: Pillar, keys: readonly string[], field: Value): string {
+  const label = showPath(keys, name);
+  if (tagOf(field) === '!generate') return `${label} is generated: "colonnade pillar rotate" replaces it`;
   const inner = markersIn(field).find(({ tag }) => tag === '!sealed');
   if (inner !== undefined)
-    return `${what} has secret fields: name one, as in --field ${showPath([...keys, ...inner.path])}`;
-  return `${what} is not a secret field: change it with "colonnade pillar set --field", and add --secret to encrypt it`;
+    return `${label} has secret fields: name one, as in --field ${showPath([...keys, ...inner.path])}`;
+  return `${label} is not a secret field: change it with "colonnade pillar set --field", and add --secret to encrypt it`;
 }

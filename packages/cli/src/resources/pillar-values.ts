@@ -80,7 +80,7 @@ export const PILLAR_VALUES = [
       const content = await readContent(out, options, !options.secret);
       return { ...target, name, ...(await newContent(out, content, options)) };
     },
-    async shows(session, pillar, _given, { value = null, is_secret, outline = null }) {
+    async shows(session, pillar, _input, { value = null, is_secret, outline = null }) {
       await show(session, pillar, pillarFields);
       if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
       describeFields(session.out, outline, null);
@@ -106,7 +106,7 @@ export const PILLAR_VALUES = [
       const text =
         field === undefined
           ? orderedText(pillar.outline === undefined ? pillar.value : withoutState(pillar.outline))
-          : fieldText(pillar, field, isValueOnly || session.json);
+          : formatField(pillar, field, isValueOnly || session.json);
       await session.out.line(session.out.isTerminal ? escapeLine(text) : text);
     },
   }),
@@ -138,15 +138,15 @@ export const PILLAR_VALUES = [
       ['pillar set postgres --collection shop --field admin --generate password', 'a generated field'],
     ],
     calls: 'PUT /pillars/:pid',
-    async run(session, given) {
-      const { options } = given;
+    async run(session, input) {
+      const { options } = input;
       const { field, secret, yes } = options;
       if (options.hidden && options.visible) throw usageError('use either --hidden or --visible, not both');
       if (secret && field === undefined)
         throw usageError('--secret requires --field; to change a whole secret, use "pillar replace"');
       const hidden = options.hidden || options.visible ? options.hidden : undefined;
       const keys = field === undefined ? undefined : readPath(field);
-      const pillar = await readPillar(session, given);
+      const pillar = await readPillar(session, input);
       if (options.hidden && isWholeSecret(pillar))
         throw new ColonnadeError(
           'secret_immutable',
@@ -154,14 +154,14 @@ export const PILLAR_VALUES = [
           { field: '--hidden' },
         );
       const write = (outline: Value) => {
-        refuseUnsealing(outlineIn(pillar), outline);
+        assertNoUnsealing(outlineIn(pillar), outline);
         return writeOutline(session, pillar, outline, { hidden, yes });
       };
       if (keys !== undefined) {
         const before = outlineIn(pillar);
         const content = await readContent(session.out, options);
         const value = secret ? asSecretFields(session.out, content) : content;
-        refusePlainOverSecret(before, keys, value);
+        assertNoPlainOverSecret(before, keys, value);
         await write(asUsage('--field', () => setField(before, keys, value)));
         if (secret) warnOfStringField(session.out, content, options);
         return;
@@ -172,12 +172,12 @@ export const PILLAR_VALUES = [
       const value = plainOf(content);
       if (isWholeSecret(pillar) && hidden === undefined && value !== undefined) {
         // Send the request anyway, so that pillar-api refuses it and records the attempt.
-        const answer = await session
+        const response = await session
           .api()
           .call('PUT /pillars/:pid', { ...requestFor(pillar), body: { value } });
-        return await show(session, answer, pillarFields);
+        return await show(session, response, pillarFields);
       }
-      if (holdsSecret(outlineIn(pillar)) && value !== undefined) throw plainOverOutline(pillar);
+      if (containsSecret(outlineIn(pillar)) && value !== undefined) throw plainOverOutlineError(pillar);
       // `get --value-only` prints markers as JSON. Feeding that back in would turn them into ordinary keys.
       if (pillar.outline !== undefined && value !== undefined && plainOf(value) === undefined)
         throw new ColonnadeError(
@@ -193,7 +193,7 @@ export const PILLAR_VALUES = [
  * Formats one field. The path may lead into a generated value, for example to read a public key.
  * @throws ColonnadeError
  */
-function fieldText(pillar: Pillar, field: string, isJson: boolean): string {
+function formatField(pillar: Pillar, field: string, isJson: boolean): string {
   const delivered = mapMarkers(
     outlineIn(pillar),
     ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
@@ -204,12 +204,12 @@ function fieldText(pillar: Pillar, field: string, isJson: boolean): string {
   return isJson ? orderedText(withoutState(value)) : outlineText(value);
 }
 
-function holdsSecret(outline: Value): boolean {
+function containsSecret(outline: Value): boolean {
   return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
 }
 
 /** @throws ColonnadeError `conflict` */
-function refusePlainOverSecret(before: Value, keys: readonly string[], value: Value): void {
+function assertNoPlainOverSecret(before: Value, keys: readonly string[], value: Value): void {
   if (tagOf(findField(before, keys)?.value) !== '!sealed' || plainOf(value) === undefined) return;
   throw new ColonnadeError(
     'conflict',
@@ -221,15 +221,15 @@ function refusePlainOverSecret(before: Value, keys: readonly string[], value: Va
  * Refuses to replace a secret field with a plain value. List items are skipped, because they may have moved.
  * @throws ColonnadeError `conflict`
  */
-function refuseUnsealing(before: Value, after: Value): void {
+function assertNoUnsealing(before: Value, after: Value): void {
   for (const { path } of markersIn(before)) {
     const keys = path.filter((step) => typeof step === 'string');
-    const now = keys.length === path.length ? findField(after, keys) : undefined;
-    if (now !== undefined) refusePlainOverSecret(before, keys, now.value);
+    const newField = keys.length === path.length ? findField(after, keys) : undefined;
+    if (newField !== undefined) assertNoPlainOverSecret(before, keys, newField.value);
   }
 }
 
-function plainOverOutline({ name }: Pillar): ColonnadeError {
+function plainOverOutlineError({ name }: Pillar): ColonnadeError {
   return new ColonnadeError(
     'conflict',
     `${name} has secret fields, but the new value has none: use --field, mark them with !secret in YAML, or use "colonnade pillar edit"`,

@@ -56,7 +56,7 @@ export const PILLARS = [
     ],
     calls: 'GET /pillars/for-target',
     query({ args: { type, id }, options: { user, pillarenv } }) {
-      const tgt_type = TGT_TYPES.find((one) => one === type);
+      const tgt_type = TGT_TYPES.find((candidate) => candidate === type);
       if (tgt_type === undefined) throw usageError(`"${type}" is not one of ${TGT_TYPES.join(', ')}`);
       return { pillarenv, user_sub: user, tgt_type, tgt_id: id };
     },
@@ -80,16 +80,18 @@ export const PILLARS = [
     ],
     async run(session, { options }) {
       const { collection, name, limit, master, minion } = options;
-      if (collection !== undefined) return await showNamesIn(session, collection, options);
+      if (collection !== undefined) return await showCollectionPillars(session, collection, options);
       // On its own, --master is a filter. With --minion, it is part of the target.
       const target = readTarget({ ...options, master: minion === undefined ? undefined : master });
       // A recipe with `per: minion` has its own row, and its values would add one for each minion.
-      const shown = { hidesGenerated: session.isForPerson && minion === undefined && name === undefined };
+      const displayOptions = {
+        hidesGenerated: session.isForPerson && minion === undefined && name === undefined,
+      };
       if (target === undefined && master === undefined)
-        return await showFound(session, 'POST /pillars/search', { name }, limit, shown);
+        return await showMatchingPillars(session, 'POST /pillars/search', { name }, limit, displayOptions);
       // The cast is safe because `--collection` was handled above.
       const filter = { ...target, name, master } as Body<'POST /pillars/list'>;
-      await showFound(session, 'POST /pillars/list', filter, limit, shown);
+      await showMatchingPillars(session, 'POST /pillars/list', filter, limit, displayOptions);
     },
   }),
   apiCommand('pillar move', {
@@ -175,55 +177,58 @@ export const PILLARS = [
       ['pillar search --value ntp1.example', 'find where a host is mentioned'],
       ['pillar search --name motd --updated-by ann --since 7d', 'what ann changed in the last week'],
     ],
-    async run(session, { options: { name, value, scope, since, until, limit, ...more } }) {
+    async run(session, { options: { name, value, scope, since, until, limit, ...otherOptions } }) {
       const filter = {
         name,
-        name_prefix: more['name-prefix'],
+        name_prefix: otherOptions['name-prefix'],
         value,
         scopes: listIfGiven(scope),
-        tgt_type: more['tgt-type'],
-        created_by: more['created-by'],
-        updated_by: more['updated-by'],
+        tgt_type: otherOptions['tgt-type'],
+        created_by: otherOptions['created-by'],
+        updated_by: otherOptions['updated-by'],
         since: timeOf('since', since, Date.now()),
         until: timeOf('until', until, Date.now()),
       };
-      await showFound(session, 'POST /pillars/search', filter, limit);
+      await showMatchingPillars(session, 'POST /pillars/search', filter, limit);
     },
   }),
 ];
 
-type Finder = 'POST /pillars/list' | 'POST /pillars/search';
+type SearchOperation = 'POST /pillars/list' | 'POST /pillars/search';
 
 /** Prints the pillars that match a filter. The filter is sent in the body to keep names out of the URL. */
-async function showFound<Name extends Finder>(
+async function showMatchingPillars<Name extends SearchOperation>(
   session: Session,
   name: Name,
   filter: Body<Name>,
   limit: string | undefined,
   { hidesGenerated = false } = {},
 ): Promise<void> {
-  let hidden = 0;
+  let hiddenCount = 0;
   await showPages<Pillar>(
     session,
     limit,
     async (page) => {
-      const found = await session.api().call<Finder>(name, {
-        body: { ...(filter as Body<Finder>), limit: BigInt(page.limit), cursor: page.cursor },
+      const response = await session.api().call<SearchOperation>(name, {
+        body: { ...(filter as Body<SearchOperation>), limit: BigInt(page.limit), cursor: page.cursor },
       });
-      const items = found.items.filter((one) => !(hidesGenerated && one.name.startsWith(GENERATED_PREFIX)));
-      hidden += found.items.length - items.length;
-      return { ...found, items };
+      const items = response.items.filter(
+        (pillar) => !(hidesGenerated && pillar.name.startsWith(GENERATED_PREFIX)),
+      );
+      hiddenCount += response.items.length - items.length;
+      return { ...response, items };
     },
     PILLAR_COLUMNS,
-    (a, b) => compareTexts(TARGET_COLUMN.piped(a), TARGET_COLUMN.piped(b)) || compareTexts(a.name, b.name),
+    (a, b) =>
+      compareStrings(TARGET_COLUMN.piped(a), TARGET_COLUMN.piped(b)) || compareStrings(a.name, b.name),
   );
-  if (hidden > 0)
+  if (hiddenCount > 0)
     session.out.note(
-      `not shown: ${quantity(hidden, 'value')} generated for single minions; --minion ID lists those of one minion`,
+      `not shown: ${quantity(hiddenCount, 'value')} generated for single minions; --minion ID lists those of one minion`,
     );
 }
 
-function compareTexts(a: string, b: string): number {
+function compareStrings(a: string, b: string): number {
   return Number(a > b) - Number(a < b);
 }
 
@@ -231,41 +236,46 @@ function compareTexts(a: string, b: string): number {
  * Fetches a collection's pillars, keyed by pid, because the collection response omits their outlines. Most of them
  * share a scope, so whole scopes are read at once.
  */
-async function readNamed(api: Api, named: readonly { pid: string }[]): Promise<Map<string, Pillar>> {
-  const read = new Map<string, Pillar>();
-  for (const { pid } of named) {
-    const pillar = read.has(pid) ? undefined : await api.tryCall('GET /pillars/:pid', { params: { pid } });
+async function fetchPillarsByPid(
+  api: Api,
+  summaries: readonly { pid: string }[],
+): Promise<Map<string, Pillar>> {
+  const pillarsByPid = new Map<string, Pillar>();
+  for (const { pid } of summaries) {
+    const pillar = pillarsByPid.has(pid)
+      ? undefined
+      : await api.tryCall('GET /pillars/:pid', { params: { pid } });
     if (pillar === undefined) continue;
-    read.set(pid, pillar);
-    if (named.every((one) => read.has(one.pid))) break;
+    pillarsByPid.set(pid, pillar);
+    if (summaries.every((summary) => pillarsByPid.has(summary.pid))) break;
     const { tgt_type, tgt_id, pillarenv } = pillar;
     let cursor: string | undefined;
     do {
       const page = await api.call('GET /pillars/for-target', {
         query: { tgt_type, tgt_id, pillarenv, cursor },
       });
-      for (const one of page.items) read.set(one.pid, one);
+      for (const scopePillar of page.items) pillarsByPid.set(scopePillar.pid, scopePillar);
       cursor = page.next_cursor ?? undefined;
     } while (cursor !== undefined);
   }
-  return read;
+  return pillarsByPid;
 }
 
-async function showNamesIn(
+async function showCollectionPillars(
   session: Session,
   collection: string,
   options: TargetOptions & { name: string | undefined },
 ): Promise<void> {
   const api = session.api();
   readTarget(options);
-  const found = await api.call('GET /collections/:id', { params: { id: collection } });
-  if (session.json) return await session.out.json(found);
-  const wanted = found.pillars.filter(({ name }) => options.name === undefined || name === options.name);
-  const secrets = await readNamed(
+  const response = await api.call('GET /collections/:id', { params: { id: collection } });
+  if (session.json) return await session.out.json(response);
+  const matches = response.pillars.filter(({ name }) => options.name === undefined || name === options.name);
+  const secrets = await fetchPillarsByPid(
     api,
-    wanted.filter(({ is_secret }) => is_secret),
+    matches.filter(({ is_secret }) => is_secret),
   );
-  const rows = wanted.map((one) => secrets.get(one.pid) ?? one);
+  const rows = matches.map((pillar) => secrets.get(pillar.pid) ?? pillar);
   await showTable(session, rows, { PID: 'pid', NAME: 'name', SECRET: SECRET_COLUMN });
-  if (found.pillars_more) session.out.note('the list is incomplete: there are more pillars');
+  if (response.pillars_more) session.out.note('the list is incomplete: there are more pillars');
 }

@@ -24,7 +24,9 @@ type Proposal = Answer<'GET /proposals/:id'>;
 
 const args = { id: { help: 'proposal' } } as const;
 /** Lets scripts pass --yes to every decision on a proposal. */
-const NEVER_ASKS = { yes: { short: 'y', help: 'has no effect, because this command does not ask' } } as const;
+const IGNORED_YES_OPTION = {
+  yes: { short: 'y', help: 'has no effect, because this command does not ask' },
+} as const;
 
 export const PROPOSALS = [
   apiCommand('proposal list', {
@@ -41,7 +43,7 @@ export const PROPOSALS = [
     calls: 'GET /proposals',
     columns: {
       ID: 'id',
-      STATE: { of: stateInWords, piped: stateText, csv: stateText },
+      STATE: { of: describeState, piped: formatState, csv: formatState },
       AUTHOR: 'author',
       CREATED: 'created_at',
       PROTECTIONS: 'protections',
@@ -83,18 +85,22 @@ export const PROPOSALS = [
       const approved = await api.call('POST /proposals/:id/approve', { params, body });
       // Without `may.approve`, only a repeated approval succeeds. Any other is refused before the plan is printed.
       if (!session.json && !plan.may.approve) await showProposal(session, proposal, plan);
-      const now = options.apply ? await api.call('GET /proposals/:id/effects', { params }) : undefined;
-      const isReady = now?.needs.every(({ approvals, approved_by }) => approved_by.length >= approvals);
-      const last = isReady ? await applyApproved(session, params) : approved;
-      if (session.json) await session.out.json(last);
+      const currentPlan = options.apply
+        ? await api.call('GET /proposals/:id/effects', { params })
+        : undefined;
+      const isReady = currentPlan?.needs.every(
+        ({ approvals, approved_by }) => approved_by.length >= approvals,
+      );
+      const result = isReady ? await applyApproved(session, params) : approved;
+      if (session.json) await session.out.json(result);
       else
         session.out.note(
-          isReady ? `Approved, and applied at clock ${last.clock}.` : 'Approved. Nothing is written yet.',
+          isReady ? `Approved, and applied at clock ${result.clock}.` : 'Approved. Nothing is written yet.',
         );
       return isReady === false ? EXIT.proposed : EXIT.ok;
     },
   }),
-  confirmingMoves(
+  withMoveConfirmation(
     apiCommand('proposal apply', {
       summary: 'apply an approved proposal, as its author or an approver',
       details:
@@ -103,51 +109,51 @@ export const PROPOSALS = [
       options: { yes: { short: 'y', help: 'do not ask for confirmation on a terminal' } },
       examples: [['proposal apply 0my5sy05jf91', 'once it has enough approvals']],
       calls: 'POST /proposals/:id/apply',
-      fields: proposalFields,
+      fields: getProposalFields,
     }),
   ),
   apiCommand('proposal close', {
     summary: 'withdraw your own proposal, or reject someone else’s',
     args,
-    options: NEVER_ASKS,
+    options: IGNORED_YES_OPTION,
     examples: [["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'close it and discard its values']],
     calls: 'POST /proposals/:id/close',
-    fields: proposalFields,
+    fields: getProposalFields,
   }),
   apiCommand('proposal acknowledge', {
     summary: 'acknowledge someone else’s emergency write under each protection that you approve for',
     args,
-    options: NEVER_ASKS,
+    options: IGNORED_YES_OPTION,
     examples: [['proposal acknowledge 0my5sy05jf91', 'after reviewing what changed']],
     calls: 'POST /proposals/:id/acknowledge',
-    fields: proposalFields,
+    fields: getProposalFields,
   }),
 ];
 
 async function applyApproved(session: Session, params: { id: string }): Promise<Proposal> {
   try {
     return await session.api().call('POST /proposals/:id/apply', { params });
-  } catch (thrown) {
+  } catch (error) {
     if (!session.json)
       session.out.note('Your approval is recorded, but the request to apply the proposal failed.');
-    throw thrown;
+    throw error;
   }
 }
 
 /** Without a protection, the person who applies a move of secrets is its only reviewer. */
-function confirmingMoves(command: Command): Command {
+function withMoveConfirmation(command: Command): Command {
   return {
     ...command,
-    async run(session, given) {
-      if (canAsk() && !session.json && given.options.yes !== true) {
-        const { proposal, plan } = await readProposal(session, { id: String(given.args.id) });
+    async run(session, input) {
+      if (canAsk() && !session.json && input.options.yes !== true) {
+        const { proposal, plan } = await readProposal(session, { id: String(input.args.id) });
         const movesSecrets = plan?.outcome?.secrets?.some(({ op }) => op === 'move');
         if (movesSecrets && plan?.may.apply && plan.needs.length === 0) {
           await showProposal(session, proposal, plan);
           await confirm('apply this', false);
         }
       }
-      await command.run(session, given);
+      await command.run(session, input);
     },
   };
 }
@@ -164,26 +170,26 @@ async function readProposal(session: Session, params: { id: string }) {
 async function showProposal(
   session: Session,
   proposal: Proposal,
-  answer?: Answer<'GET /proposals/:id/effects'>,
+  rawPlan?: Answer<'GET /proposals/:id/effects'>,
 ) {
-  if (answer === undefined) return await showEnded(session, proposal);
+  if (rawPlan === undefined) return await showEndedProposal(session, proposal);
   // A stale plan lists no changes, so fall back to the proposal's own list.
-  if (answer.changes.length === 0) await show(session, proposal, proposalFields);
-  else if (session.isForPerson) await showLines(session, proposal, headLines);
-  else await show(session, proposal, headFields);
-  const plan = decodeTree(tolerant(zProposalPlan), answer);
+  if (rawPlan.changes.length === 0) await show(session, proposal, getProposalFields);
+  else if (session.isForPerson) await showLines(session, proposal, formatHeaderLines);
+  else await show(session, proposal, getHeaderFields);
+  const plan = decodeTree(tolerant(zProposalPlan), rawPlan);
   const review = reviewOf(plan, proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused');
   const sections = viewReview(review, { values: true, proposal: proposal.id });
   const digest = plan.problems.length === 0 ? plan.digest : undefined;
   await session.out.line(
-    planText({ sections, warning: warningOf(review), summary: summaryOf(proposal, plan), digest }),
+    planText({ sections, warning: warningOf(review), summary: summarizeProposal(proposal, plan), digest }),
   );
 }
 
-async function showEnded(session: Session, proposal: Proposal): Promise<void> {
-  const fields = (one: Proposal) => endedFields(one, session.isForPerson);
+async function showEndedProposal(session: Session, proposal: Proposal): Promise<void> {
+  const fields = (record: Proposal) => getEndedFields(record, session.isForPerson);
   if (proposal.written === undefined) return await show(session, proposal, fields);
-  await show(session, proposal, (one) => fields({ ...one, changes: [], changes_more: 0n }));
+  await show(session, proposal, (record) => fields({ ...record, changes: [], changes_more: 0n }));
   const { written } = decodeTree(tolerant(zProposalView), proposal);
   const sections = viewReview(written ? reviewOfWritten(written) : [], { values: true });
   const summary = proposal.waiting
@@ -193,100 +199,100 @@ async function showEnded(session: Session, proposal: Proposal): Promise<void> {
 }
 
 /** Scripts compare `state`, so piped output leaves it unchanged and says how the proposal ended in a separate row. */
-function endedFields(proposal: Proposal, isForPerson: boolean): Field[] {
+function getEndedFields(proposal: Proposal, isHumanReadable: boolean): Field[] {
   const { ended, state } = proposal;
-  const changes = isForPerson ? proposal.changes.map(withProtectedMinions) : proposal.changes;
-  const fields = proposalFields({ ...proposal, changes }, { withReasons: true });
-  if (!isForPerson)
-    return ended?.how === undefined ? fields : [...fields, ['outcome', stateInWords(proposal)]];
+  const changes = isHumanReadable ? proposal.changes.map(withProtectedMinions) : proposal.changes;
+  const fields = getProposalFields({ ...proposal, changes }, { withReasons: true });
+  if (!isHumanReadable)
+    return ended?.how === undefined ? fields : [...fields, ['outcome', describeState(proposal)]];
   if (state === 'closed' && ended?.how !== 'used') fields.push(['written', 'nothing']);
   return fields.map(([name, text]): Field => {
-    if (name === 'state' && state !== 'open') return [name, stateInWords(proposal)];
+    if (name === 'state' && state !== 'open') return [name, describeState(proposal)];
     if (name !== 'ended' || ended === undefined) return [name, text];
     return ended.how === 'used' ? ['used', `in an apply ${text}`] : [ended.how ?? state, text];
   });
 }
 
-function summaryOf(proposal: Proposal, plan: ProposalPlan): string {
+function summarizeProposal(proposal: Proposal, plan: ProposalPlan): string {
   const { digest, needs, problems, effects, notes, authors = [proposal.author] } = plan;
   if (problems.length > 0) return 'It cannot be applied.';
-  const lines = needs.map(({ protection, approvals, approvers, approved_by: given }) => {
-    const has = given.length === 0 ? 'none' : `been approved by ${given.join(' and ')}`;
+  const lines = needs.map(({ protection, approvals, approvers, approved_by: approvedBy }) => {
+    const approvalText = approvedBy.length === 0 ? 'none' : `been approved by ${approvedBy.join(' and ')}`;
     const eligible = approvers.filter((name) => !authors.includes(name));
     const type = approvals < eligible.length ? 'disjunction' : 'conjunction';
-    const from =
+    const approverText =
       eligible.length === 0 ? '' : ` (from ${new Intl.ListFormat('en', { type }).format(eligible)})`;
     const isStuck = eligible.length < Math.min(approvals, approvers.length);
     const caveat = isStuck ? ' Too few of its approvers are left, because an author cannot approve.' : '';
     return escapeLine(
-      `Protection ${protection} needs ${quantity(approvals, 'approval')}${from} and has ${has}.${caveat}`,
+      `Protection ${protection} needs ${quantity(approvals, 'approval')}${approverText} and has ${approvalText}.${caveat}`,
     );
   });
   const lapsed = proposal.approvals
-    .filter((one) => one.digest !== digest)
+    .filter((approval) => approval.digest !== digest)
     .map(({ by, at }) =>
       escapeLine(`${by} approved an earlier plan at ${at}. That approval no longer counts.`),
     );
   const reasons = proposal.approvals
-    .filter((one) => one.digest === digest && one.reason !== undefined)
+    .filter((approval) => approval.digest === digest && approval.reason !== undefined)
     .map(({ by, at, reason }) => escapeLine(`${by} approved it at ${at}: ${reason}`));
-  const reach =
+  const impactLines =
     effects?.affected === 0 && effects.broken.length + notes.length === 0
       ? ['It does not change the pillar of any current minion.']
       : [];
   return [
-    ...reach,
+    ...impactLines,
     ...(lines.length === 0 ? ['No protection holds it.'] : [...lapsed, ...reasons, ...lines]),
   ].join('\n');
 }
 
-function stateText({ state, waiting, outdated }: Proposal): string {
+function formatState({ state, waiting, outdated }: Proposal): string {
   if (state === 'open' && outdated !== undefined) return 'outdated';
   return state === 'overridden' && waiting ? 'overridden, not acknowledged' : state;
 }
 
-function stateInWords(proposal: Proposal): string {
+function describeState(proposal: Proposal): string {
   const { state, waiting, ended } = proposal;
   if (state === 'overridden') return waiting ? 'emergency, not acknowledged' : 'emergency, acknowledged';
   if (state === 'open' && proposal.for_git) return 'for git';
-  return ended?.how === 'used' ? 'secret used' : (ended?.how ?? stateText(proposal));
+  return ended?.how === 'used' ? 'secret used' : (ended?.how ?? formatState(proposal));
 }
 
-function stateWithExpiry(proposal: Proposal): string {
+function formatStateWithExpiry(proposal: Proposal): string {
   const { state, outdated, expires_at } = proposal;
-  return state === 'open' && !outdated ? `open until ${expires_at}` : stateText(proposal);
+  return state === 'open' && !outdated ? `open until ${expires_at}` : formatState(proposal);
 }
 
-function headLines(proposal: Proposal): string[] {
+function formatHeaderLines(proposal: Proposal): string[] {
   const { id, author, created_at, reason, repository, commit } = proposal;
   const source = repository === undefined ? '' : `, from commit ${commit} of ${repository}`;
   return [
     `${author} proposed this at ${created_at}${source}: ${reason}`,
-    `Proposal ${id} is ${stateWithExpiry(proposal)}.`,
+    `Proposal ${id} is ${formatStateWithExpiry(proposal)}.`,
   ];
 }
 
-function headFields(proposal: Proposal): Field[] {
+function getHeaderFields(proposal: Proposal): Field[] {
   const { id, author, reason, repository, commit } = proposal;
   return [
     ['id', id],
-    ['state', stateWithExpiry(proposal)],
+    ['state', formatStateWithExpiry(proposal)],
     ['author', `${author}, at ${proposal.created_at}`],
     ['reason', reason],
     ...(repository === undefined ? [] : [['commit', `${commit} of ${repository}`] as const]),
   ];
 }
 
-function proposalFields(proposal: Proposal, { withReasons = false } = {}): Field[] {
-  const { state, changes, changes_more: more, approvals, ended } = proposal;
+function getProposalFields(proposal: Proposal, { withReasons = false } = {}): Field[] {
+  const { state, changes, changes_more: omittedCount, approvals, ended } = proposal;
   const end =
     ended && `by ${ended.by}, at ${ended.at}${ended.reason === undefined ? '' : `: ${ended.reason}`}`;
   const closedBySeal = state === 'closed' ? 'because one of its pillars was sealed or purged' : undefined;
   return [
-    ...headFields(proposal),
+    ...getHeaderFields(proposal),
     ['protections', textOf(proposal.protections)],
     ...changes.map(({ op, scope, path }): Field => [op, `${scope} ${path}`.trim()]),
-    ...(more > 0 ? [['more changes', String(more)] as const] : []),
+    ...(omittedCount > 0 ? [['more changes', String(omittedCount)] as const] : []),
     ...(state === 'overridden' && changes.length > 0
       ? [['values', `shown by "colonnade proposal get ${proposal.id}"`] as const]
       : []),

@@ -13,20 +13,20 @@ export async function findProposedSecret(
   pillar: string | undefined,
   options: TargetOptions,
 ) {
-  const wanted = scopeOf(options);
+  const requestedScope = getScopeName(options);
   const { secrets = [] } = await api.call('GET /proposals/:id/effects', { params: { id } });
-  const [found, other] = secrets.filter(
-    ({ pid, name, scope }) => [undefined, pid, name].includes(pillar) && (wanted ?? scope) === scope,
+  const [match, otherMatch] = secrets.filter(
+    ({ pid, name, scope }) => [undefined, pid, name].includes(pillar) && (requestedScope ?? scope) === scope,
   );
-  if (found !== undefined && other === undefined) return found;
+  if (match !== undefined && otherMatch === undefined) return match;
   if (secrets.length === 0) throw new NotFoundWithHint('this proposal has no new secrets');
   const choices = secrets.map(({ pid, name, scope }) => `\n    ${pid} (${name} in ${scope})`).join('');
-  if (found === undefined)
+  if (match === undefined)
     throw new NotFoundWithHint(`this proposal has secrets only in these pillars:${choices}`);
   throw usageError(`this proposal has secrets in several pillars; specify one:${choices}`);
 }
 
-function scopeOf(options: TargetOptions): string | undefined {
+function getScopeName(options: TargetOptions): string | undefined {
   const target = readTarget(options);
   if (target === undefined) return undefined;
   if (target.tgt_type === 'collection') return nameScope({ kind: 'collection', id: target.collection_id });

@@ -114,8 +114,8 @@ export const PROTECTIONS = [
     args,
     examples: [['protection get prod', 'one protection']],
     calls: 'GET /protections/:id',
-    fields: protectionFields,
-    describe: (protection) => describeRecord(Object.fromEntries(protectionFields(protection))),
+    fields: getProtectionFields,
+    describe: (protection) => describeRecord(Object.fromEntries(getProtectionFields(protection))),
   }),
   apiCommand('protection list', {
     summary: 'list protections',
@@ -123,7 +123,7 @@ export const PROTECTIONS = [
     calls: 'GET /protections',
     columns: {
       NAME: 'id',
-      COVERS: coversText,
+      COVERS: describeCoverage,
       APPROVALS: { right: 'approvals' },
       APPROVERS: 'approvers',
       TRUSTS: 'trusted',
@@ -132,19 +132,19 @@ export const PROTECTIONS = [
 ];
 
 async function showSaved(session: Session, protection: Answer<'PUT /protections/:id'>): Promise<void> {
-  await show(session, protection, protectionFields);
+  await show(session, protection, getProtectionFields);
   for (const note of protection.notes) session.out.note(note);
 }
 
-function coversText({ collection }: Protection): string {
+function describeCoverage({ collection }: Protection): string {
   return collection === null ? 'all minions' : `collection ${collection}`;
 }
 
-function protectionFields(protection: Protection): Field[] {
+function getProtectionFields(protection: Protection): Field[] {
   const names = ['approvers', 'approvals', 'via', 'trusted', 'on_call', 'tokens'] as const;
   return [
     ['name', protection.id],
-    ['covers', coversText(protection)],
+    ['covers', describeCoverage(protection)],
     ...names.map((name): Field => [name, textOf(protection[name])]),
   ];
 }

@@ -20,7 +20,7 @@ const CI_OPTION = {
   ci: { value: 'RULE', required: true, help: 'the name of a CI rule under sign_in' },
 } as const;
 
-const reviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
+const getReviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
   ['reviews', enabled ? 'enabled' : 'disabled'],
 ];
 
@@ -33,7 +33,7 @@ export const REPOSITORIES = [
     examples: [['review enable', 'after all services are upgraded']],
     calls: 'PUT /review',
     body: () => ({ enabled: true }),
-    fields: reviewFields,
+    fields: getReviewFields,
   }),
   apiCommand('review disable', {
     summary: 'disable reviews so that an earlier release can open the estate again',
@@ -41,13 +41,13 @@ export const REPOSITORIES = [
     examples: [['review disable', 'before rolling back to an earlier release']],
     calls: 'PUT /review',
     body: () => ({ enabled: false }),
-    fields: reviewFields,
+    fields: getReviewFields,
   }),
   apiCommand('review status', {
     summary: 'show whether reviews are enabled',
     examples: [['review status', 'enabled or disabled']],
     calls: 'GET /review',
-    fields: reviewFields,
+    fields: getReviewFields,
   }),
   apiCommand('repository create', {
     group: 'choose which pillars a folder in git manages',
@@ -61,8 +61,8 @@ export const REPOSITORIES = [
       ['repository create shop --collection shop', "for one team's collections"],
     ],
     calls: 'POST /repositories',
-    body: ({ args: { name }, options }) => ({ id: name, owns: scopesOf(options) }),
-    fields: repositoryFields,
+    body: ({ args: { name }, options }) => ({ id: name, owns: parseScopeOptions(options) }),
+    fields: getRepositoryFields,
   }),
   apiCommand('repository delete', {
     summary: 'delete a repository, keeping its pillars',
@@ -76,13 +76,13 @@ export const REPOSITORIES = [
     args,
     examples: [['repository get main', 'one repository']],
     calls: 'GET /repositories/:id',
-    fields: repositoryFields,
+    fields: getRepositoryFields,
   }),
   apiCommand('repository list', {
     summary: 'list repositories',
     examples: [['repository list', 'all of them']],
     calls: 'GET /repositories',
-    columns: { NAME: 'id', OWNS: scopesText, APPLIED: ({ applied }) => applied?.commit.slice(0, 12) ?? '' },
+    columns: { NAME: 'id', OWNS: formatScopes, APPLIED: ({ applied }) => applied?.commit.slice(0, 12) ?? '' },
   }),
   defineCommand({
     path: 'repository set',
@@ -93,8 +93,8 @@ export const REPOSITORIES = [
     examples: [['repository set main --base --collection shop', 'only these two']],
     calls: ['PUT /repositories/:id'],
     run(session, { args: { name }, options }) {
-      const owns = scopesOf(options);
-      return change(session, name, () => ({ owns }));
+      const owns = parseScopeOptions(options);
+      return updateRepository(session, name, () => ({ owns }));
     },
   }),
   defineCommand({
@@ -126,8 +126,8 @@ export const REPOSITORIES = [
     run(session, { args: { name }, options: { ci, may, allow } }) {
       if (may === 'plan' && allow.length > 0) throw usageError('--allow requires --may apply');
       const trust = { ci, may, allow: [...new Set(allow)] };
-      return change(session, name, ({ trusts }) => ({
-        trusts: [...trusts.filter((one) => one.ci !== ci), trust],
+      return updateRepository(session, name, ({ trusts }) => ({
+        trusts: [...trusts.filter((existing) => existing.ci !== ci), trust],
       }));
     },
   }),
@@ -139,43 +139,50 @@ export const REPOSITORIES = [
     examples: [['repository untrust main --ci estate-plan', 'takes effect on the next request']],
     calls: ['PUT /repositories/:id'],
     run: (session, { args: { name }, options: { ci } }) =>
-      change(session, name, ({ trusts }) => {
-        if (trusts.some((one) => one.ci === ci)) return { trusts: trusts.filter((one) => one.ci !== ci) };
+      updateRepository(session, name, ({ trusts }) => {
+        if (trusts.some((existing) => existing.ci === ci))
+          return { trusts: trusts.filter((existing) => existing.ci !== ci) };
         throw new ColonnadeError('not_found', `the repository ${name} does not trust the CI rule ${ci}`);
       }),
   }),
 ];
 
-async function change(
+async function updateRepository(
   session: Session,
   id: string,
-  to: (before: Repository) => Partial<Pick<Repository, 'owns' | 'trusts'>>,
+  getChanges: (before: Repository) => Partial<Pick<Repository, 'owns' | 'trusts'>>,
 ) {
   const api = session.api();
   const before = await api.call('GET /repositories/:id', { params: { id } });
-  const body = { owns: before.owns, trusts: before.trusts, ...to(before) };
+  const body = { owns: before.owns, trusts: before.trusts, ...getChanges(before) };
   const changed = await api.call('PUT /repositories/:id', {
     params: { id },
     body,
     headers: conditionOn(before.etag),
   });
-  await show(session, changed, repositoryFields);
+  await show(session, changed, getRepositoryFields);
   for (const warning of changed.warnings ?? []) session.out.note(`warning: ${warning}`);
 }
 
-function scopesOf({ all, base, env, collection, master }: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {
-  const parts: RepositoryScope[] = [
+function parseScopeOptions({
+  all,
+  base,
+  env,
+  collection,
+  master,
+}: Options<typeof SCOPE_OPTIONS>): RepositoryScope[] {
+  const scopes: RepositoryScope[] = [
     ...(base || env.includes('base') ? [{ kind: 'root' } as const] : []),
     ...env.filter((id) => id !== 'base').map((id) => ({ kind: 'env', id }) as const),
     ...collection.map((id) => ({ kind: 'collection', id }) as const),
     ...master.map((id) => ({ kind: 'master', id }) as const),
   ];
-  if (all === parts.length > 0)
+  if (all === scopes.length > 0)
     throw usageError('specify either --all, or any of --base, --env, --collection and --master');
-  return all ? [{ kind: 'all' }] : parts;
+  return all ? [{ kind: 'all' }] : scopes;
 }
 
-function scopesText({ owns }: Repository): string {
+function formatScopes({ owns }: Repository): string {
   return owns
     .map((scope) => {
       if ('id' in scope) return `${scope.kind} ${scope.id}`;
@@ -184,11 +191,11 @@ function scopesText({ owns }: Repository): string {
     .join(', ');
 }
 
-function repositoryFields(repository: Repository): Field[] {
+function getRepositoryFields(repository: Repository): Field[] {
   const { id, owner, trusts, applied } = repository;
   return [
     ['name', id],
-    ['owns', scopesText(repository)],
+    ['owns', formatScopes(repository)],
     ['owner', owner],
     ...trusts.map(({ ci, may, allow }): Field => ['trusts', `ci/${ci} to ${[may, ...allow].join(', ')}`]),
     ['applied', applied === null ? 'nothing yet' : `${applied.commit} at clock ${applied.clock}`],

@@ -17,7 +17,7 @@ const SCOPE_OPTIONS = {
   collection: { value: 'ID', help: 'the schema for the members of this collection and its descendants' },
 } as const;
 
-type Given = { args: { name: string }; options: Options<typeof SCOPE_OPTIONS> };
+type SchemaInput = { args: { name: string }; options: Options<typeof SCOPE_OPTIONS> };
 
 export const SCHEMAS = [
   apiCommand('schema set', {
@@ -43,12 +43,12 @@ export const SCHEMAS = [
     ],
     calls: 'PUT /schemas/:id',
     mayBeMissing: true,
-    find,
+    find: findSchemaId,
     async body({ options: { schema, required } }, out) {
       if (schema === undefined && !required) throw usageError('specify --schema FILE, --required, or both');
       return { required, schema: schema === undefined ? true : await readDocument(schema, out) };
     },
-    fields: schemaFields,
+    fields: getSchemaFields,
   }),
   apiCommand('schema delete', {
     summary: 'delete a pillar’s schema, keeping the pillar',
@@ -57,7 +57,7 @@ export const SCHEMAS = [
     examples: [['schema delete timezone --base --yes', 'without asking']],
     asks: (_, id) => `delete the schema ${id}`,
     calls: 'DELETE /schemas/:id',
-    find,
+    find: findSchemaId,
   }),
   apiCommand('schema get', {
     summary: 'show the schema of a pillar',
@@ -65,7 +65,7 @@ export const SCHEMAS = [
     options: SCOPE_OPTIONS,
     examples: [['schema get timezone --base', 'prints the JSON Schema as YAML']],
     calls: 'GET /schemas/:id',
-    find,
+    find: findSchemaId,
     shows: showSchema,
   }),
   apiCommand('schema list', {
@@ -73,9 +73,9 @@ export const SCHEMAS = [
     examples: [['schema list', 'all of them']],
     calls: 'GET /schemas',
     columns: {
-      SCOPE: scopeText,
+      SCOPE: formatScope,
       NAME: 'name',
-      REQUIRED: requiredText,
+      REQUIRED: formatRequired,
       BY: 'updated_by',
       CHANGED: 'updated_at',
     },
@@ -83,33 +83,36 @@ export const SCHEMAS = [
 ];
 
 /** @throws ColonnadeError `misconfigured` */
-async function find(_: unknown, { args: { name }, options: { base, collection } }: Given): Promise<string> {
+async function findSchemaId(
+  _: unknown,
+  { args: { name }, options: { base, collection } }: SchemaInput,
+): Promise<string> {
   if (base === (collection !== undefined)) throw usageError('specify either --base or --collection ID');
   if (collection?.includes(':')) throw usageError('--collection: a collection ID cannot contain a colon');
   return schemaIdOf({ collectionId: collection, name });
 }
 
-function scopeText({ collection_id: id }: Schema): string {
+function formatScope({ collection_id: id }: Schema): string {
   return id === null ? 'base' : `collection ${id}`;
 }
 
-function requiredText({ required }: Schema): string {
+function formatRequired({ required }: Schema): string {
   return required ? 'yes' : 'no';
 }
 
-function schemaFields(schema: Schema): Field[] {
+function getSchemaFields(schema: Schema): Field[] {
   return [
     ['name', schema.name],
-    ['scope', scopeText(schema)],
-    ['required', requiredText(schema)],
+    ['scope', formatScope(schema)],
+    ['required', formatRequired(schema)],
     ['changed', `${schema.updated_at} by ${schema.updated_by}`],
     ['etag', schema.etag],
   ];
 }
 
 async function showSchema(session: Session, schema: Schema): Promise<void> {
-  await show(session, schema, schemaFields, ({ name, required, updated_at, updated_by }) => ({
-    fields: { name, scope: scopeText(schema), required, changed: timeText(updated_at, updated_by) },
+  await show(session, schema, getSchemaFields, ({ name, required, updated_at, updated_by }) => ({
+    fields: { name, scope: formatScope(schema), required, changed: timeText(updated_at, updated_by) },
   }));
   if (!session.json) await session.out.write(`\n${valueToYaml(schema.schema)}`);
 }

@@ -8,8 +8,8 @@ import { momentOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
-type Restore = Body<'POST /scopes/restore'>;
-type Part = Answer<'POST /scopes/restore'>;
+type RestoreRequest = Body<'POST /scopes/restore'>;
+type RestorePage = Answer<'POST /scopes/restore'>;
 
 export const scopeRestore = defineCommand({
   path: 'scope restore',
@@ -35,90 +35,101 @@ export const scopeRestore = defineCommand({
   calls: ['POST /scopes/restore'],
   async run(session, { args, options }) {
     const at = momentOf('at', options.at);
-    const body: Restore = {
+    const body: RestoreRequest = {
       pillarenv: args.pillarenv,
       at,
       ...(options.pid.length === 0 ? {} : { pids: [...options.pid] }),
     };
     const preview = await readPreview(session, body);
-    const blocked = preview.conflicts.length > 0;
-    if (!session.json || options['dry-run'] || blocked) await showPlan(session, preview);
+    const isBlocked = preview.conflicts.length > 0;
+    if (!session.json || options['dry-run'] || isBlocked) await showPlan(session, preview);
     for (const warning of preview.warnings ?? []) session.out.note(`warning: ${warning}`);
     if (preview.refusal !== undefined)
       session.out.note(`warning: this restore would be refused: ${preview.refusal}`);
-    if (blocked) return EXIT.differs;
+    if (isBlocked) return EXIT.differs;
     if (options['dry-run']) return EXIT.ok;
     await confirm(`restore ${args.pillarenv} as shown`, options.yes);
-    const done = await restoreParts(session, { ...body, at: preview.at }, preview);
-    if (session.json) await session.out.json(done);
-    else session.out.note(`restored, clock ${done.clock}`);
+    const result = await restorePages(session, { ...body, at: preview.at }, preview);
+    if (session.json) await session.out.json(result);
+    else session.out.note(`restored, clock ${result.clock}`);
     return EXIT.ok;
   },
 });
 
-function requestPart({ api }: Session, body: Restore, headers?: Record<string, string>): Promise<Part> {
+function requestPage(
+  { api }: Session,
+  body: RestoreRequest,
+  headers?: Record<string, string>,
+): Promise<RestorePage> {
   return api().call('POST /scopes/restore', { body, headers });
 }
 
 /** Fetches every part of the preview and joins them. */
-async function readPreview(session: Session, body: Restore): Promise<Part> {
+async function readPreview(session: Session, body: RestoreRequest): Promise<RestorePage> {
   using progress = createProgress();
-  const ask = { ...body, dry_run: true };
-  let all = await requestPart(session, ask);
-  while (typeof all.next_cursor === 'string') {
-    progress.say(`${quantity(countOf(all), 'change')} found`);
-    all = join(all, await requestPart(session, { ...ask, at: all.at, cursor: all.next_cursor }));
+  const request = { ...body, dry_run: true };
+  let combined = await requestPage(session, request);
+  while (typeof combined.next_cursor === 'string') {
+    progress.say(`${quantity(countChanges(combined), 'change')} found`);
+    combined = joinPages(
+      combined,
+      await requestPage(session, { ...request, at: combined.at, cursor: combined.next_cursor }),
+    );
   }
-  return all;
+  return combined;
 }
 
 /**
  * Restores one part at a time, passing along the previous part's ETag. On failure, prints how to resume and rethrows.
  */
-async function restoreParts(session: Session, body: Restore, preview: Part): Promise<Part> {
+async function restorePages(
+  session: Session,
+  body: RestoreRequest,
+  preview: RestorePage,
+): Promise<RestorePage> {
   using progress = createProgress();
-  const total = countOf(preview);
-  const one = (etag: string, cursor?: string) =>
-    requestPart(session, { ...body, cursor }, { 'if-match': etag });
-  let all = await one(preview.etag);
+  const total = countChanges(preview);
+  const restorePage = (etag: string, cursor?: string) =>
+    requestPage(session, { ...body, cursor }, { 'if-match': etag });
+  let combined = await restorePage(preview.etag);
   try {
-    while (typeof all.next_cursor === 'string') {
-      progress.say(`${countOf(all)} of ${total} restored`);
-      all = join(all, await one(all.etag, all.next_cursor));
+    while (typeof combined.next_cursor === 'string') {
+      progress.say(`${countChanges(combined)} of ${total} restored`);
+      combined = joinPages(combined, await restorePage(combined.etag, combined.next_cursor));
     }
-  } catch (thrown) {
+  } catch (error) {
     session.out.note(
-      `${countOf(all)} of ${total} ${plural(countOf(all), 'is', 'are')} restored; to continue, run the same command with --at ${body.at}`,
+      `${countChanges(combined)} of ${total} ${plural(countChanges(combined), 'is', 'are')} restored; to continue, run the same command with --at ${body.at}`,
     );
-    throw thrown;
+    throw error;
   }
-  return all;
+  return combined;
 }
 
-function countOf(part: Part): number {
-  return part.create.length + part.update.length + part.delete.length;
+function countChanges(page: RestorePage): number {
+  return page.create.length + page.update.length + page.delete.length;
 }
 
-function join(all: Part, part: Part): Part {
+function joinPages(combined: RestorePage, page: RestorePage): RestorePage {
   return {
-    ...all,
-    ...part,
-    create: [...all.create, ...part.create],
-    update: [...all.update, ...part.update],
-    delete: [...all.delete, ...part.delete],
-    unchanged: all.unchanged + part.unchanged,
-    conflicts: [...all.conflicts, ...part.conflicts],
-    ...(all.warnings && { warnings: [...all.warnings, ...(part.warnings ?? [])] }),
+    ...combined,
+    ...page,
+    create: [...combined.create, ...page.create],
+    update: [...combined.update, ...page.update],
+    delete: [...combined.delete, ...page.delete],
+    unchanged: combined.unchanged + page.unchanged,
+    conflicts: [...combined.conflicts, ...page.conflicts],
+    ...(combined.warnings && { warnings: [...combined.warnings, ...(page.warnings ?? [])] }),
   };
 }
 
-async function showPlan(session: Session, preview: Part): Promise<void> {
+async function showPlan(session: Session, preview: RestorePage): Promise<void> {
   if (session.json) return await session.out.json(preview);
   const rows = [
-    ...preview.create.map((one) => ({ ...one, what: 'create', why: one.version })),
-    ...preview.update.map((one) => ({ ...one, what: 'update', why: one.version })),
-    ...preview.delete.map((one) => ({ ...one, what: 'delete', why: null })),
-    ...preview.conflicts.map((one) => ({ ...one, what: 'IN THE WAY', why: one.reason })),
+    ...preview.create.map((pillar) => ({ ...pillar, what: 'create', why: pillar.version })),
+    ...preview.update.map((pillar) => ({ ...pillar, what: 'update', why: pillar.version })),
+    ...preview.delete.map((pillar) => ({ ...pillar, what: 'delete', why: null })),
+    ...preview.conflicts.map((conflict) => ({ ...conflict, what: 'IN THE WAY', why: conflict.reason })),
   ];
   await showTableIfAny(session, rows, { WHAT: 'what', NAME: 'name', PID: 'pid', VERSION: 'why' });
   session.out.note(`this restores the scope to clock ${preview.at}; unchanged pillars: ${preview.unchanged}`);

@@ -20,27 +20,27 @@ const BEGINS_AS_JSON = /^\s*[[{]/u;
 export function coerceToOldType(
   out: Output,
   value: Value,
-  old: ValueType | undefined,
+  oldType: ValueType | undefined,
   options: ValueOptions,
 ): Value {
-  if (typeof value !== 'string' || old === 'text' || formatNamedBy(options) !== undefined) return value;
-  const read = tryJson(value);
-  if (read === undefined || typeOfValue(read.value) !== old) return value;
-  if (old === 'number' && read.respellings.length > 0) return value;
-  warnOfRespellings(out, 'the new value', read, true);
-  return read.value;
+  if (typeof value !== 'string' || oldType === 'text' || formatNamedBy(options) !== undefined) return value;
+  const parsed = tryJson(value);
+  if (parsed === undefined || typeOfValue(parsed.value) !== oldType) return value;
+  if (oldType === 'number' && parsed.respellings.length > 0) return value;
+  warnOfRespellings(out, 'the new value', parsed, true);
+  return parsed.value;
 }
 
 /** Returns the raw input if it was read as a string by default, rather than because of --as. */
-function unparsedText(value: Value, options: ValueOptions): string | undefined {
+function getUnparsedText(value: Value, options: ValueOptions): string | undefined {
   const isUnparsed = options.as === undefined && (formatNamedBy(options) ?? 'text') === 'text';
   return isUnparsed && typeof value === 'string' ? value : undefined;
 }
 
 /** Warns when a secret field is stored as a string but looks like another type. Used when no previous type is known. */
 export function warnOfStringField(out: Output, value: Value, options: ValueOptions): void {
-  const read = tryJson(unparsedText(value, options) ?? '');
-  const type = read && typeOfValue(read.value);
+  const parsed = tryJson(getUnparsedText(value, options) ?? '');
+  const type = parsed && typeOfValue(parsed.value);
   if (type === 'number' || type === 'boolean')
     out.note(
       `warning: the field was stored as text, although it looks like ${nameType(type)}; to store it as that type, repeat the command with --as json`,
@@ -51,52 +51,57 @@ export function warnOfStringField(out: Output, value: Value, options: ValueOptio
  * Refuses to replace a mapping or a list with a string that was meant to be JSON.
  * @throws ColonnadeError `value_invalid`
  */
-export function refuseJsonAsText(value: Value, old: ValueType | undefined, options: ValueOptions): void {
-  const text = unparsedText(value, options);
-  if ((old !== 'mapping' && old !== 'list') || text === undefined || !BEGINS_AS_JSON.test(text)) return;
-  const refuse = (why: string, how: string) =>
+export function refuseJsonAsText(value: Value, oldType: ValueType | undefined, options: ValueOptions): void {
+  const text = getUnparsedText(value, options);
+  if ((oldType !== 'mapping' && oldType !== 'list') || text === undefined || !BEGINS_AS_JSON.test(text))
+    return;
+  const typeMismatchError = (reason: string, advice: string) =>
     new ColonnadeError(
       'value_invalid',
-      `the secret is ${nameType(old)}, but the new value ${why}; nothing was stored: ${how}, or use --as text`,
+      `the secret is ${nameType(oldType)}, but the new value ${reason}; nothing was stored: ${advice}, or use --as text`,
     );
   try {
-    throw refuse(`is text that looks like ${nameType(typeOfValue(asJson(text).value))}`, 'use --as json');
-  } catch (thrown) {
-    throw thrown instanceof ValueError
-      ? refuse(`is not valid JSON: ${thrown.message}`, 'correct it')
-      : thrown;
+    throw typeMismatchError(
+      `is text that looks like ${nameType(typeOfValue(asJson(text).value))}`,
+      'use --as json',
+    );
+  } catch (error) {
+    throw error instanceof ValueError
+      ? typeMismatchError(`is not valid JSON: ${error.message}`, 'correct it')
+      : error;
   }
 }
 
 /**
  * Describes how a secret's type would change when --as is omitted. Returns undefined if no change is apparent.
- * @param old undefined if the server does not report the type
+ * @param oldType undefined if the server does not report the type
  */
 export function typeWarning(
   value: Value,
-  old: ValueType | undefined,
+  oldType: ValueType | undefined,
   options: ValueOptions,
 ): string | undefined {
   const type = typeOfValue(value);
-  if (options.as !== undefined || type === old) return undefined;
-  if (old !== undefined) {
-    const change = `the secret will change from ${nameType(old)} to ${nameType(type)}`;
-    if (old === 'text') return `${change} (--as text keeps the type)`;
-    const json = tryJson(unparsedText(value, options) ?? '');
-    return json !== undefined && typeOfValue(json.value) === old
+  if (options.as !== undefined || type === oldType) return undefined;
+  if (oldType !== undefined) {
+    const change = `the secret will change from ${nameType(oldType)} to ${nameType(type)}`;
+    if (oldType === 'text') return `${change} (--as text keeps the type)`;
+    const json = tryJson(getUnparsedText(value, options) ?? '');
+    return json !== undefined && typeOfValue(json.value) === oldType
       ? `${change} (--as json keeps the type)`
       : change;
   }
-  const doubt = (why: string) => `the secret's type may change (the new value is ${why})`;
+  const describePossibleChange = (reason: string) =>
+    `the secret's type may change (the new value is ${reason})`;
   if (typeof value !== 'string')
-    return doubt(
+    return describePossibleChange(
       `${nameType(type)}, because ${options['value-file']} is parsed according to its extension; to store the file as text, use --as text`,
     );
-  const read = BEGINS_AS_JSON.test(value) ? tryJson(value) : undefined;
+  const parsed = BEGINS_AS_JSON.test(value) ? tryJson(value) : undefined;
   return (
-    read &&
-    doubt(
-      `text that looks like JSON; if the old value was ${nameType(typeOfValue(read.value))}, use --as json`,
+    parsed &&
+    describePossibleChange(
+      `text that looks like JSON; if the old value was ${nameType(typeOfValue(parsed.value))}, use --as json`,
     )
   );
 }

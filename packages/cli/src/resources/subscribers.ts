@@ -21,12 +21,12 @@ export async function readSubscriptions(
   session: Session,
   services: readonly Service[],
 ): Promise<(Subscription & { service: string })[]> {
-  const found = [];
+  const subscriptions = [];
   for (const service of services) {
     const subscription = await readSubscription(session, service);
-    if (subscription !== undefined) found.push({ service: service.id, ...subscription });
+    if (subscription !== undefined) subscriptions.push({ service: service.id, ...subscription });
   }
-  return found;
+  return subscriptions;
 }
 
 export function readServices(

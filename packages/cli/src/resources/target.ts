@@ -18,8 +18,13 @@ export const TARGET_OPTIONS = {
 } satisfies Record<string, OptionSpec>;
 
 /** The option names to use in errors about a missing or ambiguous target. */
-const TARGET_NAMES = { base: '--base', collection: '--collection', minion: '--minion', master: '--master' };
-export const DESTINATION_NAMES: typeof TARGET_NAMES = {
+const TARGET_OPTION_NAMES = {
+  base: '--base',
+  collection: '--collection',
+  minion: '--minion',
+  master: '--master',
+};
+export const DESTINATION_NAMES: typeof TARGET_OPTION_NAMES = {
   base: '--to-base',
   collection: '--to-collection',
   minion: '--to-minion',
@@ -50,7 +55,7 @@ export const PILLAR = {
 /** Like `PILLAR`, but also finds a deleted pillar by name. */
 export const PILLAR_OR_DELETED = {
   ...PILLAR,
-  find: (api: Api, given: Parameters<typeof resolvePid>[1]) => resolvePid(api, given, { orDeleted: true }),
+  find: (api: Api, input: Parameters<typeof resolvePid>[1]) => resolvePid(api, input, { orDeleted: true }),
 } as const;
 
 type Target =
@@ -63,12 +68,12 @@ type Target =
  * Converts the options to the target fields of `POST /pillars`, or undefined if there is no target.
  * @throws ColonnadeError `misconfigured`
  */
-export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target | undefined {
+export function readTarget(options: TargetOptions, names = TARGET_OPTION_NAMES): Target | undefined {
   const { base, env, collection, minion, master } = options;
-  const given = [base || env !== undefined, collection !== undefined, minion !== undefined].filter(
+  const targetCount = [base || env !== undefined, collection !== undefined, minion !== undefined].filter(
     Boolean,
   ).length;
-  if (given > 1) throw usageError(`specify only one target: ${choicesOf(names)}`);
+  if (targetCount > 1) throw usageError(`specify only one target: ${formatTargetChoices(names)}`);
   if (master !== undefined && minion === undefined)
     throw usageError(`${names.master} requires ${names.minion}`);
   if (env !== undefined) return { tgt_type: 'root', env };
@@ -83,13 +88,13 @@ export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target
 }
 
 /** @throws ColonnadeError `misconfigured` without a target */
-export function requireTarget(options: TargetOptions, names = TARGET_NAMES): Target {
+export function requireTarget(options: TargetOptions, names = TARGET_OPTION_NAMES): Target {
   const target = readTarget(options, names);
   if (target !== undefined) return target;
-  throw usageError(`specify a target: ${choicesOf(names)}`);
+  throw usageError(`specify a target: ${formatTargetChoices(names)}`);
 }
 
-function choicesOf({ base, collection, minion }: typeof TARGET_NAMES): string {
+function formatTargetChoices({ base, collection, minion }: typeof TARGET_OPTION_NAMES): string {
   return `${base}, ${collection} ID, or ${minion} ID`;
 }
 
@@ -104,29 +109,33 @@ export async function resolvePid(
 ): Promise<string> {
   const target = readTarget(options);
   if (target === undefined) {
-    if (!PID.test(pillar)) await rejectBareName(api, pillar);
+    if (!PID_PATTERN.test(pillar)) await rejectBareName(api, pillar);
     return pillar;
   }
-  const found =
+  const pid =
     target.tgt_type === 'collection'
       ? await findInCollection(api, target.collection_id, pillar)
       : await findInList(api, target, pillar);
-  if (found !== undefined) return found;
-  const last = (await findDeleted(api, pillar)).find((one) => isDeepStrictEqual(targetOf(one), target));
-  if (last !== undefined && orDeleted) return last.pid;
-  const why = `${describeTarget(target)} has no pillar "${pillar}"`;
-  if (last === undefined) throw new ColonnadeError('not_found', why);
-  const deleted = `${last.by} deleted it at ${last.at} (pid ${last.pid})`;
-  throw new NotFoundWithHint(`${why}: ${deleted}; "colonnade pillar restore" brings it back`);
+  if (pid !== undefined) return pid;
+  const lastDeleted = (await findDeleted(api, pillar)).find((candidate) =>
+    isDeepStrictEqual(targetOf(candidate), target),
+  );
+  if (lastDeleted !== undefined && orDeleted) return lastDeleted.pid;
+  const reason = `${describeTarget(target)} has no pillar "${pillar}"`;
+  if (lastDeleted === undefined) throw new ColonnadeError('not_found', reason);
+  const deletionText = `${lastDeleted.by} deleted it at ${lastDeleted.at} (pid ${lastDeleted.pid})`;
+  throw new NotFoundWithHint(`${reason}: ${deletionText}; "colonnade pillar restore" brings it back`);
 }
 
 /** Lists the deleted pillars with this name, most recent first. Older versions of pillar-api report none. */
 async function findDeleted(api: Api, name: string): Promise<Item<'GET /history/deleted'>[]> {
-  const found = await api.readAll('GET /history/deleted', { name }).catch((thrown: ColonnadeError) => {
-    if (thrown.retryable) throw thrown;
-    return [];
-  });
-  return found.sort((a, b) => Number(b.clock) - Number(a.clock));
+  const deletedPillars = await api
+    .readAll('GET /history/deleted', { name })
+    .catch((error: ColonnadeError) => {
+      if (error.retryable) throw error;
+      return [];
+    });
+  return deletedPillars.sort((a, b) => Number(b.clock) - Number(a.clock));
 }
 
 /** Returns the target of a pillar or a version, or undefined if it belongs to a task or a template. */
@@ -140,34 +149,34 @@ export function targetOf({ tgt_type, tgt_id, pillarenv }: Place): Target | undef
 }
 
 /** Matches the pids that Colonnade generates. Adopted pillars may use other formats. */
-const PID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/iu;
-const MOST_NAMED = 10;
+const PID_PATTERN = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/iu;
+const MAX_MATCHES_LISTED = 10;
 
 /**
  * Rejects a name without a target, because it may be ambiguous.
  * @throws ColonnadeError `not_found`, listing the options that select each match
  */
 async function rejectBareName(api: Api, name: string): Promise<void> {
-  const body = { name, limit: BigInt(MOST_NAMED) };
+  const body = { name, limit: BigInt(MAX_MATCHES_LISTED) };
   const page = await api.tryCall('POST /pillars/search', { body });
-  const found = page?.items.map(targetOptionsText) ?? [];
-  if (found.length === 0)
-    found.push(
+  const suggestions = page?.items.map(formatTargetOptions) ?? [];
+  if (suggestions.length === 0)
+    suggestions.push(
       ...new Set(
         (await findDeleted(api, name))
-          .slice(0, MOST_NAMED)
-          .map((one) => `${targetOptionsText(one)} (deleted)`),
+          .slice(0, MAX_MATCHES_LISTED)
+          .map((pillar) => `${formatTargetOptions(pillar)} (deleted)`),
       ),
     );
-  if (found.length === 0) return;
-  const more = typeof page?.next_cursor === 'string' ? ['…'] : [];
+  if (suggestions.length === 0) return;
+  const ellipsis = typeof page?.next_cursor === 'string' ? ['…'] : [];
   throw new NotFoundWithHint(
-    `"${name}" is the name of a pillar, not a pid; add its target:\n    ${[...found, ...more].join('\n    ')}`,
+    `"${name}" is the name of a pillar, not a pid; add its target:\n    ${[...suggestions, ...ellipsis].join('\n    ')}`,
   );
 }
 
 /** Returns the options that, together with its name, identify a pillar. */
-function targetOptionsText(pillar: Place & { pid: string }): string {
+function formatTargetOptions(pillar: Place & { pid: string }): string {
   const target = targetOf(pillar);
   if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
@@ -188,8 +197,8 @@ async function findInList(
 
 async function findInCollection(api: Api, id: string, name: string): Promise<string | undefined> {
   const { pillars, pillars_more } = await api.call('GET /collections/:id', { params: { id } });
-  const found = pillars.find((one) => one.name === name);
-  if (found !== undefined || !pillars_more) return found?.pid;
+  const match = pillars.find((pillar) => pillar.name === name);
+  if (match !== undefined || !pillars_more) return match?.pid;
   throw new ColonnadeError(
     'conflict',
     'the collection has too many pillars to look up by name: specify the pid',

@@ -60,7 +60,7 @@ export const TASKS = [
     async run(session, { args: { template }, options }) {
       const { minion, collection, save } = options;
       const minions: NamedMinion[] = [];
-      for (const one of minion) minions.push(await resolveMinion(session, one));
+      for (const minionText of minion) minions.push(await resolveMinion(session, minionText));
       const body = {
         tpl_id: template,
         pillars: await readNamedValues(session.out, options),
@@ -77,9 +77,13 @@ export const TASKS = [
       const api = session.api();
       if (save !== undefined) await checkFolder(save, ['token']);
       // The identity is for the task's runner, and must not appear on the screen.
-      const { identity, identity_refused: refused, ...task } = await api.call('POST /tasks', { body });
+      const {
+        identity,
+        identity_refused: identityRefusal,
+        ...task
+      } = await api.call('POST /tasks', { body });
       describeSecrets(session.out, body.pillars);
-      if (identity === null) session.out.note(`the task has no identity: ${textOf(refused?.detail)}`);
+      if (identity === null) session.out.note(`the task has no identity: ${textOf(identityRefusal?.detail)}`);
       else if (save !== undefined) {
         await saveToken(session, save, identity.token);
       }
@@ -146,8 +150,8 @@ export const TASKS = [
     ],
     calls: 'POST /tasks/:task_id/state',
     body({ args: { state } }) {
-      const known = STATES.find((one) => one === state);
-      if (known !== undefined) return { state: known };
+      const validState = STATES.find((candidate) => candidate === state);
+      if (validState !== undefined) return { state: validState };
       throw usageError(`"${state}" is not one of ${STATES.join(', ')}`);
     },
   }),

@@ -33,9 +33,9 @@ export const TOKENS = [
       if ((user === undefined) === (jti === undefined)) throw usageError('specify --user or --jti');
       return { sub: user, jti };
     },
-    async shows(session, answer) {
-      await show(session, answer, ({ api_tokens: _, ...revocation }) => allFields(revocation));
-      if (!session.json) await offerDeletion(session, answer.api_tokens ?? []);
+    async shows(session, response) {
+      await show(session, response, ({ api_tokens: _, ...revocation }) => allFields(revocation));
+      if (!session.json) await offerDeletion(session, response.api_tokens ?? []);
     },
   }),
   apiCommand('revocation delete', {
@@ -100,7 +100,7 @@ export const TOKENS = [
     }) => ({
       sub: user,
       roles: [...role],
-      scoped_roles: scope.length === 0 ? undefined : scope.map(readScope),
+      scoped_roles: scope.length === 0 ? undefined : scope.map(parseScopedRole),
       inventories_of: master,
       expires_in_s: secondsIfGiven('expires-in', expires),
     }),
@@ -145,25 +145,27 @@ export const TOKENS = [
 
 /** Lists a revoked user's API tokens. They may run production, so each is deleted only if the user agrees. */
 async function offerDeletion(session: Session, tokens: readonly Item<'GET /tokens'>[]): Promise<void> {
-  for (const { id, sub, last_used_at: used } of tokens) {
-    const works = `The API token ${id} of ${sub} still works (${used === null ? 'never used' : `last used ${used}`})`;
-    if (!canAsk()) session.out.note(`${works}. To delete it, run: colonnade token delete ${id}`);
-    else if (await askYesOrNo(`${works}. Delete it`))
+  for (const { id, sub, last_used_at: lastUsedAt } of tokens) {
+    const message = `The API token ${id} of ${sub} still works (${lastUsedAt === null ? 'never used' : `last used ${lastUsedAt}`})`;
+    if (!canAsk()) session.out.note(`${message}. To delete it, run: colonnade token delete ${id}`);
+    else if (await askYesOrNo(`${message}. Delete it`))
       await session.api().call('DELETE /tokens/:id', { params: { id } });
   }
 }
 
-const SCOPES = ['tgt_types', 'collections', 'name_prefixes'];
+const SCOPE_FIELDS = ['tgt_types', 'collections', 'name_prefixes'];
 
 /**
  * Checks only the syntax; the API validates the roles and target types.
  * @throws ColonnadeError `misconfigured`
  */
-function readScope(text: string): ScopedRole {
+function parseScopedRole(text: string): ScopedRole {
   const [, role = '', rest = ''] = /^([a-z-]+):(.+)$/u.exec(text) ?? [];
   const parts = rest.split(';').map((part) => /^([a-z_]+)=(.+)$/u.exec(part) ?? []);
-  if (role === '' || parts.some(([, name]) => name === undefined || !SCOPES.includes(name))) {
-    throw usageError(`--scope: "${text}" is not ROLE:NAME=A,B;… where NAME is one of ${SCOPES.join(', ')}`);
+  if (role === '' || parts.some(([, name]) => name === undefined || !SCOPE_FIELDS.includes(name))) {
+    throw usageError(
+      `--scope: "${text}" is not ROLE:NAME=A,B;… where NAME is one of ${SCOPE_FIELDS.join(', ')}`,
+    );
   }
   const lists = parts.map(([, name = '', list = '']) => [name, list.split(',')]);
   return { role, ...Object.fromEntries(lists) } as ScopedRole;

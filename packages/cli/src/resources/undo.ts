@@ -33,23 +33,23 @@ export const UNDO = [
       ['pillar restore old_motd --base', 'a deleted pillar'],
     ],
     calls: ['POST /pillars/:pid/restore'],
-    async run(session, given) {
-      const { clock, 'if-match': etag } = given.options;
-      const wanted = clock === undefined ? undefined : BigInt(countOf('clock', clock));
+    async run(session, input) {
+      const { clock, 'if-match': etag } = input.options;
+      const requestedClock = clock === undefined ? undefined : BigInt(countOf('clock', clock));
       const api = session.api();
-      const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
+      const params = { pid: await resolvePid(api, input, { orDeleted: true }) };
       const pillar = await api.tryCall('GET /pillars/:pid', { params });
-      const present = etag ?? pillar?.etag;
-      if (wanted === undefined && present !== undefined)
+      const currentEtag = etag ?? pillar?.etag;
+      if (requestedClock === undefined && currentEtag !== undefined)
         throw usageError(
           'the pillar is not deleted: specify --clock, or revert its last change with "pillar undo"',
         );
-      const tick = wanted ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
-      const revived = await findRevived(session, params.pid, tick);
-      if (revived !== undefined && pillar !== undefined && !isWholeSecret(pillar))
-        await confirm(`bring back ${revived()}`, given.options.yes);
-      const request = { params, body: { tick }, headers: conditionOn(present) };
-      await showRestored(session, await api.call('POST /pillars/:pid/restore', request), revived);
+      const tick = requestedClock ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
+      const describeRevived = await findRevivedSecrets(session, params.pid, tick);
+      if (describeRevived !== undefined && pillar !== undefined && !isWholeSecret(pillar))
+        await confirm(`bring back ${describeRevived()}`, input.options.yes);
+      const request = { params, body: { tick }, headers: conditionOn(currentEtag) };
+      await showRestored(session, await api.call('POST /pillars/:pid/restore', request), describeRevived);
     },
   }),
   defineCommand({
@@ -69,9 +69,9 @@ export const UNDO = [
       'POST /pillars/:pid/move',
       'DELETE /pillars/:pid',
     ],
-    async run(session, given) {
+    async run(session, input) {
       const api = session.api();
-      const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
+      const params = { pid: await resolvePid(api, input, { orDeleted: true }) };
       // Read the ETag before the diff, so that a concurrent change makes the undo fail.
       const pillar = await api.tryCall('GET /pillars/:pid', { params });
       const headers = conditionOn(pillar?.etag);
@@ -85,16 +85,18 @@ export const UNDO = [
           : ['the last change:', ...diffLines(diff)];
       for (const line of lines) session.out.note(line);
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
-      const revived = isRestore ? await findRevived(session, params.pid, diff.from.clock) : undefined;
+      const describeRevived = isRestore
+        ? await findRevivedSecrets(session, params.pid, diff.from.clock)
+        : undefined;
       await confirm(
-        revived === undefined ? question : `${question}, and bring back ${revived()}`,
-        given.options.yes,
+        describeRevived === undefined ? question : `${question}, and bring back ${describeRevived()}`,
+        input.options.yes,
       );
       if (post !== undefined)
         return showRestored(
           session,
           await api.call(post.name, { params, body: post.body, headers }),
-          revived,
+          describeRevived,
         );
       await api.call('DELETE /pillars/:pid', { params, headers });
       await show(session, { pid: diff.pid, deleted: true }, allFields);
@@ -103,67 +105,76 @@ export const UNDO = [
 ];
 
 /** Describes the secrets that a restore would bring back, or with its result, those that it did bring back. */
-type Revived = (restored?: Value) => string | undefined;
+type DescribeRevivedSecrets = (restored?: Value) => string | undefined;
 
 /** Returns undefined if restoring the version would bring back no secret. */
-async function findRevived({ api }: Session, pid: string, clock: bigint): Promise<Revived | undefined> {
-  const read = (tick: bigint) =>
+async function findRevivedSecrets(
+  { api }: Session,
+  pid: string,
+  clock: bigint,
+): Promise<DescribeRevivedSecrets | undefined> {
+  const fetchVersion = (tick: bigint) =>
     api().tryCall('GET /pillars/:pid/versions/:tick', { params: { pid, tick: String(tick) } });
-  const version = await read(clock);
+  const version = await fetchVersion(clock);
   if (!version?.is_secret) return undefined;
   const diff = await api().call('GET /pillars/:pid/diff', {
     params: { pid },
     query: { from: String(clock) },
   });
   if (diff.to.clock === version.clock) return undefined;
-  const doubt = 'which may have been exposed or be overdue for rotation';
+  const caveat = 'which may have been exposed or be overdue for rotation';
   const { outline } = version;
-  if (outline === undefined) return diff.value_changed ? () => `the earlier secret, ${doubt}` : undefined;
-  const revived = revivedBy(outline, (await read(diff.to.clock))?.outline ?? null);
-  if (revived.length === 0) return undefined;
+  if (outline === undefined) return diff.value_changed ? () => `the earlier secret, ${caveat}` : undefined;
+  const revivedMarkers = revivedBy(outline, (await fetchVersion(diff.to.clock))?.outline ?? null);
+  if (revivedMarkers.length === 0) return undefined;
   return (restored = outline) => {
     const renewed = new Set(revivedBy(outline, restored).map(({ marker }) => marker));
-    const kept = revived.filter(({ marker }) => !renewed.has(marker));
-    return kept.length === 0 ? undefined : `the earlier secret at ${pathsText(kept)}, ${doubt}`;
+    const restoredMarkers = revivedMarkers.filter(({ marker }) => !renewed.has(marker));
+    return restoredMarkers.length === 0
+      ? undefined
+      : `the earlier secret at ${pathsText(restoredMarkers)}, ${caveat}`;
   };
 }
 
 async function showRestored(
   session: Session,
   pillar: Answer<'POST /pillars/:pid/restore'>,
-  revived: Revived | undefined,
+  describeRevived: DescribeRevivedSecrets | undefined,
 ): Promise<void> {
   await show(session, pillar, pillarFields);
   for (const warning of pillar.warnings ?? []) session.out.note(`warning: ${warning}`);
-  const secrets = revived?.(pillar.outline);
+  const secrets = describeRevived?.(pillar.outline);
   if (secrets !== undefined) session.out.note(`warning: this brought back ${secrets}`);
 }
 
-type Reverting = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;
-type Post = { [Name in Reverting]: { name: Name; body: Body<Name> } }[Reverting];
+type RevertOperation = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;
+type RevertRequest = { [Name in RevertOperation]: { name: Name; body: Body<Name> } }[RevertOperation];
 /** If `post` is absent, the undo deletes the pillar. */
-type Undo = { question: string; post?: Post };
+type UndoPlan = { question: string; post?: RevertRequest };
 
 /**
  * Chooses the request that reverts the change between two versions.
  * @throws ColonnadeError `conflict` if no single request can
  */
-function planUndo({ from, to }: Diff): Undo {
+function planUndo({ from, to }: Diff): UndoPlan {
   const [name, oldName, target] = [to.name, from.name, targetOf(from)];
-  const restore = ({ clock }: Diff['to']): Post => ({
+  const restore = ({ clock }: Diff['to']): RevertRequest => ({
     name: 'POST /pillars/:pid/restore',
     body: { tick: clock },
   });
-  const refuse = (why: string) => new ColonnadeError('conflict', `the last change cannot be undone: ${why}`);
+  const cannotUndoError = (reason: string) =>
+    new ColonnadeError('conflict', `the last change cannot be undone: ${reason}`);
   if (to.op === 'delete') return { question: `bring ${name} back`, post: restore(to) };
   if (to.op === 'create' || from.op === 'delete') return { question: `delete ${name}` };
-  if (from.clock === to.clock) throw refuse('the history has no earlier version');
+  if (from.clock === to.clock) throw cannotUndoError('the history has no earlier version');
   if (to.hidden !== undefined && from.purged)
-    throw refuse('the earlier value is purged; "colonnade pillar unseal --field" makes a secret field plain');
+    throw cannotUndoError(
+      'the earlier value is purged; "colonnade pillar unseal --field" makes a secret field plain',
+    );
   if (to.hidden !== undefined && isWholeSecret(from))
-    throw refuse('it was a whole secret; delete the pillar, and create it again with --secret');
+    throw cannotUndoError('it was a whole secret; delete the pillar, and create it again with --secret');
   if (isWholeSecret(from) !== isWholeSecret(to))
-    throw refuse(`use "colonnade pillar ${to.is_secret ? 'unseal' : 'seal'}"`);
+    throw cannotUndoError(`use "colonnade pillar ${to.is_secret ? 'unseal' : 'seal'}"`);
   if (name === oldName && from.pillarenv === to.pillarenv)
     return { question: `restore ${name} to its value at clock ${from.clock}`, post: restore(from) };
   if (to.op === 'move' && name !== oldName)
@@ -176,5 +187,5 @@ function planUndo({ from, to }: Diff): Undo {
       question: `move ${name} to ${targetText(from)}`,
       post: { name: 'POST /pillars/:pid/move', body: target },
     };
-  throw refuse('it changed more than the value; use "colonnade scope restore"');
+  throw cannotUndoError('it changed more than the value; use "colonnade scope restore"');
 }

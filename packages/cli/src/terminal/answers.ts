@@ -23,7 +23,7 @@ export function textOf(value: Value | undefined): string {
   if (typeof value === 'string') return value;
   if (!Array.isArray(value)) return orderedText(value);
   if (value.length === 0) return '-';
-  return value.every((one) => typeof one === 'string') ? value.join(', ') : orderedText(value);
+  return value.every((element) => typeof element === 'string') ? value.join(', ') : orderedText(value);
 }
 
 type Cell<Row> = (row: Row) => string;
@@ -39,14 +39,14 @@ export type Columns<Row> = Readonly<
   >
 >;
 
-function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
+function toTableColumns<Row>(columns: Columns<Row>): Column<Row>[] {
   return Object.entries(columns).map(([title, cell]) => {
     if (typeof cell === 'function') return { title, of: cell };
     if (typeof cell === 'object' && 'csv' in cell) return { title, ...cell };
     if (typeof cell === 'object')
       return { title, of: (row) => textOf(row[cell.right] as Value), align: 'right' };
-    const exact = (row: Row) => textOf(row[cell] as Value);
-    return { title, of: (row) => plainText(row[cell] as Value), piped: exact, csv: exact };
+    const formatExact = (row: Row) => textOf(row[cell] as Value);
+    return { title, of: (row) => plainText(row[cell] as Value), piped: formatExact, csv: formatExact };
   });
 }
 
@@ -55,7 +55,7 @@ export function showTable<Row>(
   rows: readonly Row[],
   columns: Columns<NoInfer<Row>>,
 ): Promise<void> {
-  return out.table(columnsOf(columns)).add(rows, { isComplete: true });
+  return out.table(toTableColumns(columns)).add(rows, { isComplete: true });
 }
 
 /** For commands that end with their own summary, so that a person needs no other sign of an empty table. */
@@ -82,19 +82,19 @@ export function valueText({
   return is_secret === true ? textOf(value) : orderedText(value ?? null);
 }
 
-function secretText({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
+function formatSecrecy({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
   if (outline === undefined) return is_secret ? 'yes' : 'no';
   return mayGiveSecret(outline) ? 'fields' : 'no';
 }
 
 export const SECRET_COLUMN = {
-  of: secretText,
+  of: formatSecrecy,
   csv: (pillar: Pick<Pillar, 'is_secret' | 'outline'>) =>
-    pillar.outline === undefined ? secretText(pillar) : 'outline',
+    pillar.outline === undefined ? formatSecrecy(pillar) : 'outline',
 };
 
 /** Scripts look for `root` in this column, so only a terminal shows `base`. */
-export const TARGET_COLUMN = { of: shortTarget, piped: scriptTarget, csv: scriptTarget };
+export const TARGET_COLUMN = { of: formatShortTarget, piped: formatScriptTarget, csv: formatScriptTarget };
 
 /** Outlines are masked in CSV, because importing the file would store their tags as strings. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
@@ -109,13 +109,13 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
 
 export type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
 
-function shortTarget(place: Place): string {
-  const env = place.tgt_type === 'minion' ? parseEnv(place.pillarenv) : undefined;
-  return env?.kind === 'minion' ? `${env.master}/${env.minionId}` : targetText(place);
+function formatShortTarget(location: Place): string {
+  const env = location.tgt_type === 'minion' ? parseEnv(location.pillarenv) : undefined;
+  return env?.kind === 'minion' ? `${env.master}/${env.minionId}` : targetText(location);
 }
 
-function scriptTarget(place: Place): string {
-  const text = targetText(place);
+function formatScriptTarget(location: Place): string {
+  const text = targetText(location);
   return text === 'base' ? 'root' : text;
 }
 
@@ -125,17 +125,17 @@ export function targetText({ tgt_type, tgt_id, pillarenv }: Place): string {
   return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
 }
 
-export type Describe<Shown> = (found: Shown, session: Session) => Description | Promise<Description>;
+export type Describe<Result> = (result: Result, session: Session) => Description | Promise<Description>;
 
 /**
  * Prints a command's result as the API's JSON, as a sentence about a write, or as names and values in this order.
  * @param describe replaces `fields` for a person
  */
-export async function show<Shown extends ValueObject>(
+export async function show<Result extends ValueObject>(
   session: Session,
-  value: Shown,
-  fields: (found: Shown) => readonly Field[],
-  describe: Describe<Shown> | undefined = fields === allFields ? describeRecord : undefined,
+  value: Result,
+  fields: (result: Result) => readonly Field[],
+  describe: Describe<Result> | undefined = fields === allFields ? describeRecord : undefined,
 ): Promise<void> {
   const { out, json, isForPerson } = session;
   if (await tellWritten(session, value)) return;
@@ -145,38 +145,38 @@ export async function show<Shown extends ValueObject>(
 }
 
 /** Prints a response, and sends its warnings to standard error. */
-export async function showWarned(session: Session, answer: ValueObject): Promise<void> {
-  await show(session, answer, tellWarnings(session, answer));
+export async function showWarned(session: Session, response: ValueObject): Promise<void> {
+  await show(session, response, tellWarnings(session, response));
 }
 
 /** Sends a response's warnings to standard error. @returns a function that lists its other fields */
 export function tellWarnings({ out }: Session, { warnings, ...rest }: ValueObject): () => Field[] {
-  if (Array.isArray(warnings)) for (const one of warnings) out.note(`warning: ${textOf(one)}`);
+  if (Array.isArray(warnings)) for (const warning of warnings) out.note(`warning: ${textOf(warning)}`);
   return () => allFields(rest);
 }
 
 /** Prints a command's result, either as the API's JSON or as lines of text. */
-export async function showLines<Shown extends ValueObject>(
+export async function showLines<Result extends ValueObject>(
   { out, json }: Session,
-  value: Shown,
-  lines: (found: Shown) => readonly string[],
+  value: Result,
+  lines: (result: Result) => readonly string[],
 ): Promise<void> {
   if (json) return await out.json(value);
   for (const line of lines(value)) await out.line(escapeLine(line));
 }
 
 /** Returns every field of a response, sorted by name. Scripts rely on this order. */
-export function allFields(found: ValueObject): Field[] {
-  return Object.keys(found)
+export function allFields(response: ValueObject): Field[] {
+  return Object.keys(response)
     .sort()
-    .map((name) => [name, textOf(found[name])] as const);
+    .map((name) => [name, textOf(response[name])] as const);
 }
 
-export function pillarFields(found: Pillar): Field[] {
+export function pillarFields(pillar: Pillar): Field[] {
   const names = ['pid', 'name', 'tgt_type', 'tgt_id', 'pillarenv', 'is_secret'] as const;
-  const later = ['created_by', 'created_at', 'updated_by', 'updated_at', 'clock', 'etag'] as const;
-  const row = (name: keyof Pillar) => [name, textOf(found[name])] as const;
-  return [...names.map(row), ['value', valueText(found)], ...later.map(row)];
+  const trailingNames = ['created_by', 'created_at', 'updated_by', 'updated_at', 'clock', 'etag'] as const;
+  const toField = (name: keyof Pillar) => [name, textOf(pillar[name])] as const;
+  return [...names.map(toField), ['value', valueText(pillar)], ...trailingNames.map(toField)];
 }
 
 export const LIMIT_OPTION = {
@@ -197,29 +197,31 @@ export async function showPages<Row extends ValueObject>(
   columns: Columns<NoInfer<Row>>,
   order?: (a: Row, b: Row) => number,
 ): Promise<void> {
-  const held: Row[] = [];
-  let left = limit === undefined ? Number.POSITIVE_INFINITY : countOf('limit', limit);
-  const table = out.table(columnsOf(columns));
+  const bufferedRows: Row[] = [];
+  let remaining = limit === undefined ? Number.POSITIVE_INFINITY : countOf('limit', limit);
+  const table = out.table(toTableColumns(columns));
   let cursor: string | undefined;
-  let printed = 0;
+  let printedCount = 0;
   if (json) await out.write('{"items":[');
   do {
     signal.throwIfAborted();
-    const page = await read({ limit: Math.min(left, LIMITS.pageRows), cursor });
-    const items = page.items.slice(0, left);
-    const isLast = typeof page.next_cursor !== 'string' || items.length === left;
+    const page = await read({ limit: Math.min(remaining, LIMITS.pageRows), cursor });
+    const items = page.items.slice(0, remaining);
+    const isLast = typeof page.next_cursor !== 'string' || items.length === remaining;
     if (json)
-      await out.write(`${printed > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`);
-    else if (order !== undefined) held.push(...items);
+      await out.write(
+        `${printedCount > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`,
+      );
+    else if (order !== undefined) bufferedRows.push(...items);
     // The first rows determine the column widths, so skip an empty page unless it is the last.
-    else if (items.length > 0 || isLast) await table.add(items, { isComplete: isLast && printed === 0 });
-    printed += items.length;
-    left -= items.length;
+    else if (items.length > 0 || isLast) await table.add(items, { isComplete: isLast && printedCount === 0 });
+    printedCount += items.length;
+    remaining -= items.length;
     cursor = page.next_cursor ?? undefined;
-  } while (cursor !== undefined && left > 0);
-  if (!json && order !== undefined) await table.add(held.sort(order), { isComplete: true });
+  } while (cursor !== undefined && remaining > 0);
+  if (!json && order !== undefined) await table.add(bufferedRows.sort(order), { isComplete: true });
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
-  else if (cursor !== undefined) out.note(`showing the first ${printed}; a higher --limit shows more`);
+  else if (cursor !== undefined) out.note(`showing the first ${printedCount}; a higher --limit shows more`);
 }
 
 /** Prints a list whose query takes `limit` and `cursor`. */

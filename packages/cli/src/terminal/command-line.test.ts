@@ -6,7 +6,7 @@ import { TASKS } from './tasks.ts';
 
 const COMMANDS = await loadCommands();
 
-const optionsOf = async (line: string) => (await parse(COMMANDS, '', line.split(' ')))?.given.options;
+const parseOptions = async (line: string) => (await parse(COMMANDS, '', line.split(' ')))?.given.options;
 
 test('every command is listed under exactly one task', () => {
   const words = new Set(COMMANDS.map(({ path }) => path[0]));
@@ -21,8 +21,8 @@ test('--root and --to-root mean the same as --base and --to-base', async () => {
     'protection set all --base --approver lead',
     'repository create main --base',
   ]) {
-    const options = await optionsOf(line);
+    const options = await parseOptions(line);
     assert.equal(options?.['to-base'] ?? options?.base, true, line);
-    assert.deepEqual(await optionsOf(line.replace('base', 'root')), options, line);
+    assert.deepEqual(await parseOptions(line.replace('base', 'root')), options, line);
   }
 });

@@ -23,7 +23,7 @@ export const GLOBAL_OPTIONS = {
   url: { value: 'URL', help: 'address of pillar-api, overriding the profile' },
 } satisfies Record<string, OptionSpec>;
 
-const NAME = 'colonnade';
+const PROGRAM_NAME = 'colonnade';
 
 /**
  * Parses a command line.
@@ -33,24 +33,30 @@ const NAME = 'colonnade';
 export async function parse(
   commands: readonly Command[],
   version: string,
-  words: readonly string[],
+  argv: readonly string[],
 ): Promise<Parsed | undefined> {
   let parsed: Parsed | undefined;
   // Building commands is slow, so build only those that match. One source file can define several first words.
-  const named = commands.filter(({ path }) => path[0] === words[0]);
-  const program = buildProgram(named.length > 0 ? named : commands, version, (found) => {
-    parsed = found;
-  });
+  const matchingCommands = commands.filter(({ path }) => path[0] === argv[0]);
+  const program = buildProgram(
+    matchingCommands.length > 0 ? matchingCommands : commands,
+    version,
+    (result) => {
+      parsed = result;
+    },
+  );
   try {
-    await program.parseAsync(words[0] === 'help' ? helpWords(program, words) : [...words], { from: 'user' });
-  } catch (thrown) {
-    if (!(thrown instanceof CommanderError)) throw thrown;
-    if (thrown.exitCode === EXIT.ok) return undefined;
+    await program.parseAsync(argv[0] === 'help' ? rewriteHelpArgs(program, argv) : [...argv], {
+      from: 'user',
+    });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode === EXIT.ok) return undefined;
     // Commander checks options first, but an option may be unknown only because the command is.
-    if (thrown.code === 'commander.unknownOption') refuseUnknownCommand(program, words);
+    if (error.code === 'commander.unknownOption') assertKnownCommand(program, argv);
     // Keep option values out of the message, because they may be secrets.
     throw usageError(
-      thrown.message
+      error.message
         .replace(/^error: /u, '')
         .replace(/^(unknown option '(?:--[^=]*=|-[^-](?!'))).*'/su, "$1…'"),
     );
@@ -62,46 +68,48 @@ export async function parse(
  * Rewrites "help COMMAND" as "COMMAND --help".
  * @throws ColonnadeError `misconfigured` if there is no such command
  */
-function helpWords(program: Commander, words: readonly string[]): string[] {
+function rewriteHelpArgs(program: Commander, words: readonly string[]): string[] {
   // Drop all options, because one could take "--help" as its value and the command would then run.
   const end = words.findIndex((word) => word.startsWith('-'));
   const topic = words.slice(1, end < 0 ? undefined : end);
-  if (topic[0] !== 'help') refuseUnknownCommand(program, topic);
+  if (topic[0] !== 'help') assertKnownCommand(program, topic);
   return [...topic, '--help'];
 }
 
 /** @throws ColonnadeError `misconfigured` if the words name an unknown command in `group` or one of its subgroups */
-function refuseUnknownCommand(group: Commander, [word, ...rest]: readonly string[]): void {
+function assertKnownCommand(group: Commander, [word, ...rest]: readonly string[]): void {
   if (word === undefined || word.startsWith('-') || group.commands.length === 0) return;
-  const named = group.commands.find((one) => one.name() === word);
-  if (named === undefined)
-    throw usageError(`"${fullName(group)}" has no command "${word}"; ${hintFor(group, word)}`);
-  refuseUnknownCommand(named, rest);
+  const subcommand = group.commands.find((child) => child.name() === word);
+  if (subcommand === undefined)
+    throw usageError(`"${getFullName(group)}" has no command "${word}"; ${suggestCommand(group, word)}`);
+  assertKnownCommand(subcommand, rest);
 }
 
 /** Suggests a command whose group was left out, or else one with a similar name. */
-function hintFor(group: Commander, word: string): string {
+function suggestCommand(group: Commander, word: string): string {
   if (word === 'version' && group.parent === null) return 'did you mean "--version"?';
-  const paths = pathsBelow(group).filter((path) => path.at(-1) === word);
-  const owners = paths.map((path) => path.slice(0, -1).join(' ')).sort();
-  if (owners.length === 1) return `did you mean "${owners[0]} ${word}"?`;
-  if (owners.length > 1) return `put one of these before it: ${owners.join(', ')}`;
-  const known = group.commands.map((one) => one.name()).sort();
-  const meant = closest(word, known);
-  return meant === undefined ? `it has: ${known.join(', ')}` : `did you mean "${meant}"?`;
+  const paths = listSubcommandPaths(group).filter((path) => path.at(-1) === word);
+  const parentGroups = paths.map((path) => path.slice(0, -1).join(' ')).sort();
+  if (parentGroups.length === 1) return `did you mean "${parentGroups[0]} ${word}"?`;
+  if (parentGroups.length > 1) return `put one of these before it: ${parentGroups.join(', ')}`;
+  const knownNames = group.commands.map((child) => child.name()).sort();
+  const suggestion = closest(word, knownNames);
+  return suggestion === undefined ? `it has: ${knownNames.join(', ')}` : `did you mean "${suggestion}"?`;
 }
 
-function pathsBelow(group: Commander): string[][] {
-  return group.commands.flatMap((one) => [[], ...pathsBelow(one)].map((path) => [one.name(), ...path]));
+function listSubcommandPaths(group: Commander): string[][] {
+  return group.commands.flatMap((child) =>
+    [[], ...listSubcommandPaths(child)].map((path) => [child.name(), ...path]),
+  );
 }
 
 function buildProgram(
   commands: readonly Command[],
   version: string,
-  chosen: (parsed: Parsed) => void,
+  onParsed: (parsed: Parsed) => void,
 ): Commander {
-  const program = configure(
-    new Commander(NAME),
+  const program = configureGroup(
+    new Commander(PROGRAM_NAME),
     'stores the pillars of Salt minions, and explains each value',
   );
   program.configureHelp({ sortSubcommands: false });
@@ -110,24 +118,24 @@ function buildProgram(
     let parent = program;
     for (const [depth, word] of command.path.slice(0, -1).entries()) {
       const path = command.path.slice(0, depth + 1).join(' ');
-      const known = parent.commands.find((one) => one.name() === word);
-      parent = known ?? configure(parent.command(word), groupText(commands, path));
+      const existingGroup = parent.commands.find((child) => child.name() === word);
+      parent = existingGroup ?? configureGroup(parent.command(word), findGroupSummary(commands, path));
     }
-    addCommand(parent, command, chosen);
+    addCommand(parent, command, onParsed);
   }
-  for (const one of program.commands) one.helpGroup(`${taskOf(one.name()) ?? 'More'}:`);
+  for (const child of program.commands) child.helpGroup(`${taskOf(child.name()) ?? 'More'}:`);
   program.addHelpText(
     'after',
-    `\nTry it on this host: ${NAME} start\nUse an installation: ${NAME} login --url https://…\nOptions and examples: ${NAME} COMMAND --help`,
+    `\nTry it on this host: ${PROGRAM_NAME} start\nUse an installation: ${PROGRAM_NAME} login --url https://…\nOptions and examples: ${PROGRAM_NAME} COMMAND --help`,
   );
   return program;
 }
 
-function groupText(commands: readonly Command[], words: string): string {
-  return commands.find(({ group, path }) => group && path.slice(0, -1).join(' ') === words)?.group ?? '';
+function findGroupSummary(commands: readonly Command[], groupName: string): string {
+  return commands.find(({ group, path }) => group && path.slice(0, -1).join(' ') === groupName)?.group ?? '';
 }
 
-function configure(command: Commander, summary: string): Commander {
+function configureGroup(command: Commander, summary: string): Commander {
   return command
     .description(summary)
     .exitOverride()
@@ -137,15 +145,15 @@ function configure(command: Commander, summary: string): Commander {
     .configureHelp({ sortSubcommands: true, showGlobalOptions: false })
     .configureOutput(HELP_OUTPUT)
     .action((_options, self: Commander) => {
-      refuseUnknownCommand(self, self.args);
+      assertKnownCommand(self, self.args);
       self.outputHelp();
-      throw usageError(`"${fullName(self)}" needs a command`);
+      throw usageError(`"${getFullName(self)}" needs a command`);
     })
     .allowExcessArguments();
 }
 
-function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed) => void): void {
-  const made = parent
+function addCommand(parent: Commander, command: Command, onParsed: (parsed: Parsed) => void): void {
+  const subcommand = parent
     .command(command.path.at(-1) ?? '')
     .summary(command.summary)
     .description([command.summary, command.details].filter((text) => text !== undefined).join('\n\n'))
@@ -156,39 +164,42 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     .allowExcessArguments();
   for (const [name, spec] of Object.entries(command.args)) {
     const dots = spec.repeat ? '...' : '';
-    made.addArgument(new Argument(spec.optional ? `[${name}${dots}]` : `<${name}${dots}>`, spec.help));
+    subcommand.addArgument(new Argument(spec.optional ? `[${name}${dots}]` : `<${name}${dots}>`, spec.help));
   }
   for (const [name, spec] of Object.entries(command.options)) {
-    const option = asOption(name, spec);
-    made.addOption(option);
+    const option = toCommanderOption(name, spec);
+    subcommand.addOption(option);
     if (spec.alias !== undefined)
-      made.addOption(new Option(`--${spec.alias}`).hideHelp().implies({ [option.attributeName()]: true }));
+      subcommand.addOption(
+        new Option(`--${spec.alias}`).hideHelp().implies({ [option.attributeName()]: true }),
+      );
   }
   if (takesOnlySecrets(command.options))
-    made.addOption(new Option('--value [VALUE]').hideHelp()).on('option:value', () => {
+    subcommand.addOption(new Option('--value [VALUE]').hideHelp()).on('option:value', () => {
       throw usageError(SECRET_IN_COMMAND_LINE);
     });
-  made.optionsGroup('Global options:');
-  for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS)) made.addOption(asOption(name, spec));
-  made.addHelpText('after', `\n${examplesText(command)}`);
-  made.action((...all: unknown[]) => {
-    const options = made.opts() as Record<string, unknown>;
-    const args = Object.fromEntries(Object.keys(command.args).map((name, i) => [name, all[i]]));
-    const read = (name: string) => options[asOption(name, { help: '' }).attributeName()];
-    refuseMissing(command, read);
-    refuseExtra(command, made.args);
-    if (read('json') && read('csv')) throw usageError('use either --json or --csv, not both');
+  subcommand.optionsGroup('Global options:');
+  for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS))
+    subcommand.addOption(toCommanderOption(name, spec));
+  subcommand.addHelpText('after', `\n${formatExamples(command)}`);
+  subcommand.action((...actionArgs: unknown[]) => {
+    const options = subcommand.opts() as Record<string, unknown>;
+    const args = Object.fromEntries(Object.keys(command.args).map((name, i) => [name, actionArgs[i]]));
+    const getOption = (name: string) => options[toCommanderOption(name, { help: '' }).attributeName()];
+    assertRequiredOptions(command, getOption);
+    assertNoExtraArguments(command, subcommand.args);
+    if (getOption('json') && getOption('csv')) throw usageError('use either --json or --csv, not both');
     const values = Object.entries(command.options).map(([name, spec]) => {
-      return [name, read(name) ?? (spec.repeat ? [] : spec.value === undefined ? false : undefined)];
+      return [name, getOption(name) ?? (spec.repeat ? [] : spec.value === undefined ? false : undefined)];
     });
-    chosen({
+    onParsed({
       command,
       given: { args, options: Object.fromEntries(values) } as Given,
       globals: {
-        json: read('json') === true,
-        csv: read('csv') === true,
-        profile: read('profile') as string | undefined,
-        url: read('url') as string | undefined,
+        json: getOption('json') === true,
+        csv: getOption('csv') === true,
+        profile: getOption('profile') as string | undefined,
+        url: getOption('url') as string | undefined,
       },
     });
   });
@@ -198,26 +209,29 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
  * Commander's own check runs before it looks for unknown options, so it would hide a misspelled one.
  * @throws ColonnadeError `misconfigured` if a required option is missing
  */
-function refuseMissing({ options }: Command, read: (name: string) => unknown): void {
+function assertRequiredOptions({ options }: Command, getOption: (name: string) => unknown): void {
   for (const [name, spec] of Object.entries(options))
-    if (spec.required && read(name) === undefined)
-      throw usageError(`required option '${asOption(name, spec).flags}' not specified`);
+    if (spec.required && getOption(name) === undefined)
+      throw usageError(`required option '${toCommanderOption(name, spec).flags}' not specified`);
 }
 
 /** @throws ColonnadeError `misconfigured` if there are too many arguments */
-function refuseExtra({ path, args, options }: Command, words: readonly string[]): void {
+function assertNoExtraArguments({ path, args, options }: Command, words: readonly string[]): void {
   const names = Object.keys(args);
   const extra = words[names.length];
   if (extra === undefined || Object.values(args).some(({ repeat }) => repeat)) return;
-  const takes = names.length === 0 ? 'no argument' : names.map((name) => name.toUpperCase()).join(' ');
-  const meant = Object.keys(options).find((name) => options[name]?.orArgument);
+  const expectedArgs = names.length === 0 ? 'no argument' : names.map((name) => name.toUpperCase()).join(' ');
+  const suggestedOption = Object.keys(options).find((name) => options[name]?.orArgument);
   // Keep the value out of the message, because it may be a secret.
-  const option = meant === 'value' ? '--value' : `--${meant} ${/\s/u.test(extra) ? `"${extra}"` : extra}`;
-  const ofSecret = takesOnlySecrets(options) ? `; ${SECRET_IN_COMMAND_LINE}` : '';
-  const hint = meant === undefined ? ofSecret : `; did you mean ${option}?`;
+  const option =
+    suggestedOption === 'value'
+      ? '--value'
+      : `--${suggestedOption} ${/\s/u.test(extra) ? `"${extra}"` : extra}`;
+  const secretHint = takesOnlySecrets(options) ? `; ${SECRET_IN_COMMAND_LINE}` : '';
+  const hint = suggestedOption === undefined ? secretHint : `; did you mean ${option}?`;
   const count = words.length - names.length;
   throw usageError(
-    `${quantity(count, 'argument')} too many: "${[NAME, ...path].join(' ')}" takes ${takes}${hint}`,
+    `${quantity(count, 'argument')} too many: "${[PROGRAM_NAME, ...path].join(' ')}" takes ${expectedArgs}${hint}`,
   );
 }
 
@@ -226,7 +240,7 @@ function takesOnlySecrets(options: Command['options']): boolean {
   return 'value-file' in options && !('value' in options);
 }
 
-function asOption(name: string, spec: OptionSpec): Option {
+function toCommanderOption(name: string, spec: OptionSpec): Option {
   const short = spec.short === undefined ? '' : `-${spec.short}, `;
   const option = new Option(
     `${short}--${name}${spec.value === undefined ? '' : ` <${spec.value}>`}`,
@@ -247,18 +261,19 @@ function asOption(name: string, spec: OptionSpec): Option {
   return option;
 }
 
-function examplesText(command: Command): string {
-  const lines = command.examples.map(([line, what]) => `  # ${what}\n  ${commandLine(line)}`);
+function formatExamples(command: Command): string {
+  const lines = command.examples.map(([line, description]) => `  # ${description}\n  ${commandLine(line)}`);
   return `Examples:\n${lines.join('\n')}`;
 }
 
 /** Prefixes an example with `colonnade`, unless it already contains the command, as a pipeline does. */
 export function commandLine(line: string): string {
-  return /(?:^|[ (])colonnade /u.test(line) ? line : `${NAME} ${line}`;
+  return /(?:^|[ (])colonnade /u.test(line) ? line : `${PROGRAM_NAME} ${line}`;
 }
 
-function fullName(command: Commander): string {
+function getFullName(command: Commander): string {
   const words: string[] = [];
-  for (let at: Commander | null = command; at !== null; at = at.parent) words.unshift(at.name());
+  for (let current: Commander | null = command; current !== null; current = current.parent)
+    words.unshift(current.name());
   return words.join(' ');
 }

@@ -9,7 +9,7 @@ import { kindOf, namesOf } from './names.ts';
  * Shell scripts that get their candidates from `colonnade __complete`, which prints one per line, followed by a tab and
  * its help. If there are no candidates, the shell completes file names.
  */
-const SHELLS: Readonly<Record<string, string>> = {
+const COMPLETION_SCRIPTS: Readonly<Record<string, string>> = {
   bash: `_colonnade() {
   local line candidates=()
   while IFS= read -r line; do candidates+=("\${line%%$'\\t'*}"); done \
@@ -50,9 +50,11 @@ export const completion = defineCommand({
     ['colonnade completion fish > ~/.config/fish/completions/colonnade.fish', 'for fish'],
   ],
   async run({ out, json }, { args }) {
-    const script = Object.hasOwn(SHELLS, args.shell) ? SHELLS[args.shell] : undefined;
+    const script = Object.hasOwn(COMPLETION_SCRIPTS, args.shell) ? COMPLETION_SCRIPTS[args.shell] : undefined;
     if (script === undefined)
-      throw usageError(`no completion for "${args.shell}": choose one of ${Object.keys(SHELLS).join(', ')}`);
+      throw usageError(
+        `no completion for "${args.shell}": choose one of ${Object.keys(COMPLETION_SCRIPTS).join(', ')}`,
+      );
     if (json) return await out.json({ shell: args.shell, script });
     await out.write(script);
   },
@@ -66,34 +68,35 @@ export async function completeWords(
   words: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
-  const fixed = candidates(commands, words, env);
-  const all = fixed.length > 0 ? fixed : await namesFor(commands, words, env);
-  const lines = all.map(({ word, help }) => `${word}\t${help}\n`);
+  const localCandidates = candidates(commands, words, env);
+  const allCandidates =
+    localCandidates.length > 0 ? localCandidates : await fetchNameCandidates(commands, words, env);
+  const lines = allCandidates.map(({ word, help }) => `${word}\t${help}\n`);
   process.stdout.write(lines.join(''));
   return EXIT.ok;
 }
 
 /** How long completion waits for the API. */
-const NAMES_MS = 3000;
+const API_TIMEOUT_MS = 3000;
 /** Only names that match are offered, because minions choose their own IDs and bash inserts completions unquoted. */
-const HARMLESS = /^[\p{L}\p{N}_][\p{L}\p{N}_.@+-]*$/u;
+const SHELL_SAFE_NAME = /^[\p{L}\p{N}_][\p{L}\p{N}_.@+-]*$/u;
 
 /** Fetches the IDs and names in the estate that could complete the last word. */
-async function namesFor(
+async function fetchNameCandidates(
   commands: readonly Command[],
   words: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<Candidate[]> {
-  const command = commands.find((one) => one.path.every((word, i) => words[i] === word));
+  const command = commands.find((candidate) => candidate.path.every((word, i) => words[i] === word));
   if (command === undefined) return [];
-  const fields = fieldsOf(command, words.slice(command.path.length));
+  const fields = pairWordsWithFields(command, words.slice(command.path.length));
   const [field = '', start = ''] = fields.pop() ?? [];
   const { profile, url, master } = Object.fromEntries(fields);
-  const { api } = createSession(env, AbortSignal.timeout(NAMES_MS), { json: false, profile, url });
+  const { api } = createSession(env, AbortSignal.timeout(API_TIMEOUT_MS), { json: false, profile, url });
   const kind = kindOf(command, field);
   const names = await namesOf(api, commands, kind, { start, master });
   return names
-    .filter((word) => word.startsWith(start) && HARMLESS.test(word))
+    .filter((word) => word.startsWith(start) && SHELL_SAFE_NAME.test(word))
     .map((word) => ({ word, help: kind }));
 }
 
@@ -101,11 +104,11 @@ async function namesFor(
  * Pairs each word with the argument or option that it supplies a value for. An option name is paired with an empty
  * string.
  */
-function fieldsOf(command: Command, words: readonly string[]): [field: string, word: string][] {
+function pairWordsWithFields(command: Command, words: readonly string[]): [field: string, word: string][] {
   const options: Record<string, OptionSpec> = { ...command.options, ...GLOBAL_OPTIONS };
   const args = Object.keys(command.args);
-  return words.map((word, at) => {
-    const option = /^--(.+)$/u.exec(words[at - 1] ?? '')?.[1] ?? '';
+  return words.map((word, index) => {
+    const option = /^--(.+)$/u.exec(words[index - 1] ?? '')?.[1] ?? '';
     if (options[option]?.value !== undefined) return [option, word];
     if (word.startsWith('-')) return ['', word];
     const [next = ''] = args;
@@ -123,44 +126,49 @@ export function candidates(
   words: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Candidate[] {
-  const typed = words.at(-1) ?? '';
+  const currentWord = words.at(-1) ?? '';
   const before = words.slice(0, -1);
-  const command = commands.find((one) => one.path.every((word, i) => before[i] === word));
-  const all = command === undefined ? subcommands(commands, before) : ofCommand(command, before, typed, env);
-  const fitting = all.filter(({ word }) => word.startsWith(typed));
-  return [...new Map(fitting.map((one) => [one.word, one])).values()];
+  const command = commands.find((candidate) => candidate.path.every((word, i) => before[i] === word));
+  const allCandidates =
+    command === undefined
+      ? listSubcommands(commands, before)
+      : listOptionCandidates(command, before, currentWord, env);
+  const matches = allCandidates.filter(({ word }) => word.startsWith(currentWord));
+  return [...new Map(matches.map((candidate) => [candidate.word, candidate])).values()];
 }
 
-function subcommands(commands: readonly Command[], before: readonly string[]): Candidate[] {
+function listSubcommands(commands: readonly Command[], before: readonly string[]): Candidate[] {
   return commands
-    .filter((one) => one.path.length > before.length && before.every((word, i) => one.path[i] === word))
-    .map((one) => ({
-      word: one.path[before.length] ?? '',
-      help: one.path.length === before.length + 1 ? one.summary : '',
+    .filter(
+      (command) => command.path.length > before.length && before.every((word, i) => command.path[i] === word),
+    )
+    .map((command) => ({
+      word: command.path[before.length] ?? '',
+      help: command.path.length === before.length + 1 ? command.summary : '',
     }));
 }
 
-function ofCommand(
+function listOptionCandidates(
   command: Command,
   before: readonly string[],
-  typed: string,
+  currentWord: string,
   env: NodeJS.ProcessEnv,
 ): Candidate[] {
   const options: Record<string, OptionSpec> = { ...command.options, ...GLOBAL_OPTIONS };
-  const last = /^--(.+)$/u.exec(before.at(-1) ?? '')?.[1];
-  const open = last === undefined ? undefined : options[last];
-  if (open?.value !== undefined) {
-    if (last === 'profile') return profileNames(env);
-    return (open.choices ?? []).map((word) => ({ word, help: '' }));
+  const lastOptionName = /^--(.+)$/u.exec(before.at(-1) ?? '')?.[1];
+  const lastOption = lastOptionName === undefined ? undefined : options[lastOptionName];
+  if (lastOption?.value !== undefined) {
+    if (lastOptionName === 'profile') return listProfileCandidates(env);
+    return (lastOption.choices ?? []).map((word) => ({ word, help: '' }));
   }
-  if (!typed.startsWith('-')) return [];
+  if (!currentWord.startsWith('-')) return [];
   return [
     ...Object.entries(options).map(([name, { help }]) => ({ word: `--${name}`, help })),
     { word: '--help', help: 'show this help' },
   ];
 }
 
-function profileNames(env: NodeJS.ProcessEnv): Candidate[] {
+function listProfileCandidates(env: NodeJS.ProcessEnv): Candidate[] {
   try {
     return Object.entries(readProfiles(env).profiles).map(([word, { url }]) => ({ word, help: url }));
   } catch {

@@ -5,24 +5,27 @@ import { type Grants, rolesText } from '../descriptions/access.ts';
 import { textOf } from './answers.ts';
 import { ageText } from './times.ts';
 
-type Confirm = (args: Given['args'], answer: ValueObject) => string;
+type ConfirmationFormatter = (args: Given['args'], response: ValueObject) => string;
 
-const CLOSINGS: Readonly<Record<string, string>> = { withdrawn: 'Withdrew', rejected: 'Rejected' };
+const CLOSING_VERBS: Readonly<Record<string, string>> = { withdrawn: 'Withdrew', rejected: 'Rejected' };
 
-const memberships: Confirm = ({ id }, { collections, rule_collections: ruled }) => {
-  const all = [collections ?? [], ruled ?? []].flat();
-  return `Minion ${id} is in ${all.length === 0 ? 'no collection' : all.join(', ')}`;
+const describeMemberships: ConfirmationFormatter = (
+  { id },
+  { collections, rule_collections: ruleCollections },
+) => {
+  const allCollections = [collections ?? [], ruleCollections ?? []].flat();
+  return `Minion ${id} is in ${allCollections.length === 0 ? 'no collection' : allCollections.join(', ')}`;
 };
 
-const deadLetters =
-  (verb: string): Confirm =>
+const describeDeadLetters =
+  (verb: string): ConfirmationFormatter =>
   ({ service }, { count }) =>
     Number(count) === 0
       ? `Found no dead letters of ${service}`
       : `${verb} ${quantity(Number(count), 'dead letter')} of ${service}`;
 
 /** The sentence with which each write answers on a terminal. Writes to pillars are described by pillar-api instead. */
-const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
+const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
   'bus exchange': (_, { key_file, accounts_file }) =>
     `The exchange's key is in ${key_file}, and its accounts are in ${accounts_file}`,
   'ca create': ({ name }) => `Created CA ${name}`,
@@ -34,9 +37,9 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'collection rule set': ({ id }) => `Saved the rule of collection ${id}`,
   'collection set': ({ id }, { name, parent_id }) =>
     `Saved collection ${id}, named "${name}", ${parent_id ? `under ${parent_id}` : 'at the top level'}`,
-  'events discard': deadLetters('Discarded'),
+  'events discard': describeDeadLetters('Discarded'),
   'events publish': ({ type }, { id }) => `Published ${type} as event ${id}`,
-  'events replay': deadLetters('Requeued'),
+  'events replay': describeDeadLetters('Requeued'),
   'events retry-hooks': ({ number }) => `Queued the hooks for event ${number}`,
   'inventory delete': ({ id }) => `Deleted the inventory of ${id}`,
   'inventory send': ({ id }, { state }) => `Saved the inventory of ${id}, which is ${state}`,
@@ -47,18 +50,18 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'key undestroy': ({ name, version }) => `Restored version ${version} of key ${name}`,
   'master create': ({ id }) => `Created master ${id}`,
   'master delete': ({ id }) => `Deleted master ${id}`,
-  'master enrol': ({ id }, answer) => `Created enrollment ${answer.id} of master ${id}`,
+  'master enrol': ({ id }, response) => `Created enrollment ${response.id} of master ${id}`,
   'master module': (_, { folder }) => `Wrote the Salt module to ${folder}`,
   'master set': ({ id }, { envs, on_unknown_minion }) =>
     `Saved master ${id} (environments: ${textOf(envs)}; unknown minions: ${on_unknown_minion})`,
   'master token create': ({ id }, { jti }) => `Created token ${jti} of master ${id}`,
   'master token delete': ({ id, jti }) => `Deleted token ${jti} of master ${id}`,
-  'minion add': memberships,
+  'minion add': describeMemberships,
   'minion delete': ({ id }) => `Deleted minion ${id}`,
   'minion move': ({ master, id, to }) => `Moved minion ${id} from ${master} to ${to}`,
-  'minion remove': memberships,
+  'minion remove': describeMemberships,
   'minion rename': ({ id, to }) => `Renamed minion ${id} to ${to}`,
-  'minion set': memberships,
+  'minion set': describeMemberships,
   'pillar purge': ({ pillar }) => `Purged ${pillar} and its history`,
   'pillar purge-history': ({ pillar }) => `Purged the past values of ${pillar}`,
   'pillar rotate': (_, { name }) => `Rotated a value of ${name}`,
@@ -66,7 +69,7 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
     `Acknowledged emergency ${id}${waiting === true ? '; it still needs another acknowledgment' : ''}`,
   'proposal apply': ({ id }) => `Applied proposal ${id}`,
   'proposal close': ({ id }, { ended }) =>
-    `${CLOSINGS[String((ended as { how?: string } | undefined)?.how)] ?? 'Closed'} proposal ${id}`,
+    `${CLOSING_VERBS[String((ended as { how?: string } | undefined)?.how)] ?? 'Closed'} proposal ${id}`,
   'protection delete': ({ name }) => `Deleted protection ${name}`,
   'protection set': ({ name }) => `Saved protection ${name}`,
   'protection trust': ({ name }) => `Saved protection ${name}`,
@@ -85,10 +88,10 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
   'schema set': ({ name }) => `Saved schema ${name}`,
   'service create': ({ id }) => `Created service ${id}`,
   'service delete': ({ id }) => `Deleted service ${id}`,
-  'service enrol': ({ id }, answer) => `Created enrollment ${answer.id} of service ${id}`,
+  'service enrol': ({ id }, response) => `Created enrollment ${response.id} of service ${id}`,
   'service set': ({ id }) => `Saved service ${id}`,
-  'service trust': ({ id }, { id: enrolment, key_prefix }) =>
-    `Created enrollment ${enrolment} of service ${id}; a host's key is ${key_prefix} followed by its token`,
+  'service trust': ({ id }, { id: enrollmentId, key_prefix }) =>
+    `Created enrollment ${enrollmentId} of service ${id}; a host's key is ${key_prefix} followed by its token`,
   'service unenrol': ({ id, enrolment }) => `Deleted enrollment ${enrolment} of service ${id}`,
   'subscription delete': ({ service }) => `Deleted the subscription of ${service}`,
   'subscription set': ({ service }, { events }) => `Service ${service} now receives ${textOf(events)}`,
@@ -110,7 +113,7 @@ const CONFIRMATIONS: Readonly<Record<string, Confirm>> = {
 export function confirmationOf(
   { path }: Command,
   { args }: Given,
-): ((answer: ValueObject) => string) | undefined {
-  const confirm = CONFIRMATIONS[path.join(' ')];
-  return confirm && ((answer) => confirm(args, answer));
+): ((response: ValueObject) => string) | undefined {
+  const format = CONFIRMATIONS[path.join(' ')];
+  return format && ((response) => format(args, response));
 }

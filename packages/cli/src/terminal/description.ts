@@ -5,24 +5,24 @@ import { escapeLine } from './escape.ts';
 import type { Output } from './output.ts';
 import { timeText } from './times.ts';
 
-type Labeled = Readonly<Record<string, Value | undefined>>;
+type LabeledValues = Readonly<Record<string, Value | undefined>>;
 
 /** Everything is printed in the order given. Undefined fields, undefined blocks and empty tables are left out. */
 export type Description = {
   sentences?: readonly string[];
-  fields?: Labeled;
+  fields?: LabeledValues;
   /** Text with several lines, such as YAML, by its heading. */
   blocks?: Readonly<Record<string, string | undefined>>;
   /** The keys of a table's rows are its headings. */
-  tables?: readonly (readonly Labeled[])[];
+  tables?: readonly (readonly LabeledValues[])[];
 };
 
 export async function printDescription(out: Output, description: Description): Promise<void> {
   const { sentences = [], fields = {}, blocks = {}, tables = [] } = description;
   for (const sentence of sentences) await out.line(escapeLine(sentence));
-  const known = Object.entries(fields).filter(([, value]) => value !== undefined);
+  const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
   await out.fields(
-    known.map(([label, value]) => [label, plainText(value)]),
+    definedFields.map(([label, value]) => [label, plainText(value)]),
     { wraps: true },
   );
   for (const [heading, text] of Object.entries(blocks)) {
@@ -35,7 +35,7 @@ export async function printDescription(out: Output, description: Description): P
     await out.line('');
     const columns = Object.keys(rows[0]).map((title) => ({
       title,
-      of: (row: Labeled) => plainText(row[title]),
+      of: (row: LabeledValues) => plainText(row[title]),
     }));
     await out.table(columns).add(rows, { isComplete: true });
   }
@@ -50,11 +50,11 @@ export function describeRecord({
   etag: _etag,
   ...rest
 }: ValueObject): Description {
-  const others = Object.entries(rest).map(([key, value]) => [
-    labelOf(key.replace(/_at$/u, '')),
+  const otherFields = Object.entries(rest).map(([key, value]) => [
+    toLabel(key.replace(/_at$/u, '')),
     key.endsWith('_at') && typeof value === 'string' ? timeText(value) : value,
   ]);
-  return { fields: { name, id, state, ...Object.fromEntries(others) } };
+  return { fields: { name, id, state, ...Object.fromEntries(otherFields) } };
 }
 
 /** Formats a setting without JSON's punctuation. It hides types, so it is not for a pillar's value. */
@@ -63,11 +63,11 @@ export function plainText(value: Value | undefined): string {
   if (typeof value === 'string' || value === undefined || value === null) return value || '-';
   if (Array.isArray(value)) return value.map(plainText).join(', ') || '-';
   if (!isMapping(value)) return orderedText(value);
-  const parts = Object.entries(value).map(([key, one]) => `${labelOf(key)}: ${plainText(one)}`);
+  const parts = Object.entries(value).map(([key, member]) => `${toLabel(key)}: ${plainText(member)}`);
   return parts.join('; ') || '-';
 }
 
-function labelOf(key: string): string {
+function toLabel(key: string): string {
   return key.replace(/^tgt_/u, 'target_').replaceAll('_', ' ');
 }
 
@@ -77,12 +77,16 @@ export function ifAny<T>(list: T[] | undefined): T[] | undefined {
 }
 
 /** Waits for details that only a person gets. The command works without them, so a failure is only a warning. */
-export async function readDetails<T>(out: Output, what: string, request: Promise<T>): Promise<T | undefined> {
+export async function readDetails<T>(
+  out: Output,
+  label: string,
+  request: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await request;
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    out.note(`warning: cannot show ${what}: ${thrown.message}`);
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    out.note(`warning: cannot show ${label}: ${error.message}`);
     return undefined;
   }
 }

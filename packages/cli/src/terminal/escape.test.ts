@@ -12,6 +12,6 @@ test('escapes every terminal control sequence in data', () => {
     ['zero\u200bwidth\ufeff', 'zero\\u200bwidth\\ufeff'],
     ['tag\u{e0041}', 'tag\\u{e0041}'],
   ];
-  for (const [data, shown] of cases) assert.equal(escapeLine(data), shown);
+  for (const [data, expected] of cases) assert.equal(escapeLine(data), expected);
   assert.equal(escapeText('one\ntwo\u001b'), 'one\ntwo\\u001b');
 });

@@ -8,7 +8,7 @@ export function escapeText(text: string): string {
   return text.split('\n').map(escapeLine).join('\n');
 }
 
-const DRAWN: Readonly<Record<string, string>> = {
+const ASCII_REPLACEMENTS: Readonly<Record<string, string>> = {
   '├': '|',
   '│': '|',
   '└': '`',
@@ -23,5 +23,8 @@ export function forLocale(stream: { isTTY?: boolean }, text: string): string {
   if (!stream.isTTY) return text;
   const { LC_ALL, LC_CTYPE, LANG } = process.env;
   if (!['C', 'POSIX'].includes(LC_ALL || LC_CTYPE || LANG || '')) return text;
-  return text.replaceAll(/\P{ASCII}/gu, (c) => DRAWN[c] ?? escapeCharacter(c));
+  return text.replaceAll(
+    /\P{ASCII}/gu,
+    (character) => ASCII_REPLACEMENTS[character] ?? escapeCharacter(character),
+  );
 }

@@ -31,7 +31,7 @@ import { checkTagsInText } from './tags-in-text.ts';
 const FORMATS = { json: asJson, yaml: asOutlineYaml, text: asText };
 type FormatName = keyof typeof FORMATS | 'binary';
 type NamedValue = { name: string; value: Value; is_secret: boolean };
-type Notes = Pick<Output, 'note'>;
+type NoteWriter = Pick<Output, 'note'>;
 
 /** The options for reading a value that are safe for secrets, because they keep it off the command line. */
 export const VALUE_OPTIONS = {
@@ -66,7 +66,7 @@ export type ValueOptions = {
 };
 
 /** The maximum number of warnings for one input. */
-const MOST_POINTED_OUT = 10;
+const MAX_WARNINGS = 10;
 
 /**
  * Reads a pillar's value as an outline, and warns about anything that will not be stored as written.
@@ -74,41 +74,42 @@ const MOST_POINTED_OUT = 10;
  * @throws ColonnadeError `misconfigured` if there is no input | `too_large` | `value_invalid` with the error's location
  */
 export async function readValue(
-  out: Notes,
+  out: NoteWriter,
   options: ValueOptions,
-  { isSecret = false, mayBeEmpty = false } = {},
+  { isSecret = false, mayBeEmpty: allowEmpty = false } = {},
 ): Promise<Value> {
-  const { input, where } = await takeInput(options, isSecret);
+  const { input, where: source } = await readRawInput(options, isSecret);
   const format = formatNamedBy(options) ?? (isSecret ? 'text' : undefined);
-  const typed = parseInput(input, format, where);
-  const { value, isEmpty } = typed;
-  if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLarge(where);
-  const isAskedFor = options.value !== undefined && options.as !== undefined;
-  if (isEmpty && !isAskedFor) {
-    const how = `for an empty string, give ${isSecret ? '"" with --as json' : `--value '""'`}`;
-    if (!mayBeEmpty || format === undefined)
-      throw new ColonnadeError('value_invalid', `${where} is empty, so nothing was stored; ${how}`);
-    out.note(`warning: ${where} is empty`);
+  const parsed = parseInput(input, format, source);
+  const { value, isEmpty } = parsed;
+  if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLargeError(source);
+  const isExplicit = options.value !== undefined && options.as !== undefined;
+  if (isEmpty && !isExplicit) {
+    const advice = `for an empty string, give ${isSecret ? '"" with --as json' : `--value '""'`}`;
+    if (!allowEmpty || format === undefined)
+      throw new ColonnadeError('value_invalid', `${source} is empty, so nothing was stored; ${advice}`);
+    out.note(`warning: ${source} is empty`);
   }
   const isText = format === 'text' || (format === undefined && !/^\s*"/u.test(String(input)));
   if (isText && typeof value === 'string' && !isSecret && options.as === undefined)
-    checkTagsInText(out, where, value);
-  if (isSecret) warnOfRespellings(out, where, typed, true);
-  else warnOfOutlineRespellings(out, where, typed);
-  const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
-  if (isCut && where === options['value-file'])
-    out.note(`${where} has only one line, so its trailing newline is removed`);
+    checkTagsInText(out, source, value);
+  if (isSecret) warnOfRespellings(out, source, parsed, true);
+  else warnOfOutlineRespellings(out, source, parsed);
+  const isNewlineStripped =
+    format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
+  if (isNewlineStripped && source === options['value-file'])
+    out.note(`${source} has only one line, so its trailing newline is removed`);
   return value;
 }
 
-async function takeInput({ value, 'value-file': file }: ValueOptions, isSecret: boolean) {
+async function readRawInput({ value, 'value-file': file }: ValueOptions, isSecret: boolean) {
   if (value !== undefined) {
     if (isSecret) throw usageError(SECRET_IN_COMMAND_LINE);
     if (file !== undefined) throw usageError('use either --value or --value-file, not both');
     return { input: value, where: '--value' };
   }
   if (file !== undefined || process.stdin.isTTY !== true)
-    return { input: await readInput(file ?? '-'), where: nameOf(file ?? '-') };
+    return { input: await readInput(file ?? '-'), where: describeSource(file ?? '-') };
   if (!canAsk()) throw usageError('no value was provided: use --value-file or standard input');
   const input = await (isSecret ? askHiddenTwice('Secret') : ask('Value (JSON or text): '));
   return { input, where: 'the typed value' };
@@ -131,79 +132,85 @@ export function formatOfFile(file: string): FormatName | undefined {
  * @param format undefined to try JSON and fall back to text
  * @throws ColonnadeError `value_invalid` | `too_large`
  */
-function parseInput(input: string | Buffer, format: FormatName | undefined, where: string): Typed {
+function parseInput(input: string | Buffer, format: FormatName | undefined, source: string): Typed {
   const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
-  if (format === 'binary') return readBytes(Buffer.from(input), where);
+  if (format === 'binary') return readBytes(Buffer.from(input), source);
   try {
-    const typed = readTyped(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
-    return format === 'yaml' ? typed : { ...typed, value: outlineOf(typed.value) };
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    if (Buffer.byteLength(input) > limits.maxBytes) throw tooLarge(where);
-    if (!isUtf8(Buffer.from(input))) throw asInvalid(thrown, where, ' (to store its bytes: --as binary)');
+    const parsed = readTyped(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
+    return format === 'yaml' ? parsed : { ...parsed, value: outlineOf(parsed.value) };
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    if (Buffer.byteLength(input) > limits.maxBytes) throw tooLargeError(source);
+    if (!isUtf8(Buffer.from(input)))
+      throw toInvalidValueError(error, source, ' (to store its bytes: --as binary)');
     if (format !== 'yaml' && tagsIn(String(input)).length > 0)
-      throw asInvalid(thrown, where, ' (for YAML with tags: --as yaml; for plain text: --as text)');
-    const mayBeText = format !== 'yaml' && (thrown.code === 'syntax' || thrown.code === 'number_range');
-    throw asInvalid(thrown, where, mayBeText ? ' (for plain text: --as text)' : '');
+      throw toInvalidValueError(error, source, ' (for YAML with tags: --as yaml; for plain text: --as text)');
+    const couldBeText = format !== 'yaml' && (error.code === 'syntax' || error.code === 'number_range');
+    throw toInvalidValueError(error, source, couldBeText ? ' (for plain text: --as text)' : '');
   }
 }
 
-function readBytes(bytes: Buffer, where: string): Typed {
+function readBytes(bytes: Buffer, source: string): Typed {
   const base64 = bytes.toString('base64');
-  if (base64.length > LIMITS.valueBytes) throw tooLarge(`${where}, in base64,`);
+  if (base64.length > LIMITS.valueBytes) throw tooLargeError(`${source}, in base64,`);
   return { value: markerOf('!binary', base64), respellings: [], isEmpty: bytes.length === 0 };
 }
 
-function tooLarge(where: string): ColonnadeError {
+function tooLargeError(source: string): ColonnadeError {
   return new ColonnadeError(
     'too_large',
-    `${where} is too large: a value can have at most ${LIMITS.valueBytes} bytes`,
+    `${source} is too large: a value can have at most ${LIMITS.valueBytes} bytes`,
   );
 }
 
 /** Warns about each scalar that will not be stored as written, and about anything that YAML dropped from a secret. */
 export function warnOfRespellings(
-  out: Notes,
-  where: string,
+  out: NoteWriter,
+  source: string,
   { respellings, omissions = [] }: Pick<Typed, 'respellings' | 'omissions'>,
   isSecret: boolean | 'perhaps',
 ): void {
-  const found = [...(isSecret === true ? omissions : []), ...respellings];
-  for (const one of found.slice(0, MOST_POINTED_OUT)) {
-    const place = where === '--value' ? where : `${where}, line ${one.line}`;
-    const what = 'kind' in one ? describeOmission(one) : describeRespelling(one, isSecret);
-    const other = where === '--value' ? ', or use --as text' : '';
-    out.note(`warning: ${place}: ${what}${other}`);
+  const findings = [...(isSecret === true ? omissions : []), ...respellings];
+  for (const finding of findings.slice(0, MAX_WARNINGS)) {
+    const location = source === '--value' ? source : `${source}, line ${finding.line}`;
+    const description = 'kind' in finding ? describeOmission(finding) : describeRespelling(finding, isSecret);
+    const alternative = source === '--value' ? ', or use --as text' : '';
+    out.note(`warning: ${location}: ${description}${alternative}`);
   }
-  if (found.length > MOST_POINTED_OUT)
-    out.note(`warning: ${where}: ${found.length - MOST_POINTED_OUT} more like this`);
+  if (findings.length > MAX_WARNINGS)
+    out.note(`warning: ${source}: ${findings.length - MAX_WARNINGS} more like this`);
 }
 
 /** Like `warnOfRespellings`, but for an outline, in which only the `!secret` fields are secret. */
 export function warnOfOutlineRespellings(
-  out: Notes,
-  where: string,
+  out: NoteWriter,
+  source: string,
   { value, respellings, omissions = [] }: Typed,
 ): void {
   const isSecret = ({ path }: Pick<Respelling, 'path'>) => isInSecret(value, path);
-  warnOfRespellings(out, where, { respellings: respellings.filter((one) => !isSecret(one)) }, false);
   warnOfRespellings(
     out,
-    where,
+    source,
+    { respellings: respellings.filter((respelling) => !isSecret(respelling)) },
+    false,
+  );
+  warnOfRespellings(
+    out,
+    source,
     { respellings: respellings.filter(isSecret), omissions: omissions.filter(isSecret) },
     true,
   );
   const [lookalike] = markersIn(plainOf(value) ?? null);
   if (lookalike !== undefined)
     out.note(
-      `warning: ${where}: the key "${lookalike.tag}" is stored as an ordinary, readable key; to create a marker, use a YAML tag`,
+      `warning: ${source}: the key "${lookalike.tag}" is stored as an ordinary, readable key; to create a marker, use a YAML tag`,
     );
 }
 
 /** Warns about a name that could be mistaken for another. */
-export function warnOfName(out: Notes, name: string): void {
-  const doubt = warnAboutName(name);
-  if (doubt !== undefined) out.note(`warning: ${doubt}`);
+export function warnOfName(out: NoteWriter, name: string): void {
+  const warning = warnAboutName(name);
+  if (warning !== undefined) out.note(`warning: ${warning}`);
 }
 
 /** Options that supply plain and secret pillars by name. Secrets must come from a file that only its owner can read. */
@@ -217,31 +224,31 @@ export const NAMED_VALUES_OPTIONS = {
 
 /** @throws ColonnadeError `misconfigured` | `value_invalid` with the error's location */
 export async function readNamedValues(
-  out: Notes,
+  out: NoteWriter,
   options: {
     values: string | undefined;
     secrets: string | undefined;
   },
 ): Promise<NamedValue[]> {
   const { values, secrets } = options;
-  const rows = (file: string, text: string | Buffer, is_secret: boolean) => {
-    const { value: found, ...findings } = parseDocument(file, text);
-    if (!isMapping(found))
+  const parseRows = (file: string, text: string | Buffer, is_secret: boolean) => {
+    const { value: document, ...findings } = parseDocument(file, text);
+    if (!isMapping(document))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
-    warnOfRespellings(out, nameOf(file), findings, is_secret);
-    for (const name of Object.keys(found)) warnOfName(out, name);
-    return Object.entries(found).map(([name, value]) => ({ name, value, is_secret }));
+    warnOfRespellings(out, describeSource(file), findings, is_secret);
+    for (const name of Object.keys(document)) warnOfName(out, name);
+    return Object.entries(document).map(([name, value]) => ({ name, value, is_secret }));
   };
-  const plain = values === undefined ? [] : rows(values, await readInput(values), false);
+  const plain = values === undefined ? [] : parseRows(values, await readInput(values), false);
   if (secrets === undefined) return plain;
   const text = readPrivate(secrets, 'the secrets file');
   if (text === undefined) throw usageError(`${secrets} does not exist`);
-  return [...plain, ...rows(secrets, text, true)];
+  return [...plain, ...parseRows(secrets, text, true)];
 }
 
 /** Describes each saved secret without revealing it. */
-export function describeSecrets(out: Notes, saved: readonly NamedValue[]): void {
-  for (const { name, value } of saved.filter((one) => one.is_secret && !hasEncMarker(one.value)))
+export function describeSecrets(out: NoteWriter, saved: readonly NamedValue[]): void {
+  for (const { name, value } of saved.filter((entry) => entry.is_secret && !hasEncMarker(entry.value)))
     out.note(`the secret ${name} is saved: ${describeValue(value)}`);
 }
 
@@ -251,9 +258,9 @@ export function describeSecrets(out: Notes, saved: readonly NamedValue[]): void 
  * @param out receives warnings about values that will not be stored as written; pass it if the document holds user
  * values
  */
-export async function readDocument(file: string, out?: Notes): Promise<Value> {
+export async function readDocument(file: string, out?: NoteWriter): Promise<Value> {
   const { value, ...findings } = parseDocument(file, await readInput(file));
-  if (out !== undefined) warnOfRespellings(out, nameOf(file), findings, false);
+  if (out !== undefined) warnOfRespellings(out, describeSource(file), findings, false);
   return value;
 }
 
@@ -273,18 +280,18 @@ export async function readTaggedDocument(
 function parseDocument(file: string, text: string | Buffer, yaml = asYaml): Typed {
   try {
     return readTyped(text, formatOfFile(file) === 'json' ? asJson : yaml);
-  } catch (thrown) {
-    throw asInvalid(thrown, file);
+  } catch (error) {
+    throw toInvalidValueError(error, file);
   }
 }
 
-function nameOf(file: string): string {
+function describeSource(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
-function asInvalid(thrown: unknown, where: string, hint = ''): unknown {
-  if (!(thrown instanceof ValueError)) return thrown;
-  return new ColonnadeError('value_invalid', `${where}: ${thrown.message}${hint}`, { cause: thrown });
+function toInvalidValueError(error: unknown, source: string, hint = ''): unknown {
+  if (!(error instanceof ValueError)) return error;
+  return new ColonnadeError('value_invalid', `${source}: ${error.message}${hint}`, { cause: error });
 }
 
 /** @param file a path, or `-` for standard input */
@@ -298,11 +305,11 @@ async function readInput(file: string): Promise<Buffer> {
  * @param file a path, or `-` for standard input
  * @throws ColonnadeError `misconfigured` | `too_large`
  */
-export async function readTextFile(file: string, mostMib = 64): Promise<string> {
+export async function readTextFile(file: string, maxMib = 64): Promise<string> {
   const bytes = await readInput(file);
-  const name = nameOf(file);
-  if (bytes.length > mostMib * 2 ** 20)
-    throw new ColonnadeError('too_large', `${name} is larger than ${mostMib} MiB`);
+  const name = describeSource(file);
+  if (bytes.length > maxMib * 2 ** 20)
+    throw new ColonnadeError('too_large', `${name} is larger than ${maxMib} MiB`);
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
   // UTF-16 without a byte order mark can pass as valid UTF-8 in which every other byte is NUL.
   if (encoding === undefined && (!isUtf8(bytes) || bytes.subarray(0, 2).includes(0)))

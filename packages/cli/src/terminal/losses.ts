@@ -26,17 +26,17 @@ export async function confirmLoss(out: Output, effect: SideEffect | undefined, y
  * Describes the effect of replacing a whole list, or returns undefined if the list is unchanged.
  * @param owner the object that the list belongs to
  * @param list the list's display name
- * @param gone the items that are lost; by default, those missing from `after`
+ * @param lostItems the items that are lost; by default, those missing from `after`
  */
 export function listChange(
   [owner, list]: readonly [owner: string, list: string],
   before: readonly string[],
   after: readonly string[],
-  gone: readonly string[] = before.filter((one) => !after.includes(one)),
+  lostItems: readonly string[] = before.filter((item) => !after.includes(item)),
 ): SideEffect | undefined {
-  if (gone.length === 0 && before.join('\n') === after.join('\n')) return undefined;
+  if (lostItems.length === 0 && before.join('\n') === after.join('\n')) return undefined;
   if (before.length === 0) return { text: `${owner} gets ${list}: ${after.join(', ')}`, isLoss: false };
   const change = `${list}: ${before.join(', ')} -> ${after.join(', ') || 'none'}`;
-  if (gone.length === 0) return { text: `${owner} has new ${change}`, isLoss: false };
-  return { text: `${owner} loses ${gone.join(', ')} (${change})`, isLoss: true };
+  if (lostItems.length === 0) return { text: `${owner} has new ${change}`, isLoss: false };
+  return { text: `${owner} loses ${lostItems.join(', ')} (${change})`, isLoss: true };
 }

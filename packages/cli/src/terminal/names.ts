@@ -2,7 +2,7 @@ import type { Api } from '@colonnade/api-client';
 import { LIMITS } from '@colonnade/contracts';
 import type { Command } from '../command.ts';
 
-type Named = { items: readonly { id?: string; name?: string }[] };
+type NamedItemsPage = { items: readonly { id?: string; name?: string }[] };
 
 const SYNONYMS: Readonly<Record<string, string>> = { parent: 'collection', to: 'master' };
 
@@ -11,8 +11,8 @@ const SYNONYMS: Readonly<Record<string, string>> = { parent: 'collection', to: '
  */
 export function kindOf({ path, args }: Command, field: string): string {
   if (field === 'id' && ['minion', 'inventory'].includes(path[0] ?? '')) return 'minion';
-  const isOwn = Object.keys(args)[0] === field && ['id', 'name'].includes(field);
-  if (isOwn) return path[1] === 'create' ? '' : (path[0] ?? '');
+  const isCommandSubject = Object.keys(args)[0] === field && ['id', 'name'].includes(field);
+  if (isCommandSubject) return path[1] === 'create' ? '' : (path[0] ?? '');
   if (field === 'to' && !(field in args)) return '';
   return SYNONYMS[field] ?? field.replace(/^to-/u, '');
 }
@@ -20,30 +20,30 @@ export function kindOf({ path, args }: Command, field: string): string {
 /**
  * Fetches one page of names for any kind that has a simple `KIND list` command. Returns an empty list if the request
  * fails.
- * @param near narrows the long pillar and minion lists by name prefix and master
+ * @param filter narrows the long pillar and minion lists by name prefix and master
  */
 export async function namesOf(
   api: () => Api,
   commands: readonly Command[],
   kind: string,
-  near: { start: string; master?: string | undefined },
+  filter: { start: string; master?: string | undefined },
 ): Promise<string[]> {
-  const start = near.start || undefined;
+  const start = filter.start || undefined;
   const limit = LIMITS.pageRows;
-  const ask = async (): Promise<Named | undefined> => {
+  const fetchPage = async (): Promise<NamedItemsPage | undefined> => {
     if (kind === 'pillar')
       return api().call('POST /pillars/search', { body: { name_prefix: start, limit: BigInt(limit) } });
     if (kind === 'minion')
       return api().call('GET /minions', {
-        query: { master: near.master, search: start, limit: String(limit) },
+        query: { master: filter.master, search: start, limit: String(limit) },
       });
     const list = commands.find(({ path }) => path.join(' ') === `${kind} list`);
     if (typeof list?.calls !== 'string' || !/^GET [^:]+$/u.test(list.calls)) return undefined;
     return (await api().call(list.calls, {
       query: list.options.limit ? { limit: String(limit) } : {},
-    })) as Named;
+    })) as NamedItemsPage;
   };
-  const answer = await ask().catch(() => undefined);
-  const names = (answer?.items ?? []).flatMap(({ id, name }) => id ?? name ?? []);
+  const page = await fetchPage().catch(() => undefined);
+  const names = (page?.items ?? []).flatMap(({ id, name }) => id ?? name ?? []);
   return [...new Set(names)].sort();
 }

@@ -4,7 +4,7 @@ import { loadCommands } from '../index.ts';
 import { parse } from './command-line.ts';
 import { nextStepOf } from './next-steps.ts';
 
-async function stepAfter(line: string): Promise<string | undefined> {
+async function getNextStep(line: string): Promise<string | undefined> {
   const parsed = await parse(await loadCommands(), '0', line.split(' '));
   const { command, given, globals } = parsed ?? assert.fail();
   return nextStepOf(command, given, globals)({});
@@ -12,23 +12,23 @@ async function stepAfter(line: string): Promise<string | undefined> {
 
 test('the next step goes to the same installation', async () => {
   const rewrap = 'colonnade key rewrap pillars --wait';
-  assert.equal(await stepAfter('key rotate pillars'), rewrap);
+  assert.equal(await getNextStep('key rotate pillars'), rewrap);
   assert.equal(
-    await stepAfter('key rotate pillars --profile test --url https://a.example'),
+    await getNextStep('key rotate pillars --profile test --url https://a.example'),
     `${rewrap} --profile test --url https://a.example`,
   );
 });
 
 test("logging in with a new token does not replace its creator's profile", async () => {
   assert.equal(
-    await stepAfter('token create bot --role viewer --profile admin'),
+    await getNextStep('token create bot --role viewer --profile admin'),
     'colonnade login --profile NAME --url URL --token-file FILE',
   );
 });
 
 test("a minion's ID is quoted for the shell", async () => {
   assert.equal(
-    await stepAfter("minion set east a'$(b)"),
+    await getNextStep("minion set east a'$(b)"),
     String.raw`colonnade explain 'a'\''$(b)' --master east`,
   );
 });

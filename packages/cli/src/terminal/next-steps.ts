@@ -2,34 +2,38 @@ import type { ValueObject } from '@colonnade/value';
 import type { Command, Given } from '../command.ts';
 import type { Chosen } from '../host/profiles.ts';
 
-type Suggest = (given: Given['args'] & Given['options'], answer: ValueObject) => string | undefined;
+type NextStepSuggester = (
+  input: Given['args'] & Given['options'],
+  response: ValueObject,
+) => string | undefined;
 
 /** Builds a command line that can be pasted into a shell, whatever characters its values contain. */
-function colonnade(parts: TemplateStringsArray, ...values: unknown[]): string {
-  return `colonnade ${String.raw(parts, ...values.map(String).map(quote))}`;
+function colonnade(strings: TemplateStringsArray, ...values: unknown[]): string {
+  return `colonnade ${String.raw(strings, ...values.map(String).map(quote))}`;
 }
 
 function quote(word: string): string {
   return /^[\w./:@,-]+$/u.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-const explain: Suggest = ({ master, id }) => colonnade`explain ${id} --master ${master}`;
-const getSubscription: Suggest = ({ service }) => colonnade`subscription get ${service}`;
+const suggestExplain: NextStepSuggester = ({ master, id }) => colonnade`explain ${id} --master ${master}`;
+const suggestSubscriptionGet: NextStepSuggester = ({ service }) => colonnade`subscription get ${service}`;
 
 /** The command that usually follows each change. Words in capitals are for the user to fill in. */
-const NEXT_STEPS: Readonly<Record<string, Suggest>> = {
+const NEXT_STEPS: Readonly<Record<string, NextStepSuggester>> = {
   'collection create': ({ id }) => colonnade`minion add MASTER MINION --collection ${id}`,
   'collection rule set': ({ id }) => colonnade`minion list --collection ${id}`,
-  'events replay': (given, answer) => (Number(answer.count) > 0 ? getSubscription(given, answer) : undefined),
+  'events replay': (input, response) =>
+    Number(response.count) > 0 ? suggestSubscriptionGet(input, response) : undefined,
   'events retry-hooks': () => colonnade`hooks history --event external-event`,
   'inventory send': ({ master, id }, { state }) =>
     state === 'pending' ? colonnade`minion set ${master} ${id}` : undefined,
   'key rotate': ({ name }) =>
     name === 'pillars' ? colonnade`key rewrap pillars --wait` : colonnade`key list`,
   'master create': () => colonnade`master module DIR`,
-  'minion add': explain,
-  'minion remove': explain,
-  'minion set': explain,
+  'minion add': suggestExplain,
+  'minion remove': suggestExplain,
+  'minion set': suggestExplain,
   'repository create': ({ name }) => colonnade`pull DIR --repository ${name}`,
   'review enable': () => colonnade`repository create NAME --all`,
   'service create': ({ id, save }, { types }) => {
@@ -38,8 +42,10 @@ const NEXT_STEPS: Readonly<Record<string, Suggest>> = {
     if (first === undefined) return colonnade`subscription set ${id} PATTERN`;
     return colonnade`events publish ${first.type} DATA --key-file ${`${save}/key`}`;
   },
-  'subscription set': (given, answer) =>
-    answer.webhook ? colonnade`subscription secret ${given.service}` : getSubscription(given, answer),
+  'subscription set': (input, response) =>
+    response.webhook
+      ? colonnade`subscription secret ${input.service}`
+      : suggestSubscriptionGet(input, response),
   'task create': (_, { id }) => colonnade`task state ${id} running`,
   'task state': ({ id }, { state }) =>
     state === 'running' ? colonnade`task state ${id} succeeded` : undefined,
@@ -56,13 +62,15 @@ export function nextStepOf(
   { path }: Command,
   { args, options }: Given,
   { profile, url }: Chosen,
-): (answer: ValueObject) => string | undefined {
+): (response: ValueObject) => string | undefined {
   // Without these options, the step would go to the default installation.
-  const chosen = Object.entries({ profile, url }).flatMap(([name, value]) =>
+  const selectionFlags = Object.entries({ profile, url }).flatMap(([name, value]) =>
     value === undefined ? [] : `--${name} ${quote(value)}`,
   );
-  return (answer) => {
-    const step = NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as Given['args'], answer);
-    return step === undefined || step.startsWith('colonnade login ') ? step : [step, ...chosen].join(' ');
+  return (response) => {
+    const step = NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as Given['args'], response);
+    return step === undefined || step.startsWith('colonnade login ')
+      ? step
+      : [step, ...selectionFlags].join(' ');
   };
 }

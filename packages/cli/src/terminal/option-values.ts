@@ -13,12 +13,12 @@ const UNIT_MS: Readonly<Record<string, number>> = {
  * Parses a date or time into epoch milliseconds. Returns NaN for input that Date.parse would only guess at, such as `8`
  * or `01/02/2026`.
  */
-function instantOf(text: string): number {
+function parseInstant(text: string): number {
   const [, year, month, day] = /^(\d{4})[-/](\d\d?)(?:[-/](\d\d?))?(?:$|[Tt ])/u.exec(text) ?? [];
   const isDay =
     new Date(Date.UTC(Number(year), Number(month) - 1, Number(day ?? 1))).getUTCMonth() === Number(month) - 1;
-  const namesMonth = /\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec).* \d{4}\b/iu.test(text);
-  return isDay || namesMonth ? Date.parse(text) : Number.NaN;
+  const hasMonthName = /\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec).* \d{4}\b/iu.test(text);
+  return isDay || hasMonthName ? Date.parse(text) : Number.NaN;
 }
 
 /**
@@ -29,7 +29,7 @@ function instantOf(text: string): number {
 export function timeOf(option: string, text: string | undefined, nowMs: number): string | undefined {
   if (text === undefined) return undefined;
   const [, count, unit] = /^(\d{1,6})([smhdw])$/u.exec(text) ?? [];
-  const ms = count === undefined ? instantOf(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
+  const ms = count === undefined ? parseInstant(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
   if (!Number.isNaN(ms)) return new Date(ms).toISOString();
   throw usageError(`--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z`);
 }
@@ -65,9 +65,9 @@ export function secondsIfGiven(option: string, text: string | undefined): bigint
   if (text === undefined) return undefined;
   const [, count = '', unit = 's'] = /^([1-9]\d{0,8})([smhdw])?$/u.exec(text) ?? [];
   if (count !== '') return (BigInt(count) * BigInt(UNIT_MS[unit] ?? 0)) / 1000n;
-  const leftMs = instantOf(text) - Date.now();
-  if (leftMs > 0) return BigInt(Math.ceil(leftMs / 1000));
-  if (leftMs <= 0) throw usageError(`--${option}: ${text} is in the past`);
+  const remainingMs = parseInstant(text) - Date.now();
+  if (remainingMs > 0) return BigInt(Math.ceil(remainingMs / 1000));
+  if (remainingMs <= 0) throw usageError(`--${option}: ${text} is in the past`);
   throw usageError(
     `--${option}: "${text}" is not a number of seconds, a span such as 8h, or a date such as 2026-12-24`,
   );
@@ -88,6 +88,8 @@ export function listIfGiven(texts: readonly string[]): string[] | undefined {
 }
 
 export function given(fields: Readonly<Record<string, Value | undefined>>): ValueObject {
-  const found = Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined);
-  return Object.fromEntries(found);
+  const definedFields = Object.entries(fields).filter(
+    (field): field is [string, Value] => field[1] !== undefined,
+  );
+  return Object.fromEntries(definedFields);
 }

@@ -35,10 +35,10 @@ export const YES_OPTION = {
  * Asks for confirmation before an irreversible action.
  * @throws ColonnadeError `misconfigured` if there is no terminal or the user declines
  */
-export async function confirm(what: string, yes: boolean): Promise<void> {
+export async function confirm(action: string, yes: boolean): Promise<void> {
   if (yes) return;
-  if (!canAsk()) throw usageError(`${what}: add --yes, since there is no terminal to confirm on`);
-  await requireYes(what);
+  if (!canAsk()) throw usageError(`${action}: add --yes, since there is no terminal to confirm on`);
+  await requireYes(action);
 }
 
 /** Like `confirm`, for an effect that is described in full sentences. */
@@ -86,22 +86,22 @@ export async function askHidden(question: string): Promise<string> {
  * Like askHidden, but asks twice.
  * @throws ColonnadeError `misconfigured` if the entries differ
  */
-export async function askHiddenTwice(what: string): Promise<string> {
+export async function askHiddenTwice(label: string): Promise<string> {
   // Use one reader for both prompts, or the terminal would echo anything typed in between.
   using reader = openReader(undefined);
-  const first = await reader.ask(`${what}: `);
-  if ((await reader.ask(`${what}, again: `)) !== first)
+  const first = await reader.ask(`${label}: `);
+  if ((await reader.ask(`${label}, again: `)) !== first)
     throw refusal('the two entries do not match: try again');
   return first;
 }
 
-/** @param shown the stream to echo input to, or undefined to hide it */
-function openReader(shown: NodeJS.WritableStream | undefined) {
-  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+/** @param echoStream the stream to echo input to, or undefined to hide it */
+function openReader(echoStream: NodeJS.WritableStream | undefined) {
+  const nullStream = new Writable({ write: (_chunk, _encoding, done) => done() });
   // Creating the interface turns off the terminal's own echo, so it must happen before the prompt is shown.
   const reader = createInterface({
     input: process.stdin,
-    output: shown ?? nowhere,
+    output: echoStream ?? nullStream,
     terminal: true,
     historySize: 0,
   });
@@ -110,10 +110,10 @@ function openReader(shown: NodeJS.WritableStream | undefined) {
       const { promise, resolve, reject } = Promise.withResolvers<string>();
       reader.once('SIGINT', () => reject(new Interrupted()));
       reader.once('close', () => reject(refusal('nothing was entered')));
-      if (shown === undefined) process.stderr.write(question);
-      reader.question(shown === undefined ? '' : question, resolve);
+      if (echoStream === undefined) process.stderr.write(question);
+      reader.question(echoStream === undefined ? '' : question, resolve);
       const answer = await promise;
-      if (shown === undefined) process.stderr.write('\n');
+      if (echoStream === undefined) process.stderr.write('\n');
       return answer;
     },
     [Symbol.dispose]: () => reader.close(),

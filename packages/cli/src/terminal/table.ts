@@ -23,15 +23,15 @@ export type Part = { isComplete?: boolean };
 
 const GAP = '  ';
 /** The minimum width of a truncated column. */
-const LEAST = 8;
+const MIN_COLUMN_WIDTH = 8;
 
 /** Long text is not shrunk below this width. Columns are dropped instead. */
-const READABLE = 24;
+const MIN_READABLE_WIDTH = 24;
 
 // Columns are classified by title, so that a title behaves the same way in every table.
 
 /** The columns that identify a row and get pasted into the next command. They are truncated last. */
-const NAMING: readonly string[] = [
+const IDENTIFIER_COLUMNS: readonly string[] = [
   'ID',
   'PID',
   'AUDIT ID',
@@ -47,11 +47,11 @@ const NAMING: readonly string[] = [
   'PILLAR',
 ];
 /** If one of these is the last column, the terminal wraps it, because a truncated command or sentence is useless. */
-const WHOLE: readonly string[] = ['COMMAND', 'REASON', 'WHAT'];
+const UNTRUNCATED_COLUMNS: readonly string[] = ['COMMAND', 'REASON', 'WHAT'];
 /** A terminal shows most times as ages. These belong to logs, so they are exact to the second and never truncated. */
-const TIMES: readonly string[] = ['TIME', 'AT'];
+const EXACT_TIME_COLUMNS: readonly string[] = ['TIME', 'AT'];
 /** The columns to drop on a narrow terminal, in this order. */
-const SPARE: readonly string[] = [
+const DROPPABLE_COLUMNS: readonly string[] = [
   'PID',
   'AUDIT ID',
   'EVENT ID',
@@ -66,75 +66,83 @@ type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: 
 
 /** Fixes the column widths from the first rows, so that a long list can be printed in parts. */
 export function createTable<Row>(columns: readonly Column<Row>[], style: TableStyle) {
-  let kept: SizedColumn<Row>[] | undefined;
-  const cellOf = ({ title, of }: Column<Row>, row: Row) =>
-    style.width === undefined ? of(row) : readableTime(title, of(row));
+  let savedLayout: SizedColumn<Row>[] | undefined;
+  const formatCell = ({ title, of }: Column<Row>, row: Row) =>
+    style.width === undefined ? of(row) : formatTimeCell(title, of(row));
   return {
     /** Formats rows as lines. The first call also returns the header. */
     render(rows: readonly Row[], { isComplete = false }: Part = {}): string[] {
-      const cells = rows.map((row) => columns.map((column) => escapeLine(cellOf(column, row))));
+      const cells = rows.map((row) => columns.map((column) => escapeLine(formatCell(column, row))));
       const titles = columns.map((column) => column.title);
       const unused = isComplete
-        ? titles.filter((_, at) => cells.every((row) => ['', '-'].includes(row[at] ?? '')))
+        ? titles.filter((_, index) => cells.every((row) => ['', '-'].includes(row[index] ?? '')))
         : [];
-      const places = kept ?? layOut(columns, widest([titles, ...cells]), style.width, unused);
-      const head = kept === undefined ? [style.bold(line(titles, places))] : [];
-      kept = places;
-      return [...head, ...cells.map((row) => line(row, places))];
+      const layout =
+        savedLayout ?? computeLayout(columns, measureColumns([titles, ...cells]), style.width, unused);
+      const header = savedLayout === undefined ? [style.bold(formatLine(titles, layout))] : [];
+      savedLayout = layout;
+      return [...header, ...cells.map((row) => formatLine(row, layout))];
     },
   };
 }
 
-function readableTime(title: string, text: string): string {
-  if (TIMES.includes(title)) return toSecond(text);
+function formatTimeCell(title: string, text: string): string {
+  if (EXACT_TIME_COLUMNS.includes(title)) return toSecond(text);
   // A generation's ID is a time.
-  return NAMING.includes(title) ? text : ageText(text);
+  return IDENTIFIER_COLUMNS.includes(title) ? text : ageText(text);
 }
 
-function widest(rows: readonly (readonly string[])[]): number[] {
+function measureColumns(rows: readonly (readonly string[])[]): number[] {
   const count = rows[0]?.length ?? 0;
   return Array.from({ length: count }, (_, i) =>
-    rows.reduce((most, row) => Math.max(most, textWidth(row[i] ?? '')), 0),
+    rows.reduce((max, row) => Math.max(max, textWidth(row[i] ?? '')), 0),
   );
 }
 
 /** Fits the table by dropping unused columns, shrinking long text, dropping spare columns, and shrinking the rest. */
-function layOut<Row>(
+function computeLayout<Row>(
   columns: readonly Column<Row>[],
   widths: readonly number[],
-  room: number | undefined,
+  availableWidth: number | undefined,
   unused: readonly string[],
 ): SizedColumn<Row>[] {
-  let places = columns.map((column, at) => ({
+  let layout = columns.map((column, index) => ({
     column,
-    at,
-    width: widths[at] ?? 0,
+    at: index,
+    width: widths[index] ?? 0,
     most: Number.POSITIVE_INFINITY,
   }));
-  if (room === undefined) return places;
-  const isOver = (widthOf: (place: SizedColumn<Row>) => number) =>
-    places.reduce((sum, place) => sum + widthOf(place) + GAP.length, -GAP.length) > room;
-  if (isOver(({ width }) => width)) places = places.filter(({ column }) => !unused.includes(column.title));
-  const whole = places.slice(-1).find(({ column }) => WHOLE.includes(column.title));
-  const mayShrink = (place: SizedColumn<Row>) => place !== whole && !TIMES.includes(place.column.title);
-  const isText = (place: SizedColumn<Row>) => mayShrink(place) && !NAMING.includes(place.column.title);
-  for (const title of SPARE) {
-    if (isOver((place) => (isText(place) ? Math.min(place.width, READABLE) : place.width)))
-      places = places.filter(({ column }) => column.title !== title);
+  if (availableWidth === undefined) return layout;
+  const isTooWide = (getWidth: (slot: SizedColumn<Row>) => number) =>
+    layout.reduce((sum, slot) => sum + getWidth(slot) + GAP.length, -GAP.length) > availableWidth;
+  if (isTooWide(({ width }) => width)) layout = layout.filter(({ column }) => !unused.includes(column.title));
+  const untruncatedSlot = layout.slice(-1).find(({ column }) => UNTRUNCATED_COLUMNS.includes(column.title));
+  const canShrink = (slot: SizedColumn<Row>) =>
+    slot !== untruncatedSlot && !EXACT_TIME_COLUMNS.includes(slot.column.title);
+  const isText = (slot: SizedColumn<Row>) =>
+    canShrink(slot) && !IDENTIFIER_COLUMNS.includes(slot.column.title);
+  for (const title of DROPPABLE_COLUMNS) {
+    if (isTooWide((slot) => (isText(slot) ? Math.min(slot.width, MIN_READABLE_WIDTH) : slot.width)))
+      layout = layout.filter(({ column }) => column.title !== title);
   }
-  if (whole !== undefined) whole.width = Math.min(whole.width, READABLE);
-  for (const place of places.filter(isText)) place.most = place.width;
-  for (const group of [places.filter(isText), places.filter(mayShrink)]) {
-    for (let most = room; most >= LEAST && isOver(({ width }) => width); most--) {
-      for (const place of group.filter(({ width }) => width > most))
-        Object.assign(place, { width: most, most });
+  if (untruncatedSlot !== undefined)
+    untruncatedSlot.width = Math.min(untruncatedSlot.width, MIN_READABLE_WIDTH);
+  for (const slot of layout.filter(isText)) slot.most = slot.width;
+  for (const group of [layout.filter(isText), layout.filter(canShrink)]) {
+    for (
+      let maxWidth = availableWidth;
+      maxWidth >= MIN_COLUMN_WIDTH && isTooWide(({ width }) => width);
+      maxWidth--
+    ) {
+      for (const slot of group.filter(({ width }) => width > maxWidth))
+        Object.assign(slot, { width: maxWidth, most: maxWidth });
     }
   }
-  return places;
+  return layout;
 }
 
-function line<Row>(cells: readonly string[], places: readonly SizedColumn<Row>[]): string {
-  const padded = places.map(({ column, at, width, most }) => {
+function formatLine<Row>(cells: readonly string[], layout: readonly SizedColumn<Row>[]): string {
+  const padded = layout.map(({ column, at, width, most }) => {
     const text = Number.isFinite(most) ? clip(cells[at] ?? '', most) : (cells[at] ?? '');
     const fill = ' '.repeat(Math.max(0, width - textWidth(text)));
     return column.align === 'right' ? fill + text : text + fill;
@@ -149,13 +157,13 @@ let graphemes: Intl.Segmenter | undefined;
 export function clip(text: string, width: number): string {
   if (textWidth(text) <= width) return text;
   graphemes ??= new Intl.Segmenter();
-  let kept = '';
-  let used = 0;
+  let clipped = '';
+  let usedWidth = 0;
   for (const { segment } of graphemes.segment(text)) {
-    const next = used + textWidth(segment);
+    const next = usedWidth + textWidth(segment);
     if (next > width - 1) break;
-    kept += segment;
-    used = next;
+    clipped += segment;
+    usedWidth = next;
   }
-  return `${kept}…`;
+  return `${clipped}…`;
 }

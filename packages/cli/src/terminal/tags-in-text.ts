@@ -6,14 +6,14 @@ import type { Output } from './output.ts';
  * Warns about YAML tags in input that will be stored as plain text.
  * @throws ColonnadeError `value_invalid` for `!secret`
  */
-export function checkTagsInText(out: Pick<Output, 'note'>, where: string, text: string): void {
+export function checkTagsInText(out: Pick<Output, 'note'>, source: string, text: string): void {
   const tags = tagsIn(text);
-  const how = 'use --as yaml to parse its tags, or --as text to keep it as text';
+  const advice = 'use --as yaml to parse its tags, or --as text to keep it as text';
   if (tags.includes('!secret'))
     throw new ColonnadeError(
       'value_invalid',
-      `${where} is read as text, so its !secret would stay readable; nothing was stored: ${how}`,
+      `${source} is read as text, so its !secret would stay readable; nothing was stored: ${advice}`,
     );
   if (tags.length > 0)
-    out.note(`warning: ${where} is read as text, although it contains ${tags.join(', ')}: ${how}`);
+    out.note(`warning: ${source} is read as text, although it contains ${tags.join(', ')}: ${advice}`);
 }

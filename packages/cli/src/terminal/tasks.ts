@@ -21,15 +21,15 @@ export const TASKS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-const WORDS = Object.values(TASKS).flat();
+const COMMAND_ORDER = Object.values(TASKS).flat();
 
 /** Returns the help section that lists a top-level command. */
 export function taskOf(word: string): string | undefined {
-  return Object.keys(TASKS).find((task) => TASKS[task]?.includes(word));
+  return Object.keys(TASKS).find((section) => TASKS[section]?.includes(word));
 }
 
 /** Sorts commands in the order of `TASKS`. Those with the same first word keep their order. */
 export function sortByTask<T extends { path: readonly string[] }>(commands: readonly T[]): T[] {
-  const rank = ({ path: [word = ''] }: T) => WORDS.indexOf(word);
+  const rank = ({ path: [word = ''] }: T) => COMMAND_ORDER.indexOf(word);
   return commands.toSorted((a, b) => rank(a) - rank(b));
 }

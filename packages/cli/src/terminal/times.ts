@@ -3,7 +3,7 @@ const UNITS_MS = { y: 365 * 86_400_000, d: 86_400_000, h: 3_600_000, m: 60_000, 
 
 /** Formats a duration in the largest unit of which it has at least two, such as `90s` or `3h`. */
 export function durationText(ms: number): string {
-  const [unit, size] = Object.entries(UNITS_MS).find(([, one]) => ms >= 2 * one) ?? ['s', UNITS_MS.s];
+  const [unit, size] = Object.entries(UNITS_MS).find(([, unitMs]) => ms >= 2 * unitMs) ?? ['s', UNITS_MS.s];
   return `${Math.round(ms / size)}${unit}`;
 }
 
@@ -19,7 +19,7 @@ export function toSecond(time: string): string {
 }
 
 /** Returns a phrase such as `3m ago by ann (2026-01-05T02:07:24Z)`, or undefined if there is no time. */
-export function timeText(time: string | null | undefined, by?: string): string | undefined {
+export function timeText(time: string | null | undefined, author?: string): string | undefined {
   if (!time) return undefined;
-  return `${ageText(time)}${by === undefined ? '' : ` by ${by}`} (${toSecond(time)})`;
+  return `${ageText(time)}${author === undefined ? '' : ` by ${author}`} (${toSecond(time)})`;
 }

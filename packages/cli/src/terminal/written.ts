@@ -6,10 +6,10 @@ import { tagOf } from '@colonnade/value/outline';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
 
-type Place = WriteOutcome['pillar'];
+type WrittenPillar = WriteOutcome['pillar'];
 
 /** If the changes need more characters than this, they are only counted. */
-const CHANGES_CHARS = 140;
+const MAX_CHANGES_CHARS = 140;
 
 /**
  * @param details lines that follow the sentence, such as a new credential. They are never wrapped.
@@ -17,56 +17,62 @@ const CHANGES_CHARS = 140;
  */
 export async function tellWritten(
   session: Session,
-  answer: ValueObject,
+  response: ValueObject,
   details: readonly string[] = [],
 ): Promise<boolean> {
   const { out, confirmation } = session;
   if (!session.isForPerson) return false;
-  const outcomes = session.outcomes.splice(0).map((one) => decodeTree(tolerant(zWriteOutcome), one));
+  const outcomes = session.outcomes
+    .splice(0)
+    .map((rawOutcome) => decodeTree(tolerant(zWriteOutcome), rawOutcome));
   for (const outcome of outcomes) {
     await out.line(escapeLine(describeOutcome(outcome)));
-    for (const warning of warningsOf(outcome)) out.note(`warning: ${warning}`);
+    for (const warning of listWarnings(outcome)) out.note(`warning: ${warning}`);
   }
   if (outcomes.length === 0) {
     if (confirmation === undefined) return false;
-    await out.line(escapeLine(confirmation(answer)));
+    await out.line(escapeLine(confirmation(response)));
   }
   for (const detail of details) await out.line(escapeLine(detail));
-  const next = session.nextStep?.(answer);
+  const next = session.nextStep?.(response);
   if (next !== undefined) out.note(`Next: ${next}`);
   return true;
 }
 
 /** Returns a line such as `nginx:workers 16 -> 32 in web-shop, for 80 minions`. */
 function describeOutcome(outcome: WriteOutcome): string {
-  return `${describeWhat(outcome)}${describeAffected(outcome)}`;
+  return `${describeAction(outcome)}${describeAffected(outcome)}`;
 }
 
-function describeWhat(outcome: WriteOutcome): string {
-  const { verb, pillar, former = pillar, changes } = outcome;
-  const [name, place] = [visibleName(pillar.name), placeText(pillar)];
-  if (verb === 'deleted') return `Deleted ${name} from ${place}`;
-  if (verb === 'moved') return `Moved ${name} from ${placeText(former)} to ${place}`;
-  if (verb === 'renamed') return `Renamed ${visibleName(former.name)} to ${name} in ${place}`;
+function describeAction(outcome: WriteOutcome): string {
+  const { verb, pillar, former: previous = pillar, changes } = outcome;
+  const [name, location] = [visibleName(pillar.name), formatLocation(pillar)];
+  if (verb === 'deleted') return `Deleted ${name} from ${location}`;
+  if (verb === 'moved') return `Moved ${name} from ${formatLocation(previous)} to ${location}`;
+  if (verb === 'renamed') return `Renamed ${visibleName(previous.name)} to ${name} in ${location}`;
   if (verb === 'rotated')
-    return `Rotated ${changes.map(({ path }) => visibleName(path)).join(', ')} in ${place}`;
+    return `Rotated ${changes.map(({ path }) => visibleName(path)).join(', ')} in ${location}`;
   if (outcome.former !== undefined)
-    return `${verb === 'restored' ? 'Restored: ' : ''}${describeChanges(outcome, former)} in ${place}`;
+    return `${verb === 'restored' ? 'Restored: ' : ''}${describeChanges(outcome, previous)} in ${location}`;
   const value = changes[0] && viewChange(changes[0]).inline?.after;
   const kind = pillar.is_whole_secret ? 'the secret ' : pillar.hidden ? 'the hidden pillar ' : '';
-  return `${verb === 'restored' ? 'Restored' : 'Created'} ${kind}${name}${value ? ` = ${value}` : ''} in ${place}`;
+  return `${verb === 'restored' ? 'Restored' : 'Created'} ${kind}${name}${value ? ` = ${value}` : ''} in ${location}`;
 }
 
-function describeChanges({ pillar, changes, changes_more: more }: WriteOutcome, former: Place): string {
+function describeChanges(
+  { pillar, changes, changes_more: omittedCount }: WriteOutcome,
+  previous: WrittenPillar,
+): string {
   const name = visibleName(pillar.name);
   if (pillar.is_whole_secret)
-    return `${name} ${former.is_whole_secret ? '(secret replaced)' : 'is now a secret'}`;
-  if (former.is_whole_secret) return `${name} is no longer encrypted as a whole`;
-  const listed = changes.map(describeChange);
-  const fits = listed.length === 1 || (more === 0 && listed.join(', ').length <= CHANGES_CHARS);
+    return `${name} ${previous.is_whole_secret ? '(secret replaced)' : 'is now a secret'}`;
+  if (previous.is_whole_secret) return `${name} is no longer encrypted as a whole`;
+  const descriptions = changes.map(describeChange);
+  const fits =
+    descriptions.length === 1 || (omittedCount === 0 && descriptions.join(', ').length <= MAX_CHANGES_CHARS);
   const parts = [
-    ...(fits ? listed : [`${changes.length + more} fields of ${name} changed`]),
-    ...(pillar.hidden === former.hidden ? [] : [`${name} is now ${pillar.hidden ? 'hidden' : 'visible'}`]),
+    ...(fits ? descriptions : [`${changes.length + omittedCount} fields of ${name} changed`]),
+    ...(pillar.hidden === previous.hidden ? [] : [`${name} is now ${pillar.hidden ? 'hidden' : 'visible'}`]),
   ];
   return parts.join(', ') || `${name} is unchanged`;
 }
@@ -90,15 +96,17 @@ function describeAffected({ affected, pillar, verb }: WriteOutcome): string {
   if (affected.count === 0) return '; no minion is affected';
   if (pillar.tgt_type === 'minion' && verb !== 'moved' && affected.count === 1) return '';
   // Naming the pillar's own collection a second time would add nothing.
-  const isOwn = affected.collections?.some(
+  const isOwnCollection = affected.collections?.some(
     ({ id }) => pillar.tgt_type === 'collection' && id === pillar.tgt_id,
   );
   const covered =
-    isOwn || affected.others ? undefined : describeCoverage({ ...affected, minions: [], new_minion: false });
+    isOwnCollection || affected.others
+      ? undefined
+      : describeCoverage({ ...affected, minions: [], new_minion: false });
   return `, for ${covered ?? quantity(affected.count, 'minion')}`;
 }
 
-function warningsOf({ warnings, repository, pillar }: WriteOutcome): string[] {
+function listWarnings({ warnings, repository, pillar }: WriteOutcome): string[] {
   if (repository === undefined) return warnings;
   const owner = repository.id === undefined ? 'a repository' : `the repository ${repository.id}`;
   return [
@@ -107,7 +115,7 @@ function warningsOf({ warnings, repository, pillar }: WriteOutcome): string[] {
   ];
 }
 
-function placeText({ tgt_type, tgt_id, pillarenv }: Place): string {
+function formatLocation({ tgt_type, tgt_id, pillarenv }: WrittenPillar): string {
   if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `environment ${pillarenv}`;
   if (tgt_type === 'collection') return tgt_id;
   return tgt_type === 'minion' ? `minion ${visibleName(tgt_id)}` : pillarenv;

@@ -7,7 +7,7 @@ const POLICY = path.join(import.meta.dirname, '../../../../test/conformance/audi
 export const AUDIT_KUBE_STEPS: readonly Step[] = [
   {
     command: 'audit import',
-    args: (m) => [m.kept.apiServerLog ?? '', '--dry-run'],
+    args: (context) => [context.kept.apiServerLog ?? '', '--dry-run'],
     shows: /compared +[1-9]\d+\s+missing +0/,
     reads: true,
   },

@@ -5,45 +5,56 @@ import type { Step } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 /** A pipe can't answer prompts, so it needs --yes. */
-const yesIn = ({ mode }: { mode: string }) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIfPiped = ({ mode }: { mode: string }) => (mode === 'pipe' ? ['--yes'] : []);
 
 /** Steps that create, show, change and delete collections, minions, masters and tokens. */
 export const ESTATE_STEPS: readonly Step[] = [
   {
     command: 'collection create',
-    args: (m) => [m.own('shop'), '--name', 'Shops'],
+    args: (context) => [context.own('shop'), '--name', 'Shops'],
     shows: /^Created collection \w+-shop\nNext: /,
   },
   {
     command: 'collection create',
-    args: (m) => [m.own('east'), '--parent', m.own('shop')],
+    args: (context) => [context.own('east'), '--parent', context.own('shop')],
     shows: /-east under \w+-shop/,
   },
   { command: 'collection list', args: () => [], shows: /ID +NAME[\s\S]*-shop/, reads: true },
-  { command: 'collection get', args: (m) => [m.own('east')], shows: /ancestors +\w+-shop/, reads: true },
+  {
+    command: 'collection get',
+    args: (context) => [context.own('east')],
+    shows: /ancestors +\w+-shop/,
+    reads: true,
+  },
   {
     command: 'collection set',
-    args: (m) => [m.own('east'), '--top', '--name', 'East'],
+    args: (context) => [context.own('east'), '--top', '--name', 'East'],
     shows: /named "East", at the top level/,
   },
   {
     command: 'collection rule set',
-    args: (m) => [m.own('east'), '--file', path.join(m.dir, '..', 'rule.yaml')],
+    args: (context) => [context.own('east'), '--file', path.join(context.dir, '..', 'rule.yaml')],
     shows: /Saved the rule of collection/,
   },
   {
     command: 'collection rule delete',
-    args: (m) => [m.own('east'), ...yesIn(m)],
+    args: (context) => [context.own('east'), ...yesIfPiped(context)],
     types: YES,
     shows: /Deleted the rule of collection/,
   },
   {
     command: 'master create',
-    args: (m) => [m.own('salt'), '--env', 'prod', '--save', path.join(m.dir, 'credentials')],
+    args: (context) => [
+      context.own('salt'),
+      '--env',
+      'prod',
+      '--save',
+      path.join(context.dir, 'credentials'),
+    ],
     shows: /^Created master [\s\S]*bridge_key +[A-Za-z0-9+/]{43}=/,
-    async after(m) {
+    async after(context) {
       for (const name of ['token', 'redis-password', 'users.acl']) {
-        const file = path.join(m.dir, 'credentials', name);
+        const file = path.join(context.dir, 'credentials', name);
         assert.equal((await stat(file)).mode & 0o777, 0o600);
         assert.ok((await readFile(file, 'utf8')).length > 20);
       }
@@ -58,37 +69,45 @@ export const ESTATE_STEPS: readonly Step[] = [
   },
   {
     command: 'master set',
-    args: (m) => [m.own('salt'), '--env', 'prod', '--env', 'stage', '--on-unknown-minion', 'refuse'],
+    args: (context) => [
+      context.own('salt'),
+      '--env',
+      'prod',
+      '--env',
+      'stage',
+      '--on-unknown-minion',
+      'refuse',
+    ],
     shows: /environments: prod, stage; unknown minions: refuse/,
   },
   {
     command: 'master enrol',
-    args: (m) => [m.own('salt'), '--expires-in', '600'],
+    args: (context) => [context.own('salt'), '--expires-in', '600'],
     shows: /^Created enrollment [\s\S]*\ncole_\S{40}/,
   },
   {
     command: 'master token create',
-    args: (m) => [m.own('salt'), '--token-lifetime', '3600'],
+    args: (context) => [context.own('salt'), '--token-lifetime', '3600'],
     shows: /^Created token (?<jti>\S+) [\s\S]*\n\S{40}/,
     keep: { jti: 'jti' },
   },
   {
     command: 'master get',
-    args: (m) => [m.own('salt')],
+    args: (context) => [context.own('salt')],
     shows: /token_ids +\S+, \S+/,
     tells: /\S{36} +token/,
     reads: true,
   },
   {
     command: 'master token delete',
-    args: (m) => [m.own('salt'), m.kept.jti ?? '', ...yesIn(m)],
+    args: (context) => [context.own('salt'), context.kept.jti ?? '', ...yesIfPiped(context)],
     types: YES,
     shows: /Deleted token [\w-]+ of master/,
   },
   {
     command: 'service create',
-    args: (m) => [
-      ...[m.own('shop'), '--type', `order.placed=${path.join(m.dir, '..', 'order.yaml')}`],
+    args: (context) => [
+      ...[context.own('shop'), '--type', `order.placed=${path.join(context.dir, '..', 'order.yaml')}`],
       ...['--type', 'order.paid'],
     ],
     shows: /^Created service \w+-shop/,
@@ -102,102 +121,129 @@ export const ESTATE_STEPS: readonly Step[] = [
   },
   {
     command: 'service enrol',
-    args: (m) => [m.own('shop'), '--expires-in', '600'],
+    args: (context) => [context.own('shop'), '--expires-in', '600'],
     shows: /^Created enrollment (?<id>\S+) [\s\S]*\ncole_\S{40}/,
     keep: { enrolment: 'id' },
   },
   {
     command: 'service get',
-    args: (m) => [m.own('shop')],
+    args: (context) => [context.own('shop')],
     shows: /enrolment_ids +\S{36}/,
     tells: /ENROLLMENT\n\S{36}/,
     reads: true,
   },
   {
     command: 'service unenrol',
-    args: (m) => [m.own('shop'), m.kept.enrolment ?? '', ...yesIn(m)],
+    args: (context) => [context.own('shop'), context.kept.enrolment ?? '', ...yesIfPiped(context)],
     types: YES,
     shows: /Deleted enrollment \S{36}/,
   },
   {
     command: 'service set',
-    args: (m) => [m.own('shop'), '--clear-types', ...yesIn(m)],
+    args: (context) => [context.own('shop'), '--clear-types', ...yesIfPiped(context)],
     types: YES,
     shows: /Saved service/,
   },
   {
     command: 'service delete',
-    args: (m) => [m.own('shop'), ...yesIn(m)],
+    args: (context) => [context.own('shop'), ...yesIfPiped(context)],
     types: YES,
     shows: /Deleted service \S+-shop/,
   },
   {
     command: 'inventory send',
-    args: (m) => [m.own('salt'), 'web-2', '--file', path.join(m.dir, '..', 'inventory.yaml')],
+    args: (context) => [
+      context.own('salt'),
+      'web-2',
+      '--file',
+      path.join(context.dir, '..', 'inventory.yaml'),
+    ],
     shows: /web-2, which is pending/,
   },
   {
     command: 'inventory list',
-    args: (m) => ['--master', m.own('salt'), '--state', 'pending'],
+    args: (context) => ['--master', context.own('salt'), '--state', 'pending'],
     shows: /MASTER +MINION +STATE[\s\S]*-salt +web-2 +pending/,
     reads: true,
   },
   {
     command: 'inventory get',
-    args: (m) => [m.own('salt'), 'web-2'],
+    args: (context) => [context.own('salt'), 'web-2'],
     shows: /facts +\{"os":\{"name":"Debian"\}\}/,
     tells: /name: Debian/,
     reads: true,
   },
   {
     command: 'inventory delete',
-    args: (m) => [m.own('salt'), 'web-2', ...yesIn(m)],
+    args: (context) => [context.own('salt'), 'web-2', ...yesIfPiped(context)],
     types: YES,
     shows: /web-2/,
   },
   {
     command: 'minion set',
-    args: (m) => [m.own('salt'), 'web-1', '--collection', m.own('shop'), '--collection', m.own('east')],
+    args: (context) => [
+      context.own('salt'),
+      'web-1',
+      '--collection',
+      context.own('shop'),
+      '--collection',
+      context.own('east'),
+    ],
     shows: /is in \w+-shop, \w+-east/,
   },
   {
     command: 'minion remove',
     types: YES,
-    args: (m) => [m.own('salt'), 'web-1', '--collection', m.own('shop')],
+    args: (context) => [context.own('salt'), 'web-1', '--collection', context.own('shop')],
     shows: /is in \w+-east\n/,
   },
   {
     command: 'minion add',
-    args: (m) => [m.own('salt'), 'web-1', '--collection', m.own('shop')],
+    args: (context) => [context.own('salt'), 'web-1', '--collection', context.own('shop')],
     shows: /is in \w+-east, \w+-shop\n/,
   },
   {
     command: 'minion set',
-    args: (m) => [m.own('salt'), 'web-1'],
+    args: (context) => [context.own('salt'), 'web-1'],
     types: YES,
     shows: /is in no collection\n/,
   },
   {
     command: 'minion get',
-    args: (m) => [m.own('salt'), 'web-1'],
+    args: (context) => [context.own('salt'), 'web-1'],
     shows: /id +web-1/,
     tells: /^minion +web-1/,
     reads: true,
   },
   { command: 'minion list', args: () => ['--search', 'EB-'], shows: /MASTER[\s\S]*web-1/, reads: true },
-  { command: 'minion list', args: (m) => [m.own('salt')], shows: /MASTER[\s\S]*web-1/, reads: true },
+  {
+    command: 'minion list',
+    args: (context) => [context.own('salt')],
+    shows: /MASTER[\s\S]*web-1/,
+    reads: true,
+  },
   {
     command: 'minion delete',
-    args: (m) => [m.own('salt'), 'web-1', ...yesIn(m)],
+    args: (context) => [context.own('salt'), 'web-1', ...yesIfPiped(context)],
     types: YES,
     shows: /web-1/,
   },
-  { command: 'master delete', args: (m) => [m.own('salt'), ...yesIn(m)], types: YES, shows: /-salt/ },
-  { command: 'collection delete', args: (m) => [m.own('east'), ...yesIn(m)], types: YES, shows: /-east/ },
+  {
+    command: 'master delete',
+    args: (context) => [context.own('salt'), ...yesIfPiped(context)],
+    types: YES,
+    shows: /-salt/,
+  },
+  {
+    command: 'collection delete',
+    args: (context) => [context.own('east'), ...yesIfPiped(context)],
+    types: YES,
+    shows: /-east/,
+  },
   {
     command: 'token create',
-    args: (m) => [
-      m.own('ann'),
+    args: (context) => [
+      context.own('ann'),
       '--role',
       'viewer',
       '--scope',
@@ -209,7 +255,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   { command: 'token list', args: () => [], shows: /USER +ROLES[\s\S]*-ann +viewer/, reads: true },
   {
     command: 'token delete',
-    args: (m) => [m.kept.token ?? '', ...yesIn(m)],
+    args: (context) => [context.kept.token ?? '', ...yesIfPiped(context)],
     types: YES,
     shows: /Deleted token/,
   },
@@ -217,7 +263,7 @@ export const ESTATE_STEPS: readonly Step[] = [
   { command: 'limits', args: () => [], shows: /valueBytes +262144/, reads: true },
   {
     command: 'revocation create',
-    args: (m) => ['--user', m.own('eve')],
+    args: (context) => ['--user', context.own('eve')],
     shows: /Created revocation (?<id>\S+)/,
     keep: { revocation: 'id' },
   },
@@ -230,13 +276,13 @@ export const ESTATE_STEPS: readonly Step[] = [
   },
   {
     command: 'key min-version',
-    args: (m) => ['pillars', '1', ...yesIn(m)],
+    args: (context) => ['pillars', '1', ...yesIfPiped(context)],
     types: YES,
     shows: /is now 1/,
   },
   {
     command: 'key destroy',
-    args: (m) => ['pillars', '1', ...yesIn(m)],
+    args: (context) => ['pillars', '1', ...yesIfPiped(context)],
     types: YES,
     code: 5,
     shows: /can still decrypt|is active/,
@@ -245,15 +291,15 @@ export const ESTATE_STEPS: readonly Step[] = [
   { command: 'key undestroy', args: () => ['pillars', '1'], code: 5, shows: /not destroyed/, json: 'none' },
   {
     command: 'ca create',
-    args: (m) => [m.own('ca'), '--hosts', 'salt/*.example', '--names', '*.svc.example'],
+    args: (context) => [context.own('ca'), '--hosts', 'salt/*.example', '--names', '*.svc.example'],
     shows: /Created CA/,
   },
   { command: 'ca list', args: () => [], shows: /NAME +STATE[\s\S]*-ca +steady/, reads: true },
-  { command: 'ca rotate', args: (m) => [m.own('ca')], shows: /state trusting-new/ },
+  { command: 'ca rotate', args: (context) => [context.own('ca')], shows: /state trusting-new/ },
   { command: 'revocation list', args: () => [], shows: /USER[\s\S]*-eve/, reads: true },
   {
     command: 'revocation delete',
-    args: (m) => [m.kept.revocation ?? '', ...yesIn(m)],
+    args: (context) => [context.kept.revocation ?? '', ...yesIfPiped(context)],
     types: YES,
     shows: /Deleted revocation/,
   },

@@ -1,22 +1,22 @@
 import path from 'node:path';
 import type { Step, StepContext } from '../support.ts';
 
-const service = (m: StepContext) => [m.own('billing')];
-const keyDir = (m: StepContext) => path.join(m.dir, m.own('billing'));
-const asService = (m: StepContext) => ['--key-file', path.join(keyDir(m), 'key')];
+const serviceArgs = (context: StepContext) => [context.own('billing')];
+const keyDir = (context: StepContext) => path.join(context.dir, context.own('billing'));
+const keyFileArgs = (context: StepContext) => ['--key-file', path.join(keyDir(context), 'key')];
 
 /** These steps run in order, on a stack with an exchange and one pillar. */
 export const EVENT_STEPS: readonly Step[] = [
-  { command: 'bus exchange', args: (m) => ['--dir', m.dir], shows: /key is in \S+exchange\.key/ },
+  { command: 'bus exchange', args: (context) => ['--dir', context.dir], shows: /key is in \S+exchange\.key/ },
   {
     command: 'service create',
-    args: (m) => [...service(m), '--type', 'paid', '--save', keyDir(m)],
+    args: (context) => [...serviceArgs(context), '--type', 'paid', '--save', keyDir(context)],
     shows: /-billing/,
   },
   {
     command: 'service trust',
-    args: (m) => [
-      ...service(m),
+    args: (context) => [
+      ...serviceArgs(context),
       '--issuer',
       'https://cluster.example',
       '--subject',
@@ -28,14 +28,25 @@ export const EVENT_STEPS: readonly Step[] = [
   },
   {
     command: 'subscription set',
-    args: (m) => [...service(m), 'pillar.*', 'shop:*', `${m.own('billing')}:*`, '--name-prefix', 'app_'],
+    args: (context) => [
+      ...serviceArgs(context),
+      'pillar.*',
+      'shop:*',
+      `${context.own('billing')}:*`,
+      '--name-prefix',
+      'app_',
+    ],
     shows: /Service \S+-billing now receives pillar\.\*, shop:\*/,
   },
-  { command: 'events publish', args: (m) => ['paid', '[1.10]', ...asService(m)], shows: /^Published paid / },
-  { command: 'events receive', args: asService, shows: /"data":\[1\.10\]/ },
+  {
+    command: 'events publish',
+    args: (context) => ['paid', '[1.10]', ...keyFileArgs(context)],
+    shows: /^Published paid /,
+  },
+  { command: 'events receive', args: keyFileArgs, shows: /"data":\[1\.10\]/ },
   {
     command: 'subscription get',
-    args: service,
+    args: serviceArgs,
     shows: /dead_letters +0[\s\S]*app_/,
     tells: /app_[\s\S]*dead letters +0/,
     reads: true,
@@ -46,7 +57,7 @@ export const EVENT_STEPS: readonly Step[] = [
     shows: /-billing +pillar\.\*, .* inbox +\d+ +0/,
     reads: true,
   },
-  { command: 'subscription secret', args: service, shows: /^(?:secret +)?whsec_/m },
+  { command: 'subscription secret', args: serviceArgs, shows: /^(?:secret +)?whsec_/m },
   {
     command: 'events list',
     args: () => ['pillar.*', '--since', '1h'],
@@ -67,7 +78,15 @@ export const EVENT_STEPS: readonly Step[] = [
     tells: /^No generation is running/,
     reads: true,
   },
-  { command: 'events replay', args: service, shows: /no dead letters/ },
-  { command: 'events discard', args: (m) => [...service(m), '--yes'], shows: /no dead letters/ },
-  { command: 'subscription delete', args: (m) => [...service(m), '--yes'], shows: /-billing/ },
+  { command: 'events replay', args: serviceArgs, shows: /no dead letters/ },
+  {
+    command: 'events discard',
+    args: (context) => [...serviceArgs(context), '--yes'],
+    shows: /no dead letters/,
+  },
+  {
+    command: 'subscription delete',
+    args: (context) => [...serviceArgs(context), '--yes'],
+    shows: /-billing/,
+  },
 ];

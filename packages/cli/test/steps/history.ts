@@ -1,53 +1,65 @@
 import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 const SECRET = 'correct horse battery staple';
-const NEXT = 'another horse';
+const NEXT_SECRET = 'another horse';
 
 /** Steps that follow a pillar through versions, restores, renames, moves and deletion. */
 export const HISTORY_STEPS: readonly Step[] = [
   {
     command: 'pillar create',
-    args: (m) => [m.own('level'), '--root', '--value', '{"a":1,"b":1.0}'],
+    args: (context) => [context.own('level'), '--root', '--value', '{"a":1,"b":1.0}'],
     shows: /Created \w+-level/,
   },
   {
     command: 'pillar get',
-    args: (m) => [m.own('level'), '--root'],
+    args: (context) => [context.own('level'), '--root'],
     shows: /value/,
     reads: true,
     keep: { pid: 'pid', first: 'clock' },
   },
   {
     command: 'pillar set',
-    args: (m) => [m.own('level'), '--root', '--value', '{"a":2,"b":1.0}', '--reason', 'More load, 100%'],
+    args: (context) => [
+      context.own('level'),
+      '--root',
+      '--value',
+      '{"a":2,"b":1.0}',
+      '--reason',
+      'More load, 100%',
+    ],
     shows: /-level:a 1 -> 2 in base/,
   },
   {
     command: 'pillar get',
-    args: (m) => [m.own('level'), '--root'],
+    args: (context) => [context.own('level'), '--root'],
     shows: /\{"a":2,"b":1\.0\}/,
     reads: true,
     keep: { second: 'clock' },
   },
   {
     command: 'diff',
-    args: (m) => [m.own('level'), '--root', '--from', m.kept.first ?? ''],
+    args: (context) => [context.own('level'), '--root', '--from', context.kept.first ?? ''],
     shows: /--- [\s\S]*\+\+\+ [\s\S]*- \/a: 1\n\+ \/a: 2\n/,
     reads: true,
   },
   {
     command: 'history',
-    args: (m) => [m.kept.pid ?? '', '--clock', m.kept.first ?? ''],
+    args: (context) => [context.kept.pid ?? '', '--clock', context.kept.first ?? ''],
     shows: /op +create/,
     tells: /change +create/,
     reads: true,
   },
-  { command: 'history', args: (m) => [m.kept.pid ?? ''], shows: /update .* More load, 100%/, reads: true },
+  {
+    command: 'history',
+    args: (context) => [context.kept.pid ?? ''],
+    shows: /update .* More load, 100%/,
+    reads: true,
+  },
   {
     command: 'explain',
-    args: (m) => ['all-mover', '--master', 'salt', '--layers', '--name', m.own('level')],
+    args: (context) => ['all-mover', '--master', 'salt', '--layers', '--name', context.own('level')],
     shows: /reason: More load, 100%/,
     reads: true,
   },
@@ -59,14 +71,14 @@ export const HISTORY_STEPS: readonly Step[] = [
   },
   {
     command: 'explain',
-    args: (m) => [
+    args: (context) => [
       'all-mover',
       '--master',
       'salt',
       '--at',
-      m.kept.first ?? '',
+      context.kept.first ?? '',
       '--name',
-      m.own('level'),
+      context.own('level'),
       '--layers',
     ],
     shows:
@@ -75,60 +87,79 @@ export const HISTORY_STEPS: readonly Step[] = [
   },
   {
     command: 'changes',
-    args: (m) => ['--since', m.kept.first ?? '', '--once'],
+    args: (context) => ['--since', context.kept.first ?? '', '--once'],
     shows: / +CLOCK {2}KIND +WHAT\n +\d+ {2}scope +base\n/,
     reads: true,
     json: 'lines',
   },
   {
     command: 'pillar restore',
-    args: (m) => [m.own('level'), '--root', '--clock', m.kept.first ?? ''],
+    args: (context) => [context.own('level'), '--root', '--clock', context.kept.first ?? ''],
     shows: /Restored: \w+-level:a 2 -> 1 in base/,
   },
   {
     command: 'scope restore',
-    args: (m) => ['base', '--at', m.kept.second ?? '', '--pid', m.kept.pid ?? '', '--dry-run'],
+    args: (context) => [
+      'base',
+      '--at',
+      context.kept.second ?? '',
+      '--pid',
+      context.kept.pid ?? '',
+      '--dry-run',
+    ],
     shows: /update +\w+-level/,
     reads: true,
   },
   {
     command: 'scope restore',
-    args: (m) => ['base', '--at', m.kept.second ?? '', '--pid', m.kept.pid ?? '', ...yesIn(m)],
+    args: (context) => [
+      'base',
+      '--at',
+      context.kept.second ?? '',
+      '--pid',
+      context.kept.pid ?? '',
+      ...yesIfPiped(context),
+    ],
     types: YES,
     shows: /restored, clock \d+/,
   },
   {
     command: 'pillar undo',
-    args: (m) => [m.own('level'), '--root', ...yesIn(m)],
+    args: (context) => [context.own('level'), '--root', ...yesIfPiped(context)],
     types: YES,
     shows: /\+ \/a: 2[\s\S]*-level:a 2 -> 1/,
   },
   { command: 'pillar deleted', args: () => [], shows: /NAME +DELETED/, tells: /Nothing found/, reads: true },
   {
     command: 'pillar rename',
-    args: (m) => [m.own('level'), m.own('renamed'), '--root'],
+    args: (context) => [context.own('level'), context.own('renamed'), '--root'],
     shows: /Renamed \w+-level to \w+-renamed in base/,
   },
   {
     command: 'pillar move',
-    args: (m) => [m.own('renamed'), '--root', '--to-collection', 'shop'],
+    args: (context) => [context.own('renamed'), '--root', '--to-collection', 'shop'],
     shows: /Moved \w+-renamed from base to shop/,
   },
   {
     command: 'pillar delete',
-    args: (m) => [m.own('renamed'), '--collection', 'shop', ...yesIn(m)],
+    args: (context) => [context.own('renamed'), '--collection', 'shop', ...yesIfPiped(context)],
     types: YES,
     shows: /./,
   },
   {
     command: 'pillar restore',
-    args: (m) => [m.kept.pid ?? '', '--clock', m.kept.first ?? ''],
+    args: (context) => [context.kept.pid ?? '', '--clock', context.kept.first ?? ''],
     shows: /Restored \S+ = \{"a": 1, "b": 1\.0\}/,
   },
-  { command: 'pillar purge', args: (m) => [m.kept.pid ?? '', ...yesIn(m)], types: YES, shows: /./ },
+  {
+    command: 'pillar purge',
+    args: (context) => [context.kept.pid ?? '', ...yesIfPiped(context)],
+    types: YES,
+    shows: /./,
+  },
   {
     command: 'pillar create',
-    args: (m) => [m.own('key'), '--root', '--secret'],
+    args: (context) => [context.own('key'), '--root', '--secret'],
     stdin: SECRET,
     types: [
       { expect: 'Secret: ', send: `${SECRET}\r` },
@@ -138,17 +169,17 @@ export const HISTORY_STEPS: readonly Step[] = [
   },
   {
     command: 'pillar replace',
-    args: (m) => [m.own('key'), '--root'],
-    stdin: NEXT,
+    args: (context) => [context.own('key'), '--root'],
+    stdin: NEXT_SECRET,
     types: [
-      { expect: 'Secret: ', send: `${NEXT}\r` },
-      { expect: 'again: ', send: `${NEXT}\r` },
+      { expect: 'Secret: ', send: `${NEXT_SECRET}\r` },
+      { expect: 'again: ', send: `${NEXT_SECRET}\r` },
     ],
     shows: /-key \(secret replaced\) in base/,
   },
   {
     command: 'pillar reveal',
-    args: (m) => [m.own('key'), '--root'],
+    args: (context) => [context.own('key'), '--root'],
     shows: /^another horse\n?$/,
     reads: true,
   },
@@ -159,15 +190,20 @@ export const HISTORY_STEPS: readonly Step[] = [
     reads: true,
   },
   { command: 'retention show', args: () => [], shows: /keep_versions/, tells: /versions kept/, reads: true },
-  { command: 'retention run', args: (m) => yesIn(m), types: YES, shows: /Removed \d+ old version/ },
+  {
+    command: 'retention run',
+    args: (context) => yesIfPiped(context),
+    types: YES,
+    shows: /Removed \d+ old version/,
+  },
   {
     command: 'minion move',
-    args: (m) => ['salt', m.own('mover'), 'west'],
+    args: (context) => ['salt', context.own('mover'), 'west'],
     shows: /from salt to west/,
   },
   {
     command: 'minion rename',
-    args: (m) => ['west', m.own('mover'), m.own('renamed'), ...yesIn(m)],
+    args: (context) => ['west', context.own('mover'), context.own('renamed'), ...yesIfPiped(context)],
     types: YES,
     shows: /Renamed minion \w+-mover to \w+-renamed/,
   },

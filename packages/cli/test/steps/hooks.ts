@@ -1,7 +1,7 @@
 import type { Step } from '../support.ts';
 
 export const HOOK = '20-say';
-const MINION = ['--master', 'salt', '--minion', 'web-1'];
+const MINION_ARGS = ['--master', 'salt', '--minion', 'web-1'];
 
 /**
  * Steps for hooks and generations. They need the master `salt` with the minion `web-1`, a hook, and two generations.
@@ -22,7 +22,7 @@ export const HOOK_STEPS: readonly Step[] = [
   },
   {
     command: 'hooks test',
-    args: () => ['node-post-acceptance', ...MINION],
+    args: () => ['node-post-acceptance', ...MINION_ARGS],
     shows: /would run +20-say[\s\S]*RUDDER_NODE_HOSTNAME +web-1\.example\s+RUDDER_NODE_ID +web-1/,
     reads: true,
   },
@@ -36,12 +36,12 @@ export const HOOK_STEPS: readonly Step[] = [
   },
   {
     command: 'hooks run',
-    args: () => ['node-post-acceptance', ...MINION],
+    args: () => ['node-post-acceptance', ...MINION_ARGS],
     shows: /status +warning[\s\S]*hook 20-say +warning, exit code 33, \d+ ms: hello web-1/,
   },
   {
     command: 'hooks run',
-    args: () => ['node-post-acceptance', ...MINION, '--set', 'RUDDER_AGENT_TYPE=refuse'],
+    args: () => ['node-post-acceptance', ...MINION_ARGS, '--set', 'RUDDER_AGENT_TYPE=refuse'],
     shows: /status +error[\s\S]*hook 20-say +error, exit code 3/,
     code: 8,
   },
@@ -61,7 +61,7 @@ export const HOOK_STEPS: readonly Step[] = [
   },
   {
     command: 'generation get',
-    args: (m) => [m.kept.generation ?? ''],
+    args: (context) => [context.kept.generation ?? ''],
     shows: /updated_count +1[\s\S]*updated +salt\/web-1/,
     tells: /updated +1 minion: salt\/web-1/,
     reads: true,

@@ -5,9 +5,9 @@ import { VERSION } from '@colonnade/service-kit/version';
 import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 /** Gives each mode its own profiles, and clears the variables that would override them. */
-const OWN_HOME = ({ dir }: StepContext) => ({
+const getIsolatedEnv = ({ dir }: StepContext) => ({
   XDG_CONFIG_HOME: path.join(dir, 'config'),
   COLONNADE_URL: '',
   COLONNADE_TOKEN_FILE: '',
@@ -17,21 +17,28 @@ const OWN_HOME = ({ dir }: StepContext) => ({
 export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'login',
-    args: (m) => ['--url', m.kept.url ?? '', '--token-file', m.kept.tokenFile ?? '', '--profile', 'main'],
-    env: OWN_HOME,
+    args: (context) => [
+      '--url',
+      context.kept.url ?? '',
+      '--token-file',
+      context.kept.tokenFile ?? '',
+      '--profile',
+      'main',
+    ],
+    env: getIsolatedEnv,
     shows: /profile +main/,
     async after({ dir }) {
       const file = path.join(dir, 'config', 'colonnade', 'profiles.json');
       assert.equal((await stat(file)).mode & 0o777, 0o600);
     },
   },
-  { command: 'profile list', args: () => [], env: OWN_HOME, shows: /\* +main +http/, reads: true },
-  { command: 'profile use', args: () => ['main'], env: OWN_HOME, shows: /main/ },
-  { command: 'logout', args: () => [], env: OWN_HOME, shows: /removed the token from profile/ },
+  { command: 'profile list', args: () => [], env: getIsolatedEnv, shows: /\* +main +http/, reads: true },
+  { command: 'profile use', args: () => ['main'], env: getIsolatedEnv, shows: /main/ },
+  { command: 'logout', args: () => [], env: getIsolatedEnv, shows: /removed the token from profile/ },
   {
     command: 'profile delete',
-    args: (m) => ['main', ...yesIn(m)],
-    env: OWN_HOME,
+    args: (context) => ['main', ...yesIfPiped(context)],
+    env: getIsolatedEnv,
     types: YES,
     shows: /removed/,
   },
@@ -48,9 +55,12 @@ export const OPERATE_STEPS: readonly Step[] = [
     shows: /hook-runner +U[A-Z2-7]{55} +\S+hook-runner\.nk/,
     reads: true,
     async after({ dir }) {
-      const at = (name: string) => path.join(dir, 'nats', name);
-      assert.equal((await stat(at('operator.nk'))).mode & 0o777, 0o600);
-      assert.match(await readFile(at('nkeys.conf'), 'utf8'), /^NATS_NKEY_OPERATOR: U[A-Z2-7]{55}$/mu);
+      const getNatsPath = (name: string) => path.join(dir, 'nats', name);
+      assert.equal((await stat(getNatsPath('operator.nk'))).mode & 0o777, 0o600);
+      assert.match(
+        await readFile(getNatsPath('nkeys.conf'), 'utf8'),
+        /^NATS_NKEY_OPERATOR: U[A-Z2-7]{55}$/mu,
+      );
     },
   },
   {
@@ -107,34 +117,48 @@ export const OPERATE_STEPS: readonly Step[] = [
   },
   {
     command: 'audit replay',
-    args: (m) => ['--verb', 'create', '--webhook-config', m.kept.webhook ?? '', '--qps', '1000'],
+    args: (context) => ['--verb', 'create', '--webhook-config', context.kept.webhook ?? '', '--qps', '1000'],
     shows: /Sent [1-9]/,
   },
   {
     command: 'store copy',
-    args: (m) => [
+    args: (context) => [
       '--from',
-      `sqlite://${m.kept.store}`,
+      `sqlite://${context.kept.store}`,
       '--to',
-      `sqlite://${path.join(m.dir, 'copy.sqlite')}`,
+      `sqlite://${path.join(context.dir, 'copy.sqlite')}`,
     ],
     shows: /pillars +[1-9]\d* rows/,
   },
   {
     command: 'adopt',
-    args: (m) => ['--store', m.kept.mongo ?? '', '--by', 'ann', ...mongoUser(m), '--dry-run'],
+    args: (context) => [
+      '--store',
+      context.kept.mongo ?? '',
+      '--by',
+      'ann',
+      ...mongoUserArgs(context),
+      '--dry-run',
+    ],
     shows: /in place +yes[\s\S]*fit +1\n[\s\S]*confirm +[0-9a-f]{64}/,
     reads: true,
   },
   {
     command: 'adopt',
-    args: (m) => ['--store', m.kept.mongo ?? '', '--by', 'ann', ...mongoUser(m), ...yesIn(m)],
+    args: (context) => [
+      '--store',
+      context.kept.mongo ?? '',
+      '--by',
+      'ann',
+      ...mongoUserArgs(context),
+      ...yesIfPiped(context),
+    ],
     types: YES,
     shows: /adopted +1/,
   },
 ];
 
-function mongoUser({ kept }: StepContext): string[] {
+function mongoUserArgs({ kept }: StepContext): string[] {
   return kept.mongoUser === undefined
     ? []
     : ['--user', kept.mongoUser, '--password-file', kept.mongoPassword ?? ''];

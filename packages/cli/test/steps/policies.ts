@@ -1,25 +1,25 @@
 import type { Step, StepContext } from '../support.ts';
 
-const repository = ({ dir }: StepContext) => ['--repository', dir];
-const technique = ({ own }: StepContext) => `${own('motd')}/1.0`;
+const repositoryArgs = ({ dir }: StepContext) => ['--repository', dir];
+const getTechniqueId = ({ own }: StepContext) => `${own('motd')}/1.0`;
 
 /**
  * Steps for techniques, directives and rules. They need `motd/`, `returns.json`, and the minions `web-1` and `db-1` on
  * the master `salt`.
  */
 export const POLICY_STEPS: readonly Step[] = [
-  { command: 'technique init', args: repository, shows: /post\.write_technique\.commit/ },
+  { command: 'technique init', args: repositoryArgs, shows: /post\.write_technique\.commit/ },
   {
     command: 'technique write',
-    args: (m) => [`system/${technique(m)}`, 'motd', ...repository(m)],
+    args: (context) => [`system/${getTechniqueId(context)}`, 'motd', ...repositoryArgs(context)],
     shows: /^Created /m,
   },
-  { command: 'technique check', args: repository, shows: /motd\/1\.0 +merged +Message +ok/, reads: true },
+  { command: 'technique check', args: repositoryArgs, shows: /motd\/1\.0 +merged +Message +ok/, reads: true },
   { command: 'technique list', args: () => [], shows: /motd\/1\.0 +merged +Message +ok/, reads: true },
-  { command: 'technique reload', args: repository, shows: /ok +none/, reads: true },
+  { command: 'technique reload', args: repositoryArgs, shows: /ok +none/, reads: true },
   {
     command: 'directive create',
-    args: (m) => [m.own('hello'), technique(m), '--root'],
+    args: (context) => [context.own('hello'), getTechniqueId(context), '--root'],
     shows: /Created directive\/\w+-hello/,
   },
   {
@@ -41,7 +41,7 @@ export const POLICY_STEPS: readonly Step[] = [
   },
   {
     command: 'technique delete',
-    args: (m) => [technique(m), ...repository(m), '--yes'],
+    args: (context) => [getTechniqueId(context), ...repositoryArgs(context), '--yes'],
     shows: /stays loaded/,
     // The hook writes directly to the terminal, so this step needs a real one.
     types: [],

@@ -4,9 +4,9 @@ import path from 'node:path';
 import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 /** Returns the path of a file shared by all modes. `prepareTaskFiles` creates these files. */
-const at = (m: StepContext, name: string) => path.join(m.dir, '..', name);
+const getSharedPath = (context: StepContext, name: string) => path.join(context.dir, '..', name);
 
 export const TASK_FILES: Readonly<Record<string, string>> = {
   'schema.json': '{"type":"object","properties":{"version":{"type":"string"},"key":{"type":"string"}}}',
@@ -19,62 +19,86 @@ export const TASK_FILES: Readonly<Record<string, string>> = {
 export const TASK_STEPS: readonly Step[] = [
   {
     command: 'template create',
-    args: (m) => [m.own('deploy'), '--schema', at(m, 'schema.json')],
+    args: (context) => [context.own('deploy'), '--schema', getSharedPath(context, 'schema.json')],
     shows: /Created template \w+-deploy/,
   },
   { command: 'template list', args: () => [], shows: /ID +NAME[\s\S]*-deploy/, reads: true },
-  { command: 'template set', args: (m) => [m.own('deploy'), '--name', 'Deploy'], shows: /Saved template/ },
+  {
+    command: 'template set',
+    args: (context) => [context.own('deploy'), '--name', 'Deploy'],
+    shows: /Saved template/,
+  },
   {
     command: 'template defaults',
-    args: (m) => [m.own('deploy'), '--values', at(m, 'values.yaml'), '--secrets', at(m, 'secrets.yaml')],
+    args: (context) => [
+      context.own('deploy'),
+      '--values',
+      getSharedPath(context, 'values.yaml'),
+      '--secrets',
+      getSharedPath(context, 'secrets.yaml'),
+    ],
     shows: /version[\s\S]*"1\.0"/,
   },
   {
     command: 'template get',
-    args: (m) => [m.own('deploy'), '--with-defaults'],
+    args: (context) => [context.own('deploy'), '--with-defaults'],
     shows: /applied +version[\s\S]*secrets +key/,
     tells: /your defaults +version\nyour secrets +key/,
     reads: true,
   },
   {
     command: 'task create',
-    args: (m) => [
-      m.own('deploy'),
+    args: (context) => [
+      context.own('deploy'),
       '--minion',
       'salt/web-1',
       '--values',
-      at(m, 'values.yaml'),
+      getSharedPath(context, 'values.yaml'),
       '--default',
       'key',
       '--identity',
-      at(m, 'identity.yaml'),
+      getSharedPath(context, 'identity.yaml'),
       '--save',
-      path.join(m.dir, 'identity'),
+      path.join(context.dir, 'identity'),
     ],
     // The token must appear only in the file.
     shows: /^(?![\s\S]*eyJ)[\s\S]*Created task (?<id>\S+) from template[\s\S]*pillarenv=auto,task:\w/,
     keep: { task: 'id' },
-    after: (m) => assertSaved(path.join(m.dir, 'identity', 'token')),
+    after: (context) => assertSaved(path.join(context.dir, 'identity', 'token')),
   },
   { command: 'task list', args: () => ['--state', 'created'], shows: /TEMPLATE[\s\S]*-deploy/, reads: true },
   {
     command: 'task get',
-    args: (m) => [m.kept.task ?? ''],
+    args: (context) => [context.kept.task ?? ''],
     shows: /identity_block .*true[\s\S]*pillars .*"version"/,
     tells: /identity +file: yes[\s\S]*version +"1\.0"/,
     reads: true,
   },
   {
     command: 'task token',
-    args: (m) => [m.kept.task ?? '', '--save', path.join(m.dir, 'again')],
+    args: (context) => [context.kept.task ?? '', '--save', path.join(context.dir, 'again')],
     shows: /^(?![\s\S]*eyJ)Created a token for task/,
-    after: (m) => assertSaved(path.join(m.dir, 'again', 'token')),
+    after: (context) => assertSaved(path.join(context.dir, 'again', 'token')),
   },
-  { command: 'task token', args: (m) => [m.kept.task ?? ''], shows: /\neyJ\S{40}/ },
-  { command: 'task state', args: (m) => [m.kept.task ?? '', 'running'], shows: /state +running/ },
-  { command: 'task state', args: (m) => [m.kept.task ?? '', 'succeeded'], shows: /state +succeeded/ },
-  { command: 'task delete', args: (m) => [m.kept.task ?? '', ...yesIn(m)], types: YES, shows: /./ },
-  { command: 'template delete', args: (m) => [m.own('deploy'), ...yesIn(m)], types: YES, shows: /./ },
+  { command: 'task token', args: (context) => [context.kept.task ?? ''], shows: /\neyJ\S{40}/ },
+  { command: 'task state', args: (context) => [context.kept.task ?? '', 'running'], shows: /state +running/ },
+  {
+    command: 'task state',
+    args: (context) => [context.kept.task ?? '', 'succeeded'],
+    shows: /state +succeeded/,
+  },
+  {
+    command: 'task delete',
+    args: (context) => [context.kept.task ?? '', ...yesIfPiped(context)],
+    types: YES,
+    shows: /./,
+  },
+  {
+    command: 'template delete',
+    args: (context) => [context.own('deploy'), ...yesIfPiped(context)],
+    types: YES,
+    shows: /./,
+  },
   {
     command: 'pillar for-target',
     args: () => ['root', 'root', '--pillarenv', 'base'],

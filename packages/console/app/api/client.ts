@@ -30,9 +30,9 @@ export class ApiError extends Error {
 }
 
 /** Returns the error's details if it is an ApiError with the given reason. */
-export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): ErrorDetails<R> | undefined {
-  if (!(thrown instanceof ApiError) || thrown.reason !== reason) return undefined;
-  return (thrown.details ?? {}) as ErrorDetails<R>;
+export function detailsOf<R extends ErrorReason>(error: unknown, reason: R): ErrorDetails<R> | undefined {
+  if (!(error instanceof ApiError) || error.reason !== reason) return undefined;
+  return (error.details ?? {}) as ErrorDetails<R>;
 }
 
 /** The token is held only in this variable. If it is unset, requests rely on the cookie. */
@@ -41,10 +41,10 @@ export const user = signal<Answer<'GET /whoami'> | undefined>(undefined);
 /** A message for the sign-in screen that explains why the user has to sign in. */
 export const signInNote = signal('');
 
-export function setUser(who: Answer<'GET /whoami'>, given?: string): void {
-  token = given;
+export function setUser(identity: Answer<'GET /whoami'>, newToken?: string): void {
+  token = newToken;
   signInNote.value = '';
-  user.value = who;
+  user.value = identity;
 }
 
 export function forgetToken(): void {
@@ -90,8 +90,8 @@ export async function call<N extends OperationName>(
     headers: { ...(body === undefined ? {} : { 'content-type': 'application/json' }), ...headers },
     signal: request.signal,
   });
-  const text = await response.text().catch(throwNoAnswer);
-  return (text === '' ? undefined : withNumbers(parseValue(text))) as Answer<N>;
+  const text = await response.text().catch(throwNoResponse);
+  return (text === '' ? undefined : convertBigInts(parseValue(text))) as Answer<N>;
 }
 
 /**
@@ -103,27 +103,28 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   const headers = { 'colonnade-console': location.origin, ...bearer, ...init.headers };
   // Under the page's `no-referrer` policy, some browsers send `Origin: null`.
   const response = await fetch(`..${path}`, { ...init, headers, referrerPolicy: 'same-origin' }).catch(
-    throwNoAnswer,
+    throwNoResponse,
   );
   if (response.ok) return response;
   if (response.status === 401 && user.peek()) forgetUser('Your token has expired or was revoked.');
-  const sent: Partial<Problem> = await response.json().catch(() => ({}));
-  const { detail = `HTTP status ${response.status}` } = sent;
-  const problem: Partial<Problem> = sent.reason === undefined ? { ...sent, ...inferReason(detail) } : sent;
+  const errorBody: Partial<Problem> = await response.json().catch(() => ({}));
+  const { detail = `HTTP status ${response.status}` } = errorBody;
+  const problem: Partial<Problem> =
+    errorBody.reason === undefined ? { ...errorBody, ...inferReason(detail) } : errorBody;
   // The summary leaves out advice about flags and requests, which a console user cannot follow.
   throw new ApiError(response.status, String(problem.details?.summary ?? detail), problem);
 }
 
-export function hasStatus(thrown: unknown, status: number): boolean {
-  return thrown instanceof ApiError && thrown.status === status;
+export function hasStatus(error: unknown, status: number): boolean {
+  return error instanceof ApiError && error.status === status;
 }
 
-function throwNoAnswer(): never {
+function throwNoResponse(): never {
   throw new ApiError(0, 'pillar-api does not answer');
 }
 
 /** Fields that hold user data, whose integers, floats and key order must be preserved exactly. */
-const EXACT = new Set([
+const USER_DATA_FIELDS = new Set([
   'value',
   'outline',
   'marker',
@@ -137,11 +138,12 @@ const EXACT = new Set([
 ]);
 
 /** Turns the API's own integers, such as clocks and counts, into numbers. */
-function withNumbers(tree: Value): unknown {
+function convertBigInts(tree: Value): unknown {
   if (typeof tree === 'bigint') return Number(tree);
   if (typeof tree !== 'object' || tree === null) return tree;
-  if (Array.isArray(tree)) return tree.map(withNumbers);
+  if (Array.isArray(tree)) return tree.map(convertBigInts);
   const fields: Record<string, unknown> = { ...tree };
-  for (const key in fields) if (!EXACT.has(key)) fields[key] = withNumbers(fields[key] as Value);
+  for (const key in fields)
+    if (!USER_DATA_FIELDS.has(key)) fields[key] = convertBigInts(fields[key] as Value);
   return fields;
 }

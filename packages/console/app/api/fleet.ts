@@ -15,26 +15,31 @@ export type Placement = Pick<Collection, 'name' | 'parent_id'>;
 /** @throws the errors of `write` */
 export function createCollection(body: Placement & { id: string }, reason: string): Promise<Collection> {
   // The new collection belongs to the repository that owns its parent.
-  const subject = { ...subjectOf(body), pillarenv: collectionEnv(body.parent_id ?? body.id) };
-  return write('POST /collections', { body }, subject, reason);
+  const target = { ...toWriteTarget(body), pillarenv: collectionEnv(body.parent_id ?? body.id) };
+  return write('POST /collections', { body }, target, reason);
 }
 
 /** @throws the errors of `write`; 412 if there is a newer version */
 export function changeCollection(
-  seen: Collection,
+  collection: Collection,
   body: Partial<Placement>,
   reason = '',
 ): Promise<Collection> {
-  const subject = subjectOf(seen);
-  return write('PATCH /collections/:id', { ...conditionalRequest(seen), body }, subject, reason).catch(
-    ifChanged(subject),
-  );
+  const target = toWriteTarget(collection);
+  return write(
+    'PATCH /collections/:id',
+    { ...buildConditionalRequest(collection), body },
+    target,
+    reason,
+  ).catch(explainConcurrentChange(target));
 }
 
 /** @throws the errors of `write`; 412 if there is a newer version */
-export async function deleteCollection(seen: Collection, reason = ''): Promise<void> {
-  const subject = subjectOf(seen);
-  await write('DELETE /collections/:id', conditionalRequest(seen), subject, reason).catch(ifChanged(subject));
+export async function deleteCollection(collection: Collection, reason = ''): Promise<void> {
+  const target = toWriteTarget(collection);
+  await write('DELETE /collections/:id', buildConditionalRequest(collection), target, reason).catch(
+    explainConcurrentChange(target),
+  );
 }
 
 /**
@@ -42,16 +47,21 @@ export async function deleteCollection(seen: Collection, reason = ''): Promise<v
  * @throws the errors of `write`; 412 if there is a newer version
  */
 export function saveRule(
-  seen: Collection,
+  collection: Collection,
   rule: CollectionRule | undefined,
   reason = '',
 ): Promise<Collection> {
-  const subject = subjectOf(seen);
+  const target = toWriteTarget(collection);
   const saving =
     rule === undefined
-      ? write('DELETE /collections/:id/rule', conditionalRequest(seen), subject, reason)
-      : write('PUT /collections/:id/rule', { ...conditionalRequest(seen), body: rule }, subject, reason);
-  return saving.catch(ifChanged(subject));
+      ? write('DELETE /collections/:id/rule', buildConditionalRequest(collection), target, reason)
+      : write(
+          'PUT /collections/:id/rule',
+          { ...buildConditionalRequest(collection), body: rule },
+          target,
+          reason,
+        );
+  return saving.catch(explainConcurrentChange(target));
 }
 
 /**
@@ -63,47 +73,50 @@ export function saveMemberships(
   collections: readonly string[],
   reason = '',
 ): Promise<Minion> {
-  const subject = { pillarenv: minionEnv(id, master), what: `the minion ${showName(id)}` };
+  const target = { pillarenv: minionEnv(id, master), what: `the minion ${showName(id)}` };
   const headers: Record<string, string> = etag ? { 'if-match': etag } : { 'if-none-match': '*' };
   const request = { params: { master, id }, headers, body: { collections: [...collections] } };
-  return write('PUT /masters/:master/minions/:id', request, subject, reason).catch(
-    etag ? ifChanged(subject) : ifOutdated(`${subject.what} is already registered`),
+  return write('PUT /masters/:master/minions/:id', request, target, reason).catch(
+    etag ? explainConcurrentChange(target) : explainOutdated(`${target.what} is already registered`),
   );
 }
 
 /** Deletes the inventory of a pending minion. @throws ApiError, 412 if there is a newer version */
-export async function refusePending(seen: Inventory, reason: string): Promise<void> {
-  const params = { master: seen.master, id: seen.minion_id };
+export async function refusePending(inventory: Inventory, reason: string): Promise<void> {
+  const params = { master: inventory.master, id: inventory.minion_id };
   // Accepting a minion does not change its inventory's ETag, so check the state separately.
   const { state } = await call('GET /masters/:master/minions/:id/inventory', { params });
-  if (state === 'accepted') throw outdated(`someone else has already accepted ${showName(params.id)}`);
-  const headers = withReason(reason, { 'if-match': seen.etag });
+  if (state === 'accepted')
+    throw refreshAndCreateError(`someone else has already accepted ${showName(params.id)}`);
+  const headers = withReason(reason, { 'if-match': inventory.etag });
   await call('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(
-    ifOutdated(`${showName(params.id)} has sent a newer inventory`),
+    explainOutdated(`${showName(params.id)} has sent a newer inventory`),
   );
 }
 
-function subjectOf({ id }: { id: string }): Subject {
+function toWriteTarget({ id }: { id: string }): Subject {
   return { pillarenv: collectionEnv(id), what: `the collection ${showName(id)}` };
 }
 
-function conditionalRequest({ id, etag }: Collection) {
+function buildConditionalRequest({ id, etag }: Collection) {
   return { params: { id }, headers: { 'if-match': etag } };
 }
 
-function ifChanged({ what }: Subject): (thrown: unknown) => never {
-  return ifOutdated(`someone else changed ${what} in the meantime. Review the current version and try again`);
+function explainConcurrentChange({ what }: Subject): (error: unknown) => never {
+  return explainOutdated(
+    `someone else changed ${what} in the meantime. Review the current version and try again`,
+  );
 }
 
 /** Returns a `catch` handler that gives a 412 error a readable message. */
-function ifOutdated(message: string): (thrown: unknown) => never {
-  return (thrown) => {
-    throw hasStatus(thrown, 412) ? outdated(message) : thrown;
+function explainOutdated(message: string): (error: unknown) => never {
+  return (error) => {
+    throw hasStatus(error, 412) ? refreshAndCreateError(message) : error;
   };
 }
 
 /** Refreshes the screen, so that the next attempt starts from the current version. */
-function outdated(message: string): ApiError {
+function refreshAndCreateError(message: string): ApiError {
   refresh();
   return new ApiError(412, message);
 }

@@ -5,12 +5,12 @@ import { call } from './client.ts';
 type PendingSignIn = { state: string; verifier: string; screen: string };
 const PENDING_SIGN_IN_KEY = 'colonnade-sign-in';
 
-const base64url = (bytes: Uint8Array) =>
+const toBase64Url = (bytes: Uint8Array) =>
   btoa(String.fromCharCode(...bytes))
     .replaceAll('+', '-')
     .replaceAll('/', '_')
     .replaceAll('=', '');
-const randomText = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
+const generateRandomString = () => toBase64Url(crypto.getRandomValues(new Uint8Array(32)));
 
 /**
  * Redirects to the issuer's sign-in page.
@@ -18,15 +18,19 @@ const randomText = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
  */
 export async function goToIssuer(): Promise<void> {
   if (!isSecureContext) throw new Error('open the console over https');
-  const begun: PendingSignIn = { state: randomText(), verifier: randomText(), screen: location.hash };
-  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(begun.verifier));
+  const pending: PendingSignIn = {
+    state: generateRandomString(),
+    verifier: generateRandomString(),
+    screen: location.hash,
+  };
+  const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(pending.verifier));
   const query = {
     redirect_uri: location.origin + location.pathname,
-    state: begun.state,
-    code_challenge: base64url(new Uint8Array(digest)),
+    state: pending.state,
+    code_challenge: toBase64Url(new Uint8Array(digest)),
   };
   const { authorization_url } = await call('GET /sign-in', { query });
-  sessionStorage.setItem(PENDING_SIGN_IN_KEY, JSON.stringify(begun));
+  sessionStorage.setItem(PENDING_SIGN_IN_KEY, JSON.stringify(pending));
   location.assign(String(authorization_url));
 }
 
@@ -38,12 +42,13 @@ export async function goToIssuer(): Promise<void> {
 export async function returnFromIssuer(): Promise<string | undefined> {
   const { href, pathname, searchParams } = new URL(location.href);
   if (!searchParams.has('state')) return undefined;
-  const begun: PendingSignIn | null = JSON.parse(sessionStorage.getItem(PENDING_SIGN_IN_KEY) ?? 'null');
+  const pending: PendingSignIn | null = JSON.parse(sessionStorage.getItem(PENDING_SIGN_IN_KEY) ?? 'null');
   sessionStorage.removeItem(PENDING_SIGN_IN_KEY);
-  history.replaceState(null, '', pathname + (begun?.screen ?? ''));
+  history.replaceState(null, '', pathname + (pending?.screen ?? ''));
   dispatchEvent(new HashChangeEvent('hashchange'));
   // Without this check, a crafted link could sign the user in to an attacker's account.
-  if (begun?.state !== searchParams.get('state')) throw new Error('the sign-in was not started in this tab');
-  const answer = await call('POST /sign-in', { body: { callback_url: href, verifier: begun.verifier } });
-  return 'token' in answer ? answer.token : undefined;
+  if (pending?.state !== searchParams.get('state'))
+    throw new Error('the sign-in was not started in this tab');
+  const response = await call('POST /sign-in', { body: { callback_url: href, verifier: pending.verifier } });
+  return 'token' in response ? response.token : undefined;
 }

@@ -3,8 +3,8 @@ import { send, user } from './client.ts';
 
 const RETRY_MS = 2000;
 /** pillar-api sends heartbeats more often than this. */
-const SILENCE_MS = 45_000;
-const EVERYTHING = '*';
+const IDLE_TIMEOUT_MS = 45_000;
+const WILDCARD_KEY = '*';
 
 /** The time at which the stream was disconnected, in epoch milliseconds. */
 export const disconnectedSince = signal<number | undefined>(undefined);
@@ -17,7 +17,7 @@ let lastEventId = '';
 
 /** Whether any of these change keys, such as `scope:base`, changed after the given clock. */
 export function hasChanged(keys: readonly string[], clock: number): boolean {
-  return latestClock.value > 0 && [EVERYTHING, ...keys].some((key) => (changedAt.get(key) ?? 0) > clock);
+  return latestClock.value > 0 && [WILDCARD_KEY, ...keys].some((key) => (changedAt.get(key) ?? 0) > clock);
 }
 
 /** Keeps one stream of changes open while a user is signed in and the tab is visible. */
@@ -27,51 +27,51 @@ export function followChanges(): void {
   });
   effect(() => {
     if (user.value === undefined || !isVisible.value) return;
-    const stop = new AbortController();
-    void keepReading(stop.signal);
-    return () => stop.abort();
+    const controller = new AbortController();
+    void readStreamWithRetry(controller.signal);
+    return () => controller.abort();
   });
 }
 
-async function keepReading(stopped: AbortSignal): Promise<void> {
-  while (!stopped.aborted) {
-    const hasFailed = await readStream(stopped).then(
+async function readStreamWithRetry(stopSignal: AbortSignal): Promise<void> {
+  while (!stopSignal.aborted) {
+    const hasFailed = await readStream(stopSignal).then(
       () => false,
       () => true,
     );
-    if (hasFailed && !stopped.aborted) disconnectedSince.value ??= Date.now();
+    if (hasFailed && !stopSignal.aborted) disconnectedSince.value ??= Date.now();
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }
 
-async function readStream(stopped: AbortSignal): Promise<void> {
-  const silent = new AbortController();
-  const unlessSilent = <T>(next: Promise<T>) => {
-    const timer = setTimeout(() => silent.abort(), SILENCE_MS);
-    return next.finally(() => clearTimeout(timer));
+async function readStream(stopSignal: AbortSignal): Promise<void> {
+  const idleController = new AbortController();
+  const withIdleTimeout = <T>(promise: Promise<T>) => {
+    const timer = setTimeout(() => idleController.abort(), IDLE_TIMEOUT_MS);
+    return promise.finally(() => clearTimeout(timer));
   };
   const init = {
-    signal: AbortSignal.any([stopped, silent.signal]),
+    signal: AbortSignal.any([stopSignal, idleController.signal]),
     headers: { 'last-event-id': lastEventId },
   };
-  const { body } = await unlessSilent(send('/changes', init));
+  const { body } = await withIdleTimeout(send('/changes', init));
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ''; reader !== undefined; ) {
-    const { done, value } = await unlessSilent(reader.read());
+  for (let buffer = ''; reader !== undefined; ) {
+    const { done, value } = await withIdleTimeout(reader.read());
     if (done) return;
-    const events = (rest + value).split('\n\n');
-    rest = events.pop() ?? '';
-    events.forEach(take);
+    const events = (buffer + value).split('\n\n');
+    buffer = events.pop() ?? '';
+    events.forEach(handleEvent);
   }
 }
 
-function take(event: string): void {
+function handleEvent(event: string): void {
   const [, id, name, data = ''] = /^id: (\S+)\nevent: (\w+)\ndata: (.*)$/su.exec(event) ?? [];
   if (id === undefined) return;
   lastEventId = id;
   disconnectedSince.value = undefined;
   if (name === 'ready') return;
-  const { clock, changed = [EVERYTHING] }: { clock: number; changed?: string[] } = JSON.parse(data);
+  const { clock, changed = [WILDCARD_KEY] }: { clock: number; changed?: string[] } = JSON.parse(data);
   if (name === 'reset') changedAt.clear();
   for (const key of changed) changedAt.set(key, clock);
   latestClock.value = clock;

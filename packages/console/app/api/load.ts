@@ -23,36 +23,36 @@ export function isTransient(error: unknown): boolean {
 }
 
 /**
- * Loads data when `question` changes, after `refresh`, after a transient error, and every `everyMs` while the tab is
+ * Loads data when `queryKey` changes, after `refresh`, after a transient error, and every `pollIntervalMs` while the tab is
  * visible.
  */
 export function useLoad<T>(
   read: (signal: AbortSignal) => Promise<T> | undefined,
-  question: readonly unknown[],
-  everyMs?: number,
+  queryKey: readonly unknown[],
+  pollIntervalMs?: number,
 ): Loaded<T> {
-  const asked = [...question, revision.value];
+  const currentKey = [...queryKey, revision.value];
   const [state, setState] = useState<{ data?: T; error?: Error; answers: unknown[] }>({ answers: [] });
   const [attempt, setAttempt] = useState(0);
   const retry = () => setAttempt((count) => count + 1);
   useLayoutEffect(() => {
-    const stop = new AbortController();
+    const controller = new AbortController();
     const settle = (outcome: { data?: T; error?: Error }) => {
-      if (!stop.signal.aborted) setState({ ...outcome, answers: asked });
+      if (!controller.signal.aborted) setState({ ...outcome, answers: currentKey });
     };
-    Promise.resolve(read(stop.signal)).then(
+    Promise.resolve(read(controller.signal)).then(
       (data) => settle({ data }),
       (error) => settle({ error }),
     );
-    return () => stop.abort();
-  }, [...asked, attempt]);
-  const isStale = asked.some((one, index) => one !== state.answers[index]);
-  const pauseMs = isTransient(state.error) ? RETRY_S * 1000 : state.error ? undefined : everyMs;
+    return () => controller.abort();
+  }, [...currentKey, attempt]);
+  const isStale = currentKey.some((keyPart, index) => keyPart !== state.answers[index]);
+  const delayMs = isTransient(state.error) ? RETRY_S * 1000 : state.error ? undefined : pollIntervalMs;
   useEffect(() => {
-    if (pauseMs === undefined || isStale || !isVisible.value) return;
-    const timer = setTimeout(retry, pauseMs);
+    if (delayMs === undefined || isStale || !isVisible.value) return;
+    const timer = setTimeout(retry, delayMs);
     return () => clearTimeout(timer);
-  }, [state, pauseMs, isStale, isVisible.value]);
+  }, [state, delayMs, isStale, isVisible.value]);
   return { data: state.data, error: state.error, isStale, retry };
 }
 
@@ -62,40 +62,45 @@ export function useLoad<T>(
  */
 export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
-  question: readonly unknown[],
-  everyMs?: number,
+  queryKey: readonly unknown[],
+  pollIntervalMs?: number,
 ): Loaded<T[]> & { more?: () => void } {
   const [isPolled, setPolled] = useState(true);
-  useEffect(() => setPolled(true), question);
-  const first = useLoad((signal) => read(undefined, signal), question, isPolled ? everyMs : undefined);
-  const [grown, setGrown] = useState<Page<T> & { from: unknown; error?: Error }>();
-  const extending = useRef<unknown>(undefined);
-  const later = grown?.from === first.data ? grown : undefined;
-  const page = later ?? first.data;
-  const more = () => {
-    if (!page?.next_cursor || first.isStale || extending.current === page) return;
-    extending.current = page;
-    if (everyMs !== undefined) setPolled(false);
+  useEffect(() => setPolled(true), queryKey);
+  const firstPage = useLoad(
+    (signal) => read(undefined, signal),
+    queryKey,
+    isPolled ? pollIntervalMs : undefined,
+  );
+  const [accumulated, setAccumulated] = useState<Page<T> & { from: unknown; error?: Error }>();
+  const extendingPage = useRef<unknown>(undefined);
+  const currentAccumulated = accumulated?.from === firstPage.data ? accumulated : undefined;
+  const page = currentAccumulated ?? firstPage.data;
+  const loadMore = () => {
+    if (!page?.next_cursor || firstPage.isStale || extendingPage.current === page) return;
+    extendingPage.current = page;
+    if (pollIntervalMs !== undefined) setPolled(false);
     read(page.next_cursor).then(
-      (next) => setGrown({ ...next, items: [...page.items, ...next.items], from: first.data }),
+      (nextPage) =>
+        setAccumulated({ ...nextPage, items: [...page.items, ...nextPage.items], from: firstPage.data }),
       (error) => {
-        setGrown({ ...page, error, from: first.data });
-        if (isTransient(error)) setTimeout(first.retry, RETRY_S * 1000);
+        setAccumulated({ ...page, error, from: firstPage.data });
+        if (isTransient(error)) setTimeout(firstPage.retry, RETRY_S * 1000);
       },
     );
   };
   return {
-    ...first,
+    ...firstPage,
     data: page?.items,
-    error: first.error ?? later?.error,
-    more: page?.next_cursor ? more : undefined,
+    error: firstPage.error ?? currentAccumulated?.error,
+    more: page?.next_cursor ? loadMore : undefined,
   };
 }
 
-/** Reads pages until the list ends, or has at least `enough` items. @throws ApiError */
+/** Reads pages until the list ends, or has at least `minItems` items. @throws ApiError */
 export async function readPages<T>(
   read: (cursor: string | undefined) => Promise<Page<T>>,
-  enough = Number.POSITIVE_INFINITY,
+  minItems = Number.POSITIVE_INFINITY,
 ): Promise<T[]> {
   const items: T[] = [];
   let cursor: string | undefined;
@@ -103,17 +108,17 @@ export async function readPages<T>(
     const page = await read(cursor);
     items.push(...page.items);
     cursor = page.next_cursor ?? undefined;
-  } while (cursor !== undefined && items.length < enough);
+  } while (cursor !== undefined && items.length < minItems);
   return items;
 }
 
 /** Runs a button's action and tracks its error. Clicks are ignored while the action is running. */
 export function useAction() {
   const [state, setState] = useState<{ isBusy?: boolean; error?: Error }>({});
-  const run = (act: () => Promise<unknown>) => {
+  const run = (action: () => Promise<unknown>) => {
     if (state.isBusy) return;
     setState({ isBusy: true });
-    act().then(
+    action().then(
       () => setState({}),
       (error) => setState({ error }),
     );

@@ -11,21 +11,24 @@ export async function findOwner(pillarenv: string): Promise<string | undefined> 
   const env = parseEnv(pillarenv);
   const isInFiles = env.kind === 'plain' || env.kind === 'collection' || env.kind === 'minion';
   if (!isInFiles || !seesEstate()) return undefined;
-  const all = await readPages((cursor) => call('GET /repositories', { query: { cursor, limit: PAGE_ROWS } }));
-  const branch = all.length > 0 && env.kind === 'collection' ? await readBranch(env.collectionId) : [];
+  const repositories = await readPages((cursor) =>
+    call('GET /repositories', { query: { cursor, limit: PAGE_ROWS } }),
+  );
+  const ancestry =
+    repositories.length > 0 && env.kind === 'collection' ? await readAncestry(env.collectionId) : [];
   const covers = (scope: RepositoryScope) => {
-    if (scope.kind === 'collection') return branch.includes(scope.id);
+    if (scope.kind === 'collection') return ancestry.includes(scope.id);
     if (scope.kind === 'master') return env.kind === 'minion' && env.master === scope.id;
     if (scope.kind === 'env') return pillarenv === scope.id;
     return scope.kind === 'all' || pillarenv === 'base';
   };
-  return all.find(({ owns }) => owns.some(covers))?.id;
+  return repositories.find(({ owns }) => owns.some(covers))?.id;
 }
 
 /** Returns the IDs of a collection and its ancestors. A repository can own a collection that does not exist yet. */
-async function readBranch(id: string): Promise<string[]> {
-  const { parent_id } = await call('GET /collections/:id', { params: { id } }).catch((thrown) =>
-    hasStatus(thrown, 404) ? { parent_id: null } : Promise.reject(thrown),
+async function readAncestry(id: string): Promise<string[]> {
+  const { parent_id } = await call('GET /collections/:id', { params: { id } }).catch((error) =>
+    hasStatus(error, 404) ? { parent_id: null } : Promise.reject(error),
   );
-  return [id, ...(parent_id === null ? [] : await readBranch(parent_id))];
+  return [id, ...(parent_id === null ? [] : await readAncestry(parent_id))];
 }

@@ -73,41 +73,44 @@ export function saveOutline(
  */
 export async function restore(
   pillar: Subject & { pid: string; name: string },
-  seen: PillarState,
-  wanted: PillarState,
+  expectedState: PillarState,
+  desiredState: PillarState,
   reason = '',
 ): Promise<PillarState> {
   const params = { pid: pillar.pid };
-  const headers = seen === 'deleted' ? { 'if-none-match': '*' } : await conditionOf(pillar.pid, seen);
-  if (wanted === 'deleted') {
+  const headers =
+    expectedState === 'deleted'
+      ? { 'if-none-match': '*' }
+      : await readIfMatchHeader(pillar.pid, expectedState);
+  if (desiredState === 'deleted') {
     await write('DELETE /pillars/:pid', { params, headers }, pillar, reason);
-    return wanted;
+    return desiredState;
   }
-  const body = { tick: BigInt(wanted) };
+  const body = { tick: BigInt(desiredState) };
   const restored = write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason);
-  return (await restored.catch(ifTaken(pillar)).catch(ifScopeIsGone(pillar))).clock;
+  return (await restored.catch(ifTaken(pillar)).catch(explainDeletedScope(pillar))).clock;
 }
 
 /** Returns a `catch` handler that names the deleted scope, because the API's error names only the `tgt_id` field. */
-function ifScopeIsGone({ pillarenv }: Subject): (thrown: unknown) => never {
-  return (thrown) => {
-    if (!(thrown instanceof ApiError) || thrown.field !== 'tgt_id') throw thrown;
-    throw new ApiError(thrown.status, `${describeScope(pillarenv).name} no longer exists. Recreate it first`);
+function explainDeletedScope({ pillarenv }: Subject): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof ApiError) || error.field !== 'tgt_id') throw error;
+    throw new ApiError(error.status, `${describeScope(pillarenv).name} no longer exists. Recreate it first`);
   };
 }
 
-type Seen = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
+type PillarSnapshot = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
 
 /**
  * Renames or moves a pillar, provided that it has not changed since the user saw it.
  * @throws the errors of `restore`
  */
 export async function relocate(
-  pillar: Seen,
-  { pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>,
+  pillar: PillarSnapshot,
+  { pillarenv, name }: Pick<PillarSnapshot, 'pillarenv' | 'name'>,
   reason = '',
 ): Promise<PillarView> {
-  const request = { params: { pid: pillar.pid }, headers: await conditionOf(pillar.pid, pillar.clock) };
+  const request = { params: { pid: pillar.pid }, headers: await readIfMatchHeader(pillar.pid, pillar.clock) };
   const moved =
     name === pillar.name
       ? write('POST /pillars/:pid/move', { ...request, body: targetOf(pillarenv) }, pillar, reason)
@@ -116,9 +119,12 @@ export async function relocate(
 }
 
 /** Returns a `catch` handler that names the conflicting pillar, because the API's error gives only its pid. */
-export function ifTaken({ pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>): (thrown: unknown) => never {
-  return (thrown) => {
-    if (!(thrown instanceof ApiError) || thrown.code !== 'already_exists') throw thrown;
+export function ifTaken({
+  pillarenv,
+  name,
+}: Pick<PillarSnapshot, 'pillarenv' | 'name'>): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof ApiError) || error.code !== 'already_exists') throw error;
     const scope = describeScope(pillarenv).name;
     throw new ApiError(
       409,
@@ -131,8 +137,8 @@ export function ifTaken({ pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>): 
  * Turns a plain pillar into a secret, provided that it has not changed since the user saw it.
  * @throws the errors of `restore`
  */
-export async function seal(pillar: Seen, reason: string): Promise<PillarView> {
-  const headers = await conditionOf(pillar.pid, pillar.clock);
+export async function seal(pillar: PillarSnapshot, reason: string): Promise<PillarView> {
+  const headers = await readIfMatchHeader(pillar.pid, pillar.clock);
   return await write('POST /pillars/:pid/seal', { params: { pid: pillar.pid }, headers }, pillar, reason);
 }
 
@@ -140,8 +146,9 @@ export async function seal(pillar: Seen, reason: string): Promise<PillarView> {
  * Reads the pillar to get its ETag, because versions don't have one.
  * @throws ApiError, 412 if there is a newer version
  */
-async function conditionOf(pid: string, seen: number): Promise<Record<string, string>> {
-  const now = await call('GET /pillars/:pid', { params: { pid } });
-  if (now.clock !== seen) throw new ApiError(412, `${now.updated_by} changed ${now.name} in the meantime`);
-  return { 'if-match': now.etag };
+async function readIfMatchHeader(pid: string, expectedClock: number): Promise<Record<string, string>> {
+  const current = await call('GET /pillars/:pid', { params: { pid } });
+  if (current.clock !== expectedClock)
+    throw new ApiError(412, `${current.updated_by} changed ${current.name} in the meantime`);
+  return { 'if-match': current.etag };
 }

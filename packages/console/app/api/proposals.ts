@@ -9,19 +9,19 @@ import { isUser, listProtections } from './protections.ts';
  * @throws ApiError
  */
 export async function readWaiting(signal: AbortSignal): Promise<ProposalView[]> {
-  return (await Promise.all([readInState('overridden', signal), readOpen(signal)])).flat();
+  return (await Promise.all([readProposalsInState('overridden', signal), readOpen(signal)])).flat();
 }
 
 /** Reads the open proposals that are not outdated. @throws ApiError */
 export function readOpen(signal: AbortSignal): Promise<ProposalView[]> {
-  return readInState('open', signal);
+  return readProposalsInState('open', signal);
 }
 
-async function readInState(state: ProposalState, signal: AbortSignal): Promise<ProposalView[]> {
-  const all = await readPages((cursor) =>
+async function readProposalsInState(state: ProposalState, signal: AbortSignal): Promise<ProposalView[]> {
+  const proposals = await readPages((cursor) =>
     call('GET /proposals', { query: { state, cursor, limit: PAGE_ROWS }, signal }),
   );
-  return all.filter(({ waiting }) => waiting);
+  return proposals.filter(({ waiting }) => waiting);
 }
 
 /**
@@ -33,14 +33,15 @@ export async function readProposalTurns(
 ): Promise<{ proposal: ProposalView; turn: string | undefined }[]> {
   const waiting = await readWaiting(signal);
   const protections = waiting.length > 0 ? await listProtections(signal) : [];
-  const turnOf = ({ author, state, approvals, for_git, protections: ids }: ProposalView) => {
-    const held = protections.filter(({ id }) => ids.includes(id));
-    const isApprover = held.some(({ approvers }) => approvers.some(isUser));
+  const findAction = ({ author, state, approvals, for_git, protections: ids }: ProposalView) => {
+    const applicable = protections.filter(({ id }) => ids.includes(id));
+    const isApprover = applicable.some(({ approvers }) => approvers.some(isUser));
     if (state === 'overridden') return isApprover && !isUser(author) ? 'Acknowledge' : undefined;
     if (ids.length === 0 && !for_git && isUser(author)) return 'Apply';
-    const isApproved = approvals.length > 0 && held.every((one) => approvals.length >= one.approvals);
+    const isApproved =
+      approvals.length > 0 && applicable.every((protection) => approvals.length >= protection.approvals);
     if (isApproved && (isApprover || isUser(author))) return 'Apply';
     return isApprover && !isUser(author) && !approvals.some(({ by }) => isUser(by)) ? 'Approve' : undefined;
   };
-  return waiting.map((proposal) => ({ proposal, turn: turnOf(proposal) }));
+  return waiting.map((proposal) => ({ proposal, turn: findAction(proposal) }));
 }

@@ -7,8 +7,8 @@ import { PAGE_ROWS, readPages } from './load.ts';
 /** Whether the user may bypass all of these protections with an emergency change. */
 export async function mayOverride(ids: readonly string[]): Promise<boolean> {
   if (isAdmin()) return true;
-  const found = await readProtections(ids);
-  return found.length > 0 && found.every((one) => one?.on_call.some(isUser));
+  const protections = await readProtections(ids);
+  return protections.length > 0 && protections.every((protection) => protection?.on_call.some(isUser));
 }
 
 /** Whether the user may write in an emergency at all. A refusal by a schema doesn't say which protections apply. */
@@ -25,7 +25,9 @@ export async function mayAcknowledge(proposal: ProposalView): Promise<boolean> {
   if (protections.length === 0) return isAdmin();
   if (isUser(author) || !seesEstate()) return false;
   if (changes.some(({ kind }) => kind === 'protection')) return true;
-  return (await readProtections(protections)).some((one) => one?.approvers.some(isUser) ?? true);
+  return (await readProtections(protections)).some(
+    (protection) => protection?.approvers.some(isUser) ?? true,
+  );
 }
 
 export function isUser(sub: string): boolean {
@@ -34,8 +36,8 @@ export function isUser(sub: string): boolean {
 
 /** Returns undefined in place of each protection that cannot be read. */
 async function readProtections(ids: readonly string[]) {
-  const all = await readAllProtections();
-  return ids.map((id) => all.find((one) => one.id === id));
+  const protections = await readAllProtections();
+  return ids.map((id) => protections.find((protection) => protection.id === id));
 }
 
 function readAllProtections() {

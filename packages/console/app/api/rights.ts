@@ -8,7 +8,7 @@ import { call, type Item, user } from './client.ts';
 import { PAGE_ROWS, readPages, useLoad } from './load.ts';
 
 /** These permissions require a grant for crypto-kms, which cannot be derived from an issuer's bearer token. */
-const NEED_OWN_TOKEN: readonly Permission[] = ['secret:reveal', 'token:write'];
+const API_TOKEN_ONLY_PERMISSIONS: readonly Permission[] = ['secret:reveal', 'token:write'];
 /** No collection or minion has this ID, so it matches only roles that cover all of them. */
 const ANY_ID = '';
 
@@ -27,11 +27,11 @@ export function ownCollections(): string[] {
  * @throws ApiError
  */
 export async function readCollections(signal: AbortSignal): Promise<Item<'GET /collections'>[]> {
-  const all = await readPages((cursor) =>
+  const collections = await readPages((cursor) =>
     call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
   );
-  parents.value = new Map(all.map(({ id, parent_id }) => [id, parent_id]));
-  return all;
+  parents.value = new Map(collections.map(({ id, parent_id }) => [id, parent_id]));
+  return collections;
 }
 
 /** Loads the collection tree that `mayOn` needs, but only if the user's roles name collections. */
@@ -49,19 +49,19 @@ export function mayOn(
   permission: Permission,
   { pillarenv, name }: { pillarenv: string; name?: string },
 ): boolean {
-  const steersSalt = permission === 'pillar:write' && name !== undefined && isSaltControlName(name);
-  if (steersSalt && !mayEverywhere('pillar:salt-control')) return false;
-  return mayOnTarget(permission, { ...targetOfScope(pillarenv), name });
+  const controlsSalt = permission === 'pillar:write' && name !== undefined && isSaltControlName(name);
+  if (controlsSalt && !mayEverywhere('pillar:salt-control')) return false;
+  return hasTargetPermission(permission, { ...toScopeTarget(pillarenv), name });
 }
 
 /** Whether the user has a permission on a collection or, if no ID is given, on every collection. */
 export function mayOnCollection(permission: Permission, id = ANY_ID): boolean {
-  return mayOnTarget(permission, { tgtType: 'collection', tgtId: id });
+  return hasTargetPermission(permission, { tgtType: 'collection', tgtId: id });
 }
 
 /** Whether the user has a permission on minions. A role covers all minions or none. */
 export function mayOnMinions(permission: Permission): boolean {
-  return mayOnTarget(permission, { tgtType: 'minion', tgtId: ANY_ID });
+  return hasTargetPermission(permission, { tgtType: 'minion', tgtId: ANY_ID });
 }
 
 /** Whether the user may write at least one pillar name in a scope. */
@@ -70,20 +70,20 @@ export function mayWriteIn(pillarenv: string): boolean {
   return ['', ...prefixes].some((name) => mayOn('pillar:write', { pillarenv, name }));
 }
 
-function mayOnTarget(permission: Permission, target: ScopeTarget): boolean {
+function hasTargetPermission(permission: Permission, target: ScopeTarget): boolean {
   if (!isUsable(permission)) return false;
   if (mayEverywhere(permission)) return true;
-  const branch = target.tgtType === 'collection' ? branchOf(target.tgtId) : [];
+  const ancestry = target.tgtType === 'collection' ? branchOf(target.tgtId) : [];
   return (user.value?.scoped_roles ?? []).some(
-    (scope) => permissionsOf([scope.role]).has(permission) && isInScope(scope, permission, target, branch),
+    (scope) => permissionsOf([scope.role]).has(permission) && isInScope(scope, permission, target, ancestry),
   );
 }
 
 function isUsable(permission: Permission): boolean {
-  return user.value?.token_id !== null || !NEED_OWN_TOKEN.includes(permission);
+  return user.value?.token_id !== null || !API_TOKEN_ONLY_PERMISSIONS.includes(permission);
 }
 
-function targetOfScope(pillarenv: string): ScopeTarget {
+function toScopeTarget(pillarenv: string): ScopeTarget {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection') return { tgtType: env.kind, tgtId: env.collectionId };
   if (env.kind === 'minion') return { tgtType: env.kind, tgtId: env.minionId };

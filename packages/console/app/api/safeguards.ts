@@ -34,8 +34,9 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
     findOwner(pillarenv).catch(ifMissing),
   ]);
   const env = parseEnv(pillarenv);
-  const above = protections.length + schemas.length > 0 ? await readInherited(pillarenv, signal) : [];
-  const isAbove = (id: string | null) => id === null || above.includes(id);
+  const inheritedCollections =
+    protections.length + schemas.length > 0 ? await readInheritedCollections(pillarenv, signal) : [];
+  const isAbove = (id: string | null) => id === null || inheritedCollections.includes(id);
   const isBelow = (id: string | null) =>
     env.kind === 'plain' ||
     (env.kind === 'collection' && id !== null && branchOf(id).includes(env.collectionId));
@@ -55,9 +56,9 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
  */
 export function useIsHeld(collections: readonly string[] | 'any'): boolean {
   const { data: protections = [] } = useLoad(async (signal) => {
-    const found = await listProtections(signal);
-    if (found.length > 0) await readCollections(signal);
-    return found;
+    const allProtections = await listProtections(signal);
+    if (allProtections.length > 0) await readCollections(signal);
+    return allProtections;
   }, []);
   return protections.some(
     ({ collection: id }) =>
@@ -67,19 +68,19 @@ export function useIsHeld(collections: readonly string[] | 'any'): boolean {
 
 /** Whether a proposal changes a pillar or, without `name`, anything in a scope. */
 export function touches({ changes }: ProposalView, pillarenv: string, name?: string): boolean {
-  const scope = nameInPlans(pillarenv);
-  const start = writeReference(name ?? '');
+  const scope = toPlanScopeName(pillarenv);
+  const pathPrefix = writeReference(name ?? '');
   const isPillar = (path: string) =>
-    path === start || path.startsWith(`${start}:`) || path.startsWith(`${start} (`);
-  const source = ` (moved from ${scope} ${name === undefined ? '' : `${start})`}`;
+    path === pathPrefix || path.startsWith(`${pathPrefix}:`) || path.startsWith(`${pathPrefix} (`);
+  const movedFromText = ` (moved from ${scope} ${name === undefined ? '' : `${pathPrefix})`}`;
   return changes.some(
     (row) =>
-      row.path.includes(source) ||
+      row.path.includes(movedFromText) ||
       (row.scope === scope && (name === undefined || (row.kind === 'pillar' && isPillar(row.path)))),
   );
 }
 
-function nameInPlans(pillarenv: string): string {
+function toPlanScopeName(pillarenv: string): string {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection') return `collection ${env.collectionId}`;
   if (env.kind === 'minion') return `minion ${env.master}/${env.minionId}`;
@@ -87,7 +88,7 @@ function nameInPlans(pillarenv: string): string {
 }
 
 /** Returns the collections that every minion of a scope belongs to. */
-async function readInherited(pillarenv: string, signal: AbortSignal): Promise<string[]> {
+async function readInheritedCollections(pillarenv: string, signal: AbortSignal): Promise<string[]> {
   const env = parseEnv(pillarenv);
   if (env.kind !== 'collection' && (env.kind !== 'minion' || !seesEstate())) return [];
   await readCollections(signal);
@@ -98,6 +99,6 @@ async function readInherited(pillarenv: string, signal: AbortSignal): Promise<st
 }
 
 /** An older pillar-api lacks some of these routes, and a deleted pillar may have outlived its minion. */
-export function ifMissing(thrown: unknown): undefined {
-  if (!hasStatus(thrown, 404)) throw thrown;
+export function ifMissing(error: unknown): undefined {
+  if (!hasStatus(error, 404)) throw error;
 }

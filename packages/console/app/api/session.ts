@@ -1,11 +1,11 @@
 // Signing in and out. All tabs share one cookie, which holds a short-lived sign-in.
 import { call, forgetToken, forgetUser, hasStatus, send, setUser, signInNote } from './client.ts';
 
-const COOKIE = '/console/cookie';
+const COOKIE_PATH = '/console/cookie';
 
 /** Tells other tabs that the cookie has changed, so that no tab shows one user while acting as another. */
-const tabs = new BroadcastChannel('colonnade-sign-in');
-tabs.onmessage = () => {
+const tabChannel = new BroadcastChannel('colonnade-sign-in');
+tabChannel.onmessage = () => {
   forgetUser();
   void resume();
 };
@@ -13,7 +13,7 @@ tabs.onmessage = () => {
 /** Resumes the sign-in stored in the cookie, if there is one. */
 export async function resume(): Promise<void> {
   try {
-    const { present } = await (await send(COOKIE, {})).json();
+    const { present } = await (await send(COOKIE_PATH, {})).json();
     if (present) setUser(await call('GET /whoami'));
   } catch (error) {
     // An older pillar-api has no cookie route, and a rejected origin is reported later, when the user signs in.
@@ -30,27 +30,27 @@ export async function resume(): Promise<void> {
  */
 export async function signIn(token: string): Promise<string | undefined> {
   const headers = { authorization: `Bearer ${token}` };
-  const who = await call('GET /whoami', { headers });
-  const fault = await send(COOKIE, { method: 'POST', headers }).then(
-    () => tabs.postMessage('changed'),
+  const identity = await call('GET /whoami', { headers });
+  const failure = await send(COOKIE_PATH, { method: 'POST', headers }).then(
+    () => tabChannel.postMessage('changed'),
     (error: Error) => error,
   );
-  setUser(who, token);
-  return fault ? `You will have to sign in again after a reload: ${fault.message}.` : undefined;
+  setUser(identity, token);
+  return failure ? `You will have to sign in again after a reload: ${failure.message}.` : undefined;
 }
 
 /** Ends the cookie's sign-in in all tabs. A pasted API token stays valid. */
 export async function signOut(): Promise<void> {
   forgetToken();
-  const ending = await failureOf(call('DELETE /sign-in'));
-  const removing = await failureOf(send(COOKIE, { method: 'DELETE' }));
-  tabs.postMessage('changed');
-  const fault = ending ?? removing;
-  forgetUser(fault && `Your sign-in may still be valid: ${fault.message}. Reload, and sign out again.`);
+  const signOutFailure = await captureFailure(call('DELETE /sign-in'));
+  const cookieFailure = await captureFailure(send(COOKIE_PATH, { method: 'DELETE' }));
+  tabChannel.postMessage('changed');
+  const failure = signOutFailure ?? cookieFailure;
+  forgetUser(failure && `Your sign-in may still be valid: ${failure.message}. Reload, and sign out again.`);
 }
 
 /** Ignores a sign-in that has already ended (401) or that an older pillar-api never created (404). */
-function failureOf(request: Promise<unknown>): Promise<Error | undefined> {
+function captureFailure(request: Promise<unknown>): Promise<Error | undefined> {
   return request.then(
     () => undefined,
     (error: Error) => (hasStatus(error, 401) || hasStatus(error, 404) ? undefined : error),

@@ -21,7 +21,7 @@ export type Question = {
   /** The initial text of the reason field. */
   reason: string;
   /** Calling this without a reply cancels the write. */
-  settle: (reply?: Reply) => void;
+  settle: (decision?: Reply) => void;
 };
 
 /** Writes that are waiting for the user's reply. */
@@ -41,8 +41,12 @@ export class Proposed extends Error {
 }
 
 /** The writes of a pillar's value. Counting their minions would delay them, so ask only for the warnings. */
-const WARNED: readonly OperationName[] = ['POST /pillars', 'PUT /pillars/:pid', 'PUT /pillars/:pid/outline'];
-const ASK_FOR_WARNINGS = { prefer: 'outcome; affected=omit' };
+const OPERATIONS_WITH_WARNINGS: readonly OperationName[] = [
+  'POST /pillars',
+  'PUT /pillars/:pid',
+  'PUT /pillars/:pid/outline',
+];
+const WARNINGS_HEADER = { prefer: 'outcome; affected=omit' };
 const warnings: string[] = [];
 
 /** Returns the warnings about the writes since the last call. */
@@ -51,9 +55,9 @@ export function takeWarnings(): string[] {
 }
 
 /** Holds the most recent reason while `writeEach` is running. */
-let series: { reason: string } | undefined;
+let currentBatch: { reason: string } | undefined;
 /** The reason typed in a dialog for the last write that failed, so that the next attempt can suggest it. */
-let unsaved: { attempt: string; reason: string } | undefined;
+let lastFailedWrite: { attempt: string; reason: string } | undefined;
 
 /**
  * Calls an operation that accepts `propose` and `emergency`. It asks the user for a reason if a repository owns the
@@ -63,47 +67,47 @@ let unsaved: { attempt: string; reason: string } | undefined;
 export async function write<N extends OperationName>(
   name: N,
   request: Request<N>,
-  subject: Subject,
+  target: Subject,
   reason = '',
 ): Promise<Answer<N>> {
-  const attempt = JSON.stringify([user.value?.sub, subject.pillarenv, subject.name, subject.what, reason]);
-  let suggested = unsaved?.attempt === attempt ? unsaved.reason : reason;
-  const askUser = async (question: Omit<Question, 'subject' | 'reason' | 'settle'>, refusal: Error) => {
-    const reply = await ask({ ...question, subject, reason: suggested }, refusal);
-    suggested = reply.reason;
-    unsaved = { attempt, reason: suggested };
-    return reply;
+  const attempt = JSON.stringify([user.value?.sub, target.pillarenv, target.name, target.what, reason]);
+  let suggestedReason = lastFailedWrite?.attempt === attempt ? lastFailedWrite.reason : reason;
+  const askUser = async (prompt: Omit<Question, 'subject' | 'reason' | 'settle'>, refusal: Error) => {
+    const decision = await showPrompt({ ...prompt, subject: target, reason: suggestedReason }, refusal);
+    suggestedReason = decision.reason;
+    lastFailedWrite = { attempt, reason: suggestedReason };
+    return decision;
   };
   const send = async ({ way, reason }: Reply) => {
     const query = { ...(request.query as object), ...(way !== 'write' && { [way]: 'true' }) };
     const headers = withReason(reason, {
       ...request.headers,
-      ...(WARNED.includes(name) && ASK_FOR_WARNINGS),
+      ...(OPERATIONS_WITH_WARNINGS.includes(name) && WARNINGS_HEADER),
     });
-    const answer = await call(name, { ...request, query, headers } as Request<N>);
-    warnings.push(...((answer as { outcome?: WriteOutcome } | undefined)?.outcome?.warnings ?? []));
-    unsaved = undefined;
-    return answer;
+    const response = await call(name, { ...request, query, headers } as Request<N>);
+    warnings.push(...((response as { outcome?: WriteOutcome } | undefined)?.outcome?.warnings ?? []));
+    lastFailedWrite = undefined;
+    return response;
   };
   // An older pillar-api has no repositories, and a failed lookup must never stop someone from fixing a value.
-  const repository = await findOwner(subject.pillarenv).catch(() => undefined);
-  const first: Reply =
+  const repository = await findOwner(target.pillarenv).catch(() => undefined);
+  const firstDecision: Reply =
     repository === undefined
       ? { way: 'write', reason }
       : await askUser({ repository }, new Error(`a change to the repository ${repository} needs a reason`));
   try {
-    return await send(first);
-  } catch (thrown) {
-    if (isMisfit(thrown) && (await mayOverrideAny()))
-      return await send(await askUser({ repository, misfit: thrown.message }, thrown));
-    const { protections } = detailsOf(thrown, 'held') ?? {};
-    if (protections === undefined) throw thrown;
-    const hold = `this change is held by the protection${protections.length === 1 ? '' : 's'} ${protections.join(', ')}`;
+    return await send(firstDecision);
+  } catch (error) {
+    if (isSchemaViolation(error) && (await mayOverrideAny()))
+      return await send(await askUser({ repository, misfit: error.message }, error));
+    const { protections } = detailsOf(error, 'held') ?? {};
+    if (protections === undefined) throw error;
+    const holdMessage = `this change is held by the protection${protections.length === 1 ? '' : 's'} ${protections.join(', ')}`;
     const held = { protections, mayOverride: await mayOverride(protections) };
-    const reply = await askUser({ repository, held }, new Error(hold));
-    const answer = await send(reply);
-    if (reply.way === 'propose') throw new Proposed((answer as ProposalView).id);
-    return answer;
+    const decision = await askUser({ repository, held }, new Error(holdMessage));
+    const response = await send(decision);
+    if (decision.way === 'propose') throw new Proposed((response as ProposalView).id);
+    return response;
   }
 }
 
@@ -115,34 +119,34 @@ export async function write<N extends OperationName>(
  */
 export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Promise<string[]> {
   const proposals: string[] = [];
-  series = { reason: '' };
+  currentBatch = { reason: '' };
   try {
-    for (const one of writes) await one().catch(ifProposed((id) => proposals.push(id)));
+    for (const runWrite of writes) await runWrite().catch(ifProposed((id) => proposals.push(id)));
     return proposals;
   } finally {
-    series = undefined;
+    currentBatch = undefined;
   }
 }
 
 /** Returns a `catch` handler that handles `Proposed` and rethrows everything else. */
-export function ifProposed(act: (id: string, saved?: string) => unknown): (thrown: unknown) => void {
-  return (thrown) => {
-    if (!(thrown instanceof Proposed)) throw thrown;
-    act(thrown.id, thrown.saved);
+export function ifProposed(onProposed: (id: string, saved?: string) => unknown): (error: unknown) => void {
+  return (error) => {
+    if (!(error instanceof Proposed)) throw error;
+    onProposed(error.id, error.saved);
   };
 }
 
-function isMisfit(thrown: unknown): thrown is Error {
-  return detailsOf(thrown, 'breaks_schema') !== undefined;
+function isSchemaViolation(error: unknown): error is Error {
+  return detailsOf(error, 'breaks_schema') !== undefined;
 }
 
 /** @throws `refusal` if the user cancels */
-async function ask(asked: Omit<Question, 'settle'>, refusal: Error): Promise<Reply> {
-  const reply = await new Promise<Reply | undefined>((settle) => {
-    const reason = asked.reason || (series?.reason ?? '');
-    questions.value = [...questions.value, { ...asked, reason, settle }];
+async function showPrompt(prompt: Omit<Question, 'settle'>, refusal: Error): Promise<Reply> {
+  const decision = await new Promise<Reply | undefined>((settle) => {
+    const reason = prompt.reason || (currentBatch?.reason ?? '');
+    questions.value = [...questions.value, { ...prompt, reason, settle }];
   });
-  if (reply === undefined) throw refusal;
-  if (series !== undefined) series.reason = reply.reason;
-  return reply;
+  if (decision === undefined) throw refusal;
+  if (currentBatch !== undefined) currentBatch.reason = decision.reason;
+  return decision;
 }

@@ -30,38 +30,40 @@ export function hasFields(outline: Field): outline is ValueObject {
  * secret that the other side replaced.
  */
 export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | undefined {
-  const clashes: Clash[] = [];
-  const outline = mergeField(base, mine, theirs, [], clashes) ?? null;
+  const conflicts: Clash[] = [];
+  const outline = mergeField(base, mine, theirs, [], conflicts) ?? null;
   // Only the secrets of the stored version can be kept.
-  const stored = new Set(sealedIn(theirs).map(({ id }) => id));
-  return sealedIn(outline).every(({ id }) => stored.has(id)) ? { outline, clashes } : undefined;
+  const storedSecretIds = new Set(sealedIn(theirs).map(({ id }) => id));
+  return sealedIn(outline).every(({ id }) => storedSecretIds.has(id))
+    ? { outline, clashes: conflicts }
+    : undefined;
 }
 
-function mergeField(base: Field, mine: Field, theirs: Field, path: string[], clashes: Clash[]): Field {
+function mergeField(base: Field, mine: Field, theirs: Field, path: string[], conflicts: Clash[]): Field {
   if (isIdentical(mine, base) || isIdentical(mine, theirs)) return theirs;
   if (isIdentical(theirs, base)) return mine;
   // If both sides added a mapping under the same key, merge their fields.
-  const old = base === undefined ? objectOf([]) : base;
-  if (!hasFields(old) || !hasFields(mine) || !hasFields(theirs)) {
-    clashes.push({ path, kind: theirs === undefined ? 'deleted' : 'value' });
+  const original = base === undefined ? objectOf([]) : base;
+  if (!hasFields(original) || !hasFields(mine) || !hasFields(theirs)) {
+    conflicts.push({ path, kind: theirs === undefined ? 'deleted' : 'value' });
     return mine;
   }
-  const keys = [keysOf(old), keysOf(mine), keysOf(theirs)] as const;
-  if (hasTwoNewOrders(...keys)) clashes.push({ path, kind: 'order' });
+  const keys = [listKeys(original), listKeys(mine), listKeys(theirs)] as const;
+  if (hasOrderConflict(...keys)) conflicts.push({ path, kind: 'order' });
   const members = mergeOrder(...keys).flatMap((key) => {
     const member = mergeField(
-      fieldOf(old, key),
-      fieldOf(mine, key),
-      fieldOf(theirs, key),
+      getField(original, key),
+      getField(mine, key),
+      getField(theirs, key),
       [...path, key],
-      clashes,
+      conflicts,
     );
     return member === undefined ? [] : [[key, member] as const];
   });
   return objectOf(members);
 }
 
-function hasTwoNewOrders(base: string[], mine: string[], theirs: string[]): boolean {
+function hasOrderConflict(base: string[], mine: string[], theirs: string[]): boolean {
   return !isInSameOrder(base, mine) && !isInSameOrder(base, theirs) && !isInSameOrder(mine, theirs);
 }
 
@@ -72,10 +74,10 @@ function hasTwoNewOrders(base: string[], mine: string[], theirs: string[]): bool
 function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] {
   const [leading, following] = isInSameOrder(base, mine) ? [theirs, mine] : [mine, theirs];
   const order = [...leading];
-  let next = 0;
+  let insertIndex = 0;
   for (const key of following) {
-    if (!order.includes(key)) order.splice(next, 0, key);
-    next = order.indexOf(key) + 1;
+    if (!order.includes(key)) order.splice(insertIndex, 0, key);
+    insertIndex = order.indexOf(key) + 1;
   }
   return order;
 }
@@ -89,55 +91,60 @@ function isInSameOrder(left: string[], right: string[]): boolean {
 }
 
 /**
- * Returns what must be merged into `inherited` to get as close as possible to `wanted`, or undefined if nothing is
+ * Returns what must be merged into `inherited` to get as close as possible to `desired`, or undefined if nothing is
  * needed.
  * @param appends whether the merge appends lists
  */
-export function changedFields(inherited: Field, wanted: Value, appends = false): Value | undefined {
-  if (appends && Array.isArray(inherited) && Array.isArray(wanted)) {
-    const added = itemsBeyond(wanted, inherited);
+export function changedFields(inherited: Field, desired: Value, appends = false): Value | undefined {
+  if (appends && Array.isArray(inherited) && Array.isArray(desired)) {
+    const added = subtractItems(desired, inherited);
     return added.length === 0 ? undefined : added;
   }
-  if (!hasFields(inherited) || !hasFields(wanted)) return isIdentical(inherited, wanted) ? undefined : wanted;
-  const members = entriesOf(wanted).flatMap(([key, member]) => {
-    const changed = changedFields(fieldOf(inherited, key), member, appends);
+  if (!hasFields(inherited) || !hasFields(desired))
+    return isIdentical(inherited, desired) ? undefined : desired;
+  const members = entriesOf(desired).flatMap(([key, member]) => {
+    const changed = changedFields(getField(inherited, key), member, appends);
     return changed === undefined ? [] : [[key, changed] as const];
   });
   return members.length === 0 ? undefined : objectOf(members);
 }
 
-/** Returns the paths of the fields and lists where `wanted` removes something that a merge would keep. */
-export function keptFields(inherited: Field, wanted: Field, appends: boolean): string[][] {
-  return findPaths(inherited, wanted, (old, now) =>
-    Array.isArray(old) && Array.isArray(now)
-      ? appends && itemsBeyond(old, now).length > 0
-      : now === undefined,
+/** Returns the paths of the fields and lists where `desired` removes something that a merge would keep. */
+export function keptFields(inherited: Field, desired: Field, appends: boolean): string[][] {
+  return findPaths(inherited, desired, (before, after) =>
+    Array.isArray(before) && Array.isArray(after)
+      ? appends && subtractItems(before, after).length > 0
+      : after === undefined,
   );
 }
 
 /** Returns the paths of the lists that keep all inherited items, but in an order that appending cannot produce. */
-export function reorderedLists(inherited: Field, wanted: Field): string[][] {
+export function reorderedLists(inherited: Field, desired: Field): string[][] {
   return findPaths(
     inherited,
-    wanted,
-    (old, now) =>
-      Array.isArray(old) &&
-      Array.isArray(now) &&
-      itemsBeyond(old, now).length === 0 &&
-      !valuesIdentical(old, now.slice(0, old.length)),
+    desired,
+    (before, after) =>
+      Array.isArray(before) &&
+      Array.isArray(after) &&
+      subtractItems(before, after).length === 0 &&
+      !valuesIdentical(before, after.slice(0, before.length)),
   );
 }
 
 /** Returns the paths of the inherited fields that pass a test, descending into mappings that both sides have. */
-function findPaths(inherited: Field, wanted: Field, test: (old: Field, now: Field) => boolean): string[][] {
-  if (!hasFields(inherited) || !hasFields(wanted)) return test(inherited, wanted) ? [[]] : [];
+function findPaths(
+  inherited: Field,
+  desired: Field,
+  test: (before: Field, after: Field) => boolean,
+): string[][] {
+  if (!hasFields(inherited) || !hasFields(desired)) return test(inherited, desired) ? [[]] : [];
   return entriesOf(inherited).flatMap(([key, member]) =>
-    findPaths(member, fieldOf(wanted, key), test).map((path) => [key, ...path]),
+    findPaths(member, getField(desired, key), test).map((path) => [key, ...path]),
   );
 }
 
 /** Returns the items of `list` that remain after removing one match for each item of `other`. */
-function itemsBeyond(list: Value[], other: Value[]): Value[] {
+function subtractItems(list: Value[], other: Value[]): Value[] {
   const unmatched = Map.groupBy(other, (item) => orderedText(item));
   return list.filter((item) => unmatched.get(orderedText(item))?.pop() === undefined);
 }
@@ -146,10 +153,10 @@ function isIdentical(a: Field, b: Field): boolean {
   return a === undefined || b === undefined ? a === b : valuesIdentical(a, b);
 }
 
-function keysOf(mapping: ValueObject): string[] {
+function listKeys(mapping: ValueObject): string[] {
   return entriesOf(mapping).map(([key]) => key);
 }
 
-function fieldOf(mapping: ValueObject, key: string): Field {
+function getField(mapping: ValueObject, key: string): Field {
   return Object.hasOwn(mapping, key) ? mapping[key] : undefined;
 }

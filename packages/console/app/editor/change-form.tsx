@@ -56,48 +56,50 @@ function Form({
   task,
   minion,
   opened,
-  isGone,
+  isGone: isDeleted,
 }: Opening<ChangeTask> & { opened: PillarView; isGone: boolean }) {
   const [pillar, setPillar] = useState(opened);
-  const [draft, update] = useDraft(task, () => beginDraft(task, opened));
+  const [draft, update] = useDraft(task, () => createDraft(task, opened));
   const [overwrites, setOverwrites] = useState(false);
-  const gone = useGone(task.pid, isGone);
+  const deletion = useGone(task.pid, isDeleted);
   const { entry, base = opened } = draft;
   const isSecret = isWholeSecret(base);
-  const stored = contentOf(pillar);
-  const reading = useMemo(() => readEntry(entry, isSecret), [entry]);
-  const isGiven = reading.value !== undefined && !(isSecret && reading.isEmpty);
-  const mine = isGiven ? { outline: reading.value ?? null, hidden: draft.hidden } : undefined;
+  const stored = getContent(pillar);
+  const parsed = useMemo(() => readEntry(entry, isSecret), [entry]);
+  const hasValue = parsed.value !== undefined && !(isSecret && parsed.isEmpty);
+  const mine = hasValue ? { outline: parsed.value ?? null, hidden: draft.hidden } : undefined;
   const hasConflict = pillar.clock !== base.clock;
-  const isResealed = isWholeSecret(pillar) !== isSecret;
+  const hasSecrecyChanged = isWholeSecret(pillar) !== isSecret;
   const move = describeMove(base, pillar);
   // Two secrets cannot be compared.
-  const hasTheirValue = hasConflict && (isSecret || isResealed || !isSameContent(contentOf(base), stored));
-  const combined = hasTheirValue && mine && !isSecret ? combine(contentOf(base), mine, stored) : undefined;
-  const clashes = combined?.clashes ?? [];
-  const keepsNothing = combined && mine && clashes.length > 0 && isSameContent(combined, mine);
-  const both = keepsNothing ? undefined : combined;
-  const wanted = both && !overwrites ? both : mine;
+  const hasTheirValue =
+    hasConflict && (isSecret || hasSecrecyChanged || !isSameContent(getContent(base), stored));
+  const combined =
+    hasTheirValue && mine && !isSecret ? mergeContent(getContent(base), mine, stored) : undefined;
+  const conflicts = combined?.clashes ?? [];
+  const keepsNothing = combined && mine && conflicts.length > 0 && isSameContent(combined, mine);
+  const merged = keepsNothing ? undefined : combined;
+  const desired = merged && !overwrites ? merged : mine;
   const isChanged =
-    wanted !== undefined &&
-    gone.notice === undefined &&
-    !isResealed &&
-    (isSecret || !isSameContent(wanted, stored));
-  const change = isChanged ? toChange(pillar, wanted) : undefined;
+    desired !== undefined &&
+    deletion.notice === undefined &&
+    !hasSecrecyChanged &&
+    (isSecret || !isSameContent(desired, stored));
+  const change = isChanged ? toChange(pillar, desired) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
-  const type = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
-  const readable = useReadableSecret(entry, !isSecret, stored.outline);
+  const typeWarning = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
+  const plaintextWarning = useReadableSecret(entry, !isSecret, stored.outline);
   const label = useSaveLabel(pillar.pid);
-  const save = async (sent: Change, reason: string) => {
+  const save = async (submittedChange: Change, reason: string) => {
     try {
-      const { clock } = await saveChange(sent, reason);
-      const what = isSecret ? `: ${describeValue(sent.value)}` : '';
+      const { clock } = await saveChange(submittedChange, reason);
+      const valueSuffix = isSecret ? `: ${describeValue(submittedChange.value)}` : '';
       // Encrypting a field may have purged the previous version, so there is no undo.
       const undo = sealsField ? undefined : () => restore(pillar, clock, pillar.clock);
-      announce(`${showName(pillar.name)} was saved${what}.`, undo);
+      announce(`${showName(pillar.name)} was saved${valueSuffix}.`, undo);
       endDraft(task);
-    } catch (thrown) {
-      if (!hasStatus(thrown, 412)) throw thrown;
+    } catch (error) {
+      if (!hasStatus(error, 412)) throw error;
       setPillar(await call('GET /pillars/:pid', { params: { pid: pillar.pid } }));
       setOverwrites(false);
     }
@@ -108,39 +110,39 @@ function Form({
     closeEditor();
   };
   const offersPreview = minion !== undefined && !isSecret;
-  const keepAction = clashes.length > 0 ? 'Keep their other changes' : 'Keep both';
-  const conflictAction = both && !overwrites ? keepAction : 'Overwrite with mine';
+  const keepAction = conflicts.length > 0 ? 'Keep their other changes' : 'Keep both';
+  const conflictAction = merged && !overwrites ? keepAction : 'Overwrite with mine';
   return (
     <DraftForm
       draft={draft}
       title={`Change ${describeDraft(pillar)}`}
       action={hasTheirValue ? conflictAction : move ? `Save ${describeDraft(pillar)}` : label}
       onSave={
-        change && type.isSettled && readable.isSettled
-          ? (reason) => save(change, reason).catch(gone.onFailure)
+        change && typeWarning.isSettled && plaintextWarning.isSettled
+          ? (reason) => save(change, reason).catch(deletion.onFailure)
           : undefined
       }
       otherButton={
         offersPreview && (
-          <Button disabled={!isChanged || sealsField || !readable.isSettled} onClick={showPreview}>
+          <Button disabled={!isChanged || sealsField || !plaintextWarning.isSettled} onClick={showPreview}>
             Preview
           </Button>
         )
       }
       head={
-        gone.notice ??
+        deletion.notice ??
         (hasConflict && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
             {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
-            {isResealed &&
+            {hasSecrecyChanged &&
               'The pillar was changed to or from a secret, so discard this draft and start again.'}
-            {describeClashes(pillar.name, clashes)}
-            {both &&
-              (clashes.length > 0
+            {describeClashes(pillar.name, conflicts)}
+            {merged &&
+              (conflicts.length > 0
                 ? ' Their other changes can be kept.'
                 : 'You changed different fields, so both changes can be kept.')}
-            {both && (
+            {merged && (
               <Check isOn={overwrites} onChange={setOverwrites}>
                 Drop their change
               </Check>
@@ -150,10 +152,10 @@ function Form({
       }
       outcome={
         <>
-          {type.notice}
-          {readable.notice}
+          {typeWarning.notice}
+          {plaintextWarning.notice}
           {isChanged && !isSecret && <h4>{hasTheirValue ? 'Changes to their value' : 'Changes'}</h4>}
-          {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(wanted)} />}
+          {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(desired)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
           {!isSecret && <HiddenCheck draft={draft} update={update} />}
@@ -164,31 +166,31 @@ function Form({
         entry={entry}
         isSecret={isSecret}
         remarks={[
-          ...remarkOnText(entry, reading, isSecret),
-          ...(isChanged && !isSecret ? remarkOnChange(stored.outline, wanted.outline) : []),
+          ...remarkOnText(entry, parsed, isSecret),
+          ...(isChanged && !isSecret ? remarkOnChange(stored.outline, desired.outline) : []),
         ]}
-        first={contentOf(base).outline}
+        first={getContent(base).outline}
         pillarenv={pillar.pillarenv}
         minion={minion}
-        onChange={(typed) => update({ entry: typed })}
+        onChange={(newEntry) => update({ entry: newEntry })}
       />
     </DraftForm>
   );
 }
 
 function describeConflict(pillar: PillarView, move: string, hasTheirValue: boolean): string {
-  const [who, when] = [pillar.updated_by, formatAgo(pillar.updated_at)];
+  const [author, timeAgo] = [pillar.updated_by, formatAgo(pillar.updated_at)];
   if (move === '')
     return hasTheirValue
-      ? `${who} saved a different value ${when}.`
-      : `${who} saved it ${when}, with the same value that you started from.`;
-  const value = isWholeSecret(pillar) ? ' Its value may have changed too.' : ' Its value changed too.';
+      ? `${author} saved a different value ${timeAgo}.`
+      : `${author} saved it ${timeAgo}, with the same value that you started from.`;
+  const valueNote = isWholeSecret(pillar) ? ' Its value may have changed too.' : ' Its value changed too.';
   // Say "last changed" rather than "moved", because someone else may have edited the pillar after the move.
-  return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} last changed it ${when}.`;
+  return `the pillar was ${move}.${hasTheirValue ? valueNote : ''} ${author} last changed it ${timeAgo}.`;
 }
 
-function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
-  const { outline, hidden } = contentOf(pillar);
+function createDraft(task: ChangeTask, pillar: PillarView): Draft {
+  const { outline, hidden } = getContent(pillar);
   const { name, pillarenv } = pillar;
   // Anything typed into a pillar with secret fields could be a new secret.
   const isSecret = isWholeSecret(pillar) || hasSecretFields(outline);
@@ -196,12 +198,12 @@ function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
   return { task, name, pillarenv, entry, hidden, isSecret, base: pillar };
 }
 
-function contentOf({ outline, value, hidden = false }: PillarView): Content {
+function getContent({ outline, value, hidden = false }: PillarView): Content {
   return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
 }
 
 /** Like `keepBoth`, but also merges the `hidden` flag. */
-function combine(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
+function mergeContent(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
   const combined = keepBoth(base.outline, mine.outline, theirs.outline);
   return combined && { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
 }

@@ -1,14 +1,14 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
 
-type ChoiceProps<T extends string> = {
+type RadioGroupProps<T extends string> = {
   label: string;
   options: Partial<Record<T, string>>;
   chosen: T;
   onChoose: (chosen: T) => void;
 };
 
-export function Choice<T extends string>({ label, options, chosen, onChoose }: ChoiceProps<T>) {
+export function Choice<T extends string>({ label, options, chosen, onChoose }: RadioGroupProps<T>) {
   const name = useId();
   return (
     <div class="choice" role="radiogroup" aria-label={label}>
@@ -22,9 +22,9 @@ export function Choice<T extends string>({ label, options, chosen, onChoose }: C
   );
 }
 
-type CheckProps = { isOn: boolean; onChange: (isOn: boolean) => void; children: ComponentChildren };
+type CheckboxProps = { isOn: boolean; onChange: (isOn: boolean) => void; children: ComponentChildren };
 
-export function Check({ isOn, onChange, children }: CheckProps) {
+export function Check({ isOn, onChange, children }: CheckboxProps) {
   return (
     <label class="check">
       <input type="checkbox" checked={isOn} onChange={() => onChange(!isOn)} />
@@ -34,15 +34,15 @@ export function Check({ isOn, onChange, children }: CheckProps) {
 }
 
 /** Shows a warning with a checkbox to acknowledge it. The checkbox is cleared when the warning changes. */
-export function useAcknowledgedWarning(doubt: string | undefined, answer: string) {
-  const [agreed, setAgreed] = useState<string>();
-  const notice = doubt && (
+export function useAcknowledgedWarning(warning: string | undefined, checkboxLabel: string) {
+  const [acknowledged, setAcknowledged] = useState<string>();
+  const notice = warning && (
     <>
-      <p class="alarm">{doubt}</p>
-      <Check isOn={agreed === doubt} onChange={(isOn) => setAgreed(isOn ? doubt : undefined)}>
-        {answer}
+      <p class="alarm">{warning}</p>
+      <Check isOn={acknowledged === warning} onChange={(isOn) => setAcknowledged(isOn ? warning : undefined)}>
+        {checkboxLabel}
       </Check>
     </>
   );
-  return { isSettled: doubt === undefined || agreed === doubt, notice };
+  return { isSettled: warning === undefined || acknowledged === warning, notice };
 }

@@ -9,7 +9,7 @@ import { completions } from './complete.ts';
 import { type Entry, toEntry } from './entry.ts';
 import { highlights, invisibles, markLines, theme } from './look.ts';
 
-type CodeProps = {
+type CodeEditorProps = {
   entry: Entry;
   isSecret: boolean;
   takesFocus: boolean;
@@ -20,8 +20,8 @@ type CodeProps = {
   onChange: (entry: Entry) => void;
 };
 
-const remarked = new Compartment();
-const searching = [
+const markedLinesCompartment = new Compartment();
+const searchExtensions = [
   search({
     top: true,
     literal: true,
@@ -35,27 +35,27 @@ const searching = [
  * Renders CodeMirror in a shadow root, the only place where its way of adding styles satisfies the content security
  * policy.
  */
-export function Code(props: CodeProps) {
+export function Code(props: CodeEditorProps) {
   const { entry, isSecret, lines, view } = props;
   const host = useRef<HTMLDivElement>(null);
-  const latest = useRef(props);
+  const latestProps = useRef(props);
   const wantsFocus = useRef(props.takesFocus);
-  latest.current = props;
+  latestProps.current = props;
   // Each syntax gets its own view, so that Ctrl-Z cannot bring YAML back into a JSON document.
   useLayoutEffect(() => {
     const element = host.current as HTMLDivElement;
     const root = element.shadowRoot ?? element.attachShadow({ mode: 'open' });
-    const made = new EditorView({
+    const editorView = new EditorView({
       root,
       parent: root,
       doc: entry.text,
-      extensions: setUp(() => latest.current),
+      extensions: buildExtensions(() => latestProps.current),
     });
-    view.current = made;
-    if (wantsFocus.current) made.focus();
+    view.current = editorView;
+    if (wantsFocus.current) editorView.focus();
     return () => {
       wantsFocus.current = root.activeElement !== null;
-      made.destroy();
+      editorView.destroy();
     };
   }, [entry.syntax, isSecret]);
   useLayoutEffect(() => {
@@ -68,20 +68,20 @@ export function Code(props: CodeProps) {
     });
   }, [entry.text]);
   useLayoutEffect(
-    () => view.current?.dispatch({ effects: remarked.reconfigure(markLines(lines)) }),
+    () => view.current?.dispatch({ effects: markedLinesCompartment.reconfigure(markLines(lines)) }),
     [lines.join(), entry.syntax, isSecret],
   );
   return <div ref={host} class="code" />;
 }
 
-function setUp(get: () => CodeProps): Extension {
-  const { entry, isSecret } = get();
+function buildExtensions(getProps: () => CodeEditorProps): Extension {
+  const { entry, isSecret } = getProps();
   const isOutline = entry.syntax !== 'text' && !isSecret;
   return [
     theme,
     lineNumbers(),
     history(),
-    remarked.of([]),
+    markedLinesCompartment.of([]),
     EditorView.lineWrapping,
     EditorView.contentAttributes.of({
       'aria-label': 'Value',
@@ -89,12 +89,12 @@ function setUp(get: () => CodeProps): Extension {
       class: isSecret ? 'masked' : '',
     }),
     // The search field would show the selected part of a secret unmasked.
-    isSecret ? [] : [invisibles, searching],
+    isSecret ? [] : [invisibles, searchExtensions],
     // The YAML mode also handles JSON.
     isOutline
       ? [yaml(), highlights]
       : keymap.of([{ key: 'Enter', run: insertNewline, shift: insertNewline }]),
-    isOutline ? completions(() => get().getPaths()) : [],
+    isOutline ? completions(() => getProps().getPaths()) : [],
     // Leave Ctrl-Enter and Escape to the surrounding form. Tab is unbound, so it moves the focus out of the editor.
     keymap.of([
       { key: 'Mod-Enter', run: () => true },
@@ -102,16 +102,17 @@ function setUp(get: () => CodeProps): Extension {
       ...historyKeymap,
     ]),
     EditorView.domEventHandlers({
-      paste: (event, view) => keepLineEnds(get(), view, event.clipboardData?.getData('text/plain')),
+      paste: (event, view) =>
+        preserveLineEndings(getProps(), view, event.clipboardData?.getData('text/plain')),
       beforeinput(event, view) {
         if (event.inputType !== 'insertText') return false;
-        catchUpWithSelection(view);
-        return keepLineEnds(get(), view, event.data) || typeOver(view, event.data);
+        syncSelection(view);
+        return preserveLineEndings(getProps(), view, event.data) || replaceSelection(view, event.data);
       },
     }),
     EditorView.updateListener.of(({ docChanged, transactions, state }) => {
-      if (docChanged && !transactions.some((one) => one.annotation(Transaction.remote)))
-        get().onChange({ ...get().entry, text: state.doc.toString() });
+      if (docChanged && !transactions.some((transaction) => transaction.annotation(Transaction.remote)))
+        getProps().onChange({ ...getProps().entry, text: state.doc.toString() });
     }),
   ];
 }
@@ -121,8 +122,8 @@ function setUp(get: () => CodeProps): Extension {
  * input is converted to match.
  * @returns whether this function inserted the text
  */
-function keepLineEnds(
-  { entry, onChange }: CodeProps,
+function preserveLineEndings(
+  { entry, onChange }: CodeEditorProps,
   { state }: EditorView,
   inserted?: string | null,
 ): boolean {
@@ -135,7 +136,7 @@ function keepLineEnds(
 }
 
 /** Syncs the selection from the DOM, because Chromium may report input before the selection that it replaces. */
-function catchUpWithSelection(view: EditorView): void {
+function syncSelection(view: EditorView): void {
   // Only Chromium supports `getSelection` on a shadow root.
   const { anchorNode, anchorOffset, focusNode, focusOffset } = (view.root as Document).getSelection?.() ?? {};
   if (!anchorNode || !focusNode || !view.state.selection.main.empty) return;
@@ -147,9 +148,9 @@ function catchUpWithSelection(view: EditorView): void {
  * Replaces the selection directly. Chromium would copy its formatting into an inline style, which the content security
  * policy blocks.
  */
-function typeOver(view: EditorView, typed: string | null): boolean {
-  if (typed === null || view.state.selection.main.empty) return false;
-  view.dispatch(view.state.replaceSelection(typed), { userEvent: 'input.type', scrollIntoView: true });
+function replaceSelection(view: EditorView, text: string | null): boolean {
+  if (text === null || view.state.selection.main.empty) return false;
+  view.dispatch(view.state.replaceSelection(text), { userEvent: 'input.type', scrollIntoView: true });
   return true;
 }
 

@@ -32,10 +32,12 @@ const RECIPE = /!generate\s+([\w-]*)$/u;
 export function completions(getPaths: () => Promise<string[]>): Extension {
   // By default, CodeMirror also swallows an Escape pressed right after typing, even if no list is open.
   const closeList = (view: EditorView) => completionStatus(view.state) === 'active' && closeCompletion(view);
-  const keys = completionKeymap.map((one) => (one.key === 'Escape' ? { ...one, run: closeList } : one));
+  const bindings = completionKeymap.map((binding) =>
+    binding.key === 'Escape' ? { ...binding, run: closeList } : binding,
+  );
   return [
     autocompletion({ override: [completeOutline(getPaths)], icons: false, defaultKeymap: false }),
-    Prec.highest(keymap.of(keys)),
+    Prec.highest(keymap.of(bindings)),
   ];
 }
 
@@ -55,6 +57,6 @@ function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
 }
 
 function toOption(label: string): Completion {
-  const shown = escapeInvisible(label);
-  return shown === label ? { label } : { label, displayLabel: shown };
+  const escaped = escapeInvisible(label);
+  return escaped === label ? { label } : { label, displayLabel: escaped };
 }

@@ -14,9 +14,9 @@ export type Place = Pick<Draft, 'name' | 'pillarenv'>;
 
 /** Returns a phrase such as `moved from db to base`, or an empty string if the pillar was neither moved nor renamed. */
 export function describeMove(from: Place, to: Place): string {
-  const [old, now] = [from, to].map(({ pillarenv }) => describeScope(pillarenv).name);
+  const [oldScope, newScope] = [from, to].map(({ pillarenv }) => describeScope(pillarenv).name);
   return [
-    ...(from.pillarenv === to.pillarenv ? [] : [`moved from ${old} to ${now}`]),
+    ...(from.pillarenv === to.pillarenv ? [] : [`moved from ${oldScope} to ${newScope}`]),
     ...(from.name === to.name ? [] : [`renamed from ${showName(from.name)} to ${showName(to.name)}`]),
   ].join(' and ');
 }
@@ -41,19 +41,19 @@ export function Reach({ pid, pillarenv }: { pid: string; pillarenv: string }) {
  * Detects from a failed save that the pillar was deleted, and then returns a `notice`. `onFailure` rethrows all other
  * errors.
  */
-export function useGone(pid: string, isGoneAtFirst = false) {
-  const [isGone, setIsGone] = useState(isGoneAtFirst);
-  const onFailure = (thrown: unknown) => {
-    if (!hasStatus(thrown, 404)) throw thrown;
-    setIsGone(true);
+export function useGone(pid: string, isInitiallyDeleted = false) {
+  const [isDeleted, setIsDeleted] = useState(isInitiallyDeleted);
+  const onFailure = (error: unknown) => {
+    if (!hasStatus(error, 404)) throw error;
+    setIsDeleted(true);
   };
-  return { notice: isGone ? <Gone pid={pid} /> : undefined, onFailure };
+  return { notice: isDeleted ? <DeletedNotice pid={pid} /> : undefined, onFailure };
 }
 
-function Gone({ pid }: { pid: string }) {
+function DeletedNotice({ pid }: { pid: string }) {
   const { data, error } = useLoad((signal) => readVersions(pid, undefined, signal), [pid]);
   if (data === undefined && error === undefined) return null;
-  const last = data?.items[0];
+  const lastVersion = data?.items[0];
   const leave = () => {
     // The screen behind the editor may still be showing the deleted pillar.
     closeEditor();
@@ -62,9 +62,10 @@ function Gone({ pid }: { pid: string }) {
   return (
     <p class="alarm" role="alert">
       <b>Not saved:</b>{' '}
-      {last?.op === 'delete' && !last.purged ? (
+      {lastVersion?.op === 'delete' && !lastVersion.purged ? (
         <>
-          {last.by} deleted this pillar {formatAgo(last.at)}. Your draft is kept. To save it, first{' '}
+          {lastVersion.by} deleted this pillar {formatAgo(lastVersion.at)}. Your draft is kept. To save it,
+          first{' '}
           <a href={linkTo(['pillars', pid])} onClick={leave}>
             restore the pillar
           </a>

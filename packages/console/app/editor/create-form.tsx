@@ -43,37 +43,45 @@ import { describeDraft } from './waiting.tsx';
 
 type Choices = NonNullable<Draft['choices']>;
 
-const SORTS = { plain: 'Plain', secret: 'Secret', generated: 'Generated' };
-const PLAIN: Choices = { sort: 'plain', recipe: {} };
+const KIND_LABELS = { plain: 'Plain', secret: 'Secret', generated: 'Generated' };
+const DEFAULT_CHOICES: Choices = { sort: 'plain', recipe: {} };
 
 /** Creates a pillar: one with a new name, or one that overrides what a scope inherits. */
-export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) {
-  const [draft, update] = useDraft(asked, () => beginDraft(asked));
+export function CreateForm({ task: requestedTask, minion: shownMinion }: Opening<CreateTask>) {
+  const [draft, update] = useDraft(requestedTask, () => createDraft(requestedTask));
   // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
   const task = draft.task as CreateTask;
-  const { name, pillarenv, entry, hidden, choices = PLAIN } = draft;
-  const start = useMemo(() => startOf(task), []);
+  const { name, pillarenv, entry, hidden, choices = DEFAULT_CHOICES } = draft;
+  const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
-  const reading = useMemo(() => readEntry(entry, isSecret), [entry, isSecret]);
-  const merge = useMerge(draft, start, update);
-  const typed = reading.isEmpty ? undefined : reading.value;
-  const written = merge.isOn && typed !== undefined ? changedFields(start, typed, merge.appends) : typed;
-  const value = choices.sort === 'generated' ? toMarker(choices.recipe) : written;
-  const faults = isSecret ? faultsOfSecret(value, hidden) : missingSecrets(value ?? null);
-  const body = value === undefined || faults.length > 0 ? undefined : toBody(value, isSecret, hidden);
+  const parsed = useMemo(() => readEntry(entry, isSecret), [entry, isSecret]);
+  const merge = useMerge(draft, initialValue, update);
+  const typedValue = parsed.isEmpty ? undefined : parsed.value;
+  const valueToWrite =
+    merge.isOn && typedValue !== undefined
+      ? changedFields(initialValue, typedValue, merge.appends)
+      : typedValue;
+  const value = choices.sort === 'generated' ? toMarker(choices.recipe) : valueToWrite;
+  const problems = isSecret ? checkHiddenSecret(value, hidden) : findMissingSecrets(value ?? null);
+  const body = value === undefined || problems.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
-  const nameFault = findNameFault(draft, task);
-  const type = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
-  const readable = useReadableSecret(entry, choices.sort === 'plain', start);
-  const kept = merge.isMerged && typed !== undefined ? keptFields(start, typed, merge.appends) : [];
-  const reordered = merge.appends ? reorderedLists(start, typed) : [];
+  const nameProblem = findNameProblem(draft, task);
+  const typeWarning = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
+  const plaintextWarning = useReadableSecret(entry, choices.sort === 'plain', initialValue);
+  const keptPaths =
+    merge.isMerged && typedValue !== undefined ? keptFields(initialValue, typedValue, merge.appends) : [];
+  const reorderedPaths = merge.appends ? reorderedLists(initialValue, typedValue) : [];
   const isReady =
-    name !== '' && nameFault === undefined && merge.isKnown && type.isSettled && readable.isSettled;
-  const minion = minionOf(pillarenv) ?? shown;
-  const save = async (wanted: Creation, reason: string) => {
-    const undo = await create(wanted, reason);
-    const what = isSecret ? `: ${describeValue(value ?? null)}` : '';
-    announce(`${showName(name)} was created for ${describeScope(pillarenv).name}${what}.`, undo);
+    name !== '' &&
+    nameProblem === undefined &&
+    merge.isKnown &&
+    typeWarning.isSettled &&
+    plaintextWarning.isSettled;
+  const minion = minionOf(pillarenv) ?? shownMinion;
+  const save = async (newPillar: Creation, reason: string) => {
+    const undo = await create(newPillar, reason);
+    const valueSuffix = isSecret ? `: ${describeValue(value ?? null)}` : '';
+    announce(`${showName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`, undo);
     endDraft(task);
   };
   return (
@@ -88,14 +96,14 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
       onSave={creation && isReady ? (reason) => save(creation, reason) : undefined}
       head={
         <>
-          <Head draft={draft} task={task} update={update} />
-          {nameFault && <p class="alarm">{nameFault}</p>}
+          <FormHeader draft={draft} task={task} update={update} />
+          {nameProblem && <p class="alarm">{nameProblem}</p>}
         </>
       }
       outcome={
         <>
-          {type.notice}
-          {readable.notice}
+          {typeWarning.notice}
+          {plaintextWarning.notice}
           {merge.notice}
           {creation && minion && task.name !== undefined && choices.sort === 'plain' && seesEstate() && (
             <Result minion={minion} creation={creation} options={merge.options} />
@@ -121,35 +129,35 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
           entry={entry}
           isSecret={isSecret}
           remarks={[
-            ...remarkOnText(entry, reading, isSecret),
-            ...faults,
-            ...kept.map((path) => ({
+            ...remarkOnText(entry, parsed, isSecret),
+            ...problems,
+            ...keptPaths.map((path) => ({
               text: `A merge removes nothing, so ${showPath([name, ...path])} keeps what it inherits`,
             })),
-            ...reordered.map((path) => ({
+            ...reorderedPaths.map((path) => ({
               text: `A merge appends, so ${showPath([name, ...path])} keeps its order, and new items come last`,
             })),
-            ...unsealedFields(isSecret ? null : (start ?? null), value ?? null).map((path) => ({
+            ...unsealedFields(isSecret ? null : (initialValue ?? null), value ?? null).map((path) => ({
               text: `${path} would not be secret here`,
             })),
           ]}
-          first={start}
+          first={initialValue}
           pillarenv={pillarenv}
           minion={minion}
           takesFocus={task.name !== undefined}
-          onChange={(changed) => update({ entry: changed })}
+          onChange={(newEntry) => update({ entry: newEntry })}
         />
       )}
     </DraftForm>
   );
 }
 
-function Head({ draft, task, update }: { draft: Draft; task: CreateTask; update: Update }) {
-  const { choices = PLAIN } = draft;
-  const chooseSort = (sort: Choices['sort']) =>
+function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; update: Update }) {
+  const { choices = DEFAULT_CHOICES } = draft;
+  const chooseKind = (sort: Choices['sort']) =>
     update({
       choices: { ...choices, sort, plain: sort === 'secret' ? draft.entry : undefined },
-      entry: entryFor(sort, draft, task),
+      entry: getEntryForKind(sort, draft, task),
       isSecret: sort === 'secret',
     });
   return (
@@ -182,39 +190,39 @@ function Head({ draft, task, update }: { draft: Draft; task: CreateTask; update:
           </select>
         </label>
       )}
-      <Choice label="Kind" options={SORTS} chosen={choices.sort} onChoose={chooseSort} />
+      <Choice label="Kind" options={KIND_LABELS} chosen={choices.sort} onChoose={chooseKind} />
     </div>
   );
 }
 
-function beginDraft(task: CreateTask): Draft {
+function createDraft(task: CreateTask): Draft {
   const { name = '', pillarenv, inherits, hidden = false, start = null } = task;
   const sort = inherits === 'secret' ? 'secret' : 'plain';
-  const entry = sort === 'secret' ? toEntry('') : firstEntry(task);
+  const entry = sort === 'secret' ? toEntry('') : getInitialEntry(task);
   const isSecret = inherits !== undefined || hasSecretFields(start);
-  return { task, name, pillarenv, entry, hidden, isSecret, choices: { ...PLAIN, sort } };
+  return { task, name, pillarenv, entry, hidden, isSecret, choices: { ...DEFAULT_CHOICES, sort } };
 }
 
 /** Stored secrets cannot be copied from another pillar, so each becomes an empty `!secret`. */
-function startOf({ start }: CreateTask): Value | undefined {
+function getInitialValue({ start }: CreateTask): Value | undefined {
   if (start === undefined) return undefined;
   return mapMarkers(withoutState(start), ({ tag, marker }) =>
     tag === '!sealed' ? markerOf('!secret', null) : marker,
   );
 }
 
-function firstEntry(task: CreateTask): Entry {
-  const start = startOf(task);
-  return start === undefined ? { text: '', syntax: 'yaml' } : toEntry(start);
+function getInitialEntry(task: CreateTask): Entry {
+  const initialValue = getInitialValue(task);
+  return initialValue === undefined ? { text: '', syntax: 'yaml' } : toEntry(initialValue);
 }
 
 /**
  * Returns the editor's content after switching between plain and secret. Plain text carries over into a secret, but
  * text typed as a secret is never unmasked.
  */
-function entryFor(sort: Choices['sort'], { entry, choices }: Draft, task: CreateTask): Entry {
-  if (sort !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? firstEntry(task)) : entry;
-  if (entry.text === firstEntry(task).text) return toEntry('');
+function getEntryForKind(kind: Choices['sort'], { entry, choices }: Draft, task: CreateTask): Entry {
+  if (kind !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? getInitialEntry(task)) : entry;
+  if (entry.text === getInitialEntry(task).text) return toEntry('');
   if (entry.syntax !== 'yaml') return entry;
   // A secret is never parsed as YAML, so convert a mapping or list to JSON to preserve its type.
   const value = plainOf(readEntry(entry, false).value ?? null);
@@ -229,19 +237,19 @@ function toBody(value: Value, isSecret: boolean, hidden: boolean): Body {
 }
 
 /** A hidden secret is stored as a single `!secret`, which can hold only a scalar. */
-function faultsOfSecret(value: Value | undefined, hidden: boolean): Remark[] {
+function checkHiddenSecret(value: Value | undefined, hidden: boolean): Remark[] {
   const text =
     'A hidden secret must be a single string, number or boolean. Uncheck “Hidden”, or choose “Plain” and mark each field with !secret';
   return hidden && typeof value === 'object' ? [{ text }] : [];
 }
 
-function missingSecrets(outline: Value): Remark[] {
+function findMissingSecrets(outline: Value): Remark[] {
   return markersIn(outline)
     .filter(({ tag, marker }) => tag === '!secret' && contentOf(marker) === null)
     .map(({ path }) => ({ text: `Type the secret for ${showPath(path)} after its !secret` }));
 }
 
-function findNameFault({ name, pillarenv }: Draft, task: CreateTask): string | undefined {
+function findNameProblem({ name, pillarenv }: Draft, task: CreateTask): string | undefined {
   if (name === '' || task.name !== undefined) return undefined;
   if (showName(name) !== name)
     return `The name ${showName(name)} starts or ends with a space, or contains an invisible character.`;

@@ -20,17 +20,21 @@ export type Merging = { own?: PillarView; options?: Value; appends: boolean };
 
 /** @throws ApiError */
 export async function readMerging(pillarenv: string, name: string): Promise<Merging> {
-  const all = await readSeen(pillarenv, MERGE_OPTIONS);
-  const entries = all.flatMap(strategiesOf);
+  const pillars = await readSeen(pillarenv, MERGE_OPTIONS);
+  const entries = pillars.flatMap(listStrategies);
   const defaults = entries.flatMap(([, entry]) => (isMapping(entry) ? [entry.default] : []));
-  const named = entries.findLast(([key, entry]) => key === name && !isMapping(entry))?.[1];
-  const strategy = named ?? defaults.at(-1) ?? 'whole';
+  const explicitStrategy = entries.findLast(([key, entry]) => key === name && !isMapping(entry))?.[1];
+  const strategy = explicitStrategy ?? defaults.at(-1) ?? 'whole';
   if (strategy !== 'whole') return { appends: strategy !== 'deep' };
-  const own = all.find((one) => one.pillarenv === pillarenv);
-  return { own, options: objectOf([...(own ? strategiesOf(own) : []), [name, 'deep']]), appends: false };
+  const ownPillar = pillars.find((pillar) => pillar.pillarenv === pillarenv);
+  return {
+    own: ownPillar,
+    options: objectOf([...(ownPillar ? listStrategies(ownPillar) : []), [name, 'deep']]),
+    appends: false,
+  };
 }
 
-function strategiesOf({ value }: PillarView): [string, Value][] {
+function listStrategies({ value }: PillarView): [string, Value][] {
   return isMapping(value) ? entriesOf(value) : [];
 }
 
@@ -41,47 +45,47 @@ function strategiesOf({ value }: PillarView): [string, Value][] {
  */
 export async function create({ pillarenv, name, body, merges }: Creation, reason: string): Promise<Undo> {
   // Turn on merging first, or minions would briefly get only the changed fields.
-  const unmerge = merges ? await startMerging(pillarenv, name, reason) : undefined;
-  const made = await post(pillarenv, name, body, reason).catch(async (thrown) => {
-    if (unmerge === undefined) throw thrown;
-    const saved = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} now merges ${showName(name)}`;
-    if (thrown instanceof Proposed) throw new Proposed(thrown.id, `${saved}.`);
+  const undoMerging = merges ? await enableMerging(pillarenv, name, reason) : undefined;
+  const pillar = await postPillar(pillarenv, name, body, reason).catch(async (error) => {
+    if (undoMerging === undefined) throw error;
+    const savedNote = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} now merges ${showName(name)}`;
+    if (error instanceof Proposed) throw new Proposed(error.id, `${savedNote}.`);
     // Without a response, the pillar may have been created after all, so merging must stay on.
-    const isTakenBack =
-      !isTransient(thrown) &&
-      (await unmerge().then(
+    const isRolledBack =
+      !isTransient(error) &&
+      (await undoMerging().then(
         () => true,
         () => false,
       ));
-    if (!isTakenBack) thrown.message += `; ${saved}`;
-    throw thrown;
+    if (!isRolledBack) error.message += `; ${savedNote}`;
+    throw error;
   });
   return async () => {
-    await restore(made, made.clock, 'deleted');
-    await unmerge?.();
+    await restore(pillar, pillar.clock, 'deleted');
+    await undoMerging?.();
   };
 }
 
-async function startMerging(pillarenv: string, name: string, reason: string): Promise<Undo | undefined> {
+async function enableMerging(pillarenv: string, name: string, reason: string): Promise<Undo | undefined> {
   const { own, options } = await readMerging(pillarenv, name);
   if (options === undefined) return undefined;
   try {
     const saved = await (own
       ? saveValue(own, options, reason)
-      : post(pillarenv, MERGE_OPTIONS, { value: options }, reason));
+      : postPillar(pillarenv, MERGE_OPTIONS, { value: options }, reason));
     return () => restore(saved, saved.clock, own?.clock ?? 'deleted');
-  } catch (thrown) {
-    if (!(thrown instanceof Proposed)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof Proposed)) throw error;
     // Stop here, because a second proposal could be applied without the first.
-    announceProposed([thrown.id]);
+    announceProposed([error.id]);
     throw new Error(
       `the change to ${MERGE_OPTIONS} has been proposed. Save this draft again once the proposal is applied`,
     );
   }
 }
 
-function post(pillarenv: string, name: string, body: Body, reason: string): Promise<PillarView> {
-  const place = { pillarenv, name };
+function postPillar(pillarenv: string, name: string, body: Body, reason: string): Promise<PillarView> {
+  const target = { pillarenv, name };
   const request = { body: { ...targetOf(pillarenv), name, ...body } };
-  return write('POST /pillars', request, place, reason).catch(ifTaken(place));
+  return write('POST /pillars', request, target, reason).catch(ifTaken(target));
 }

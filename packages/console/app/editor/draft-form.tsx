@@ -17,21 +17,21 @@ import { closeEditor, keyOf, opening, type Task } from './task.ts';
 export type Update = (change: Partial<Draft>) => void;
 
 /** Returns the task's existing draft, or a new one. A draft is kept only while it differs from a new one. */
-export function useDraft(task: Task, begin: () => Draft): [Draft, Update] {
-  const [fresh] = useState(begin);
-  const [draft, setDraft] = useState(() => findDraft(task) ?? fresh);
+export function useDraft(task: Task, createDraft: () => Draft): [Draft, Update] {
+  const [initialDraft] = useState(createDraft);
+  const [draft, setDraft] = useState(() => findDraft(task) ?? initialDraft);
   const update: Update = (change) => {
     // Drop the preview, or "Save all" would save the text from before this edit.
     const next = { ...draft, preview: undefined, ...change };
     next.isSecret ||= draft.isSecret || hasSecretTag(next.entry.text);
     setDraft(next);
-    if (contentOf(next) === contentOf(fresh)) dropDraft(task);
+    if (serializeContent(next) === serializeContent(initialDraft)) dropDraft(task);
     else putDraft(next);
   };
   return [draft, update];
 }
 
-function contentOf({ name, entry, hidden, choices }: Draft): string {
+function serializeContent({ name, entry, hidden, choices }: Draft): string {
   return JSON.stringify([name, entry.text, entry.isCrlf, hidden, choices]);
 }
 
@@ -65,13 +65,13 @@ type FormProps = {
 /** Lays out the field and its outcome side by side, above the buttons. */
 export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
   const hasDraft = findDraft(draft.task) !== undefined;
-  const end = () => endDraft(draft.task);
+  const finish = () => endDraft(draft.task);
   const safeguards = useSafeguards(draft.pillarenv);
   const isHeld = Boolean(safeguards.data?.covering.length);
   const buttons = (
     <>
       {otherButton}
-      {hasDraft && <Button onClick={end}>Discard draft</Button>}
+      {hasDraft && <Button onClick={finish}>Discard draft</Button>}
     </>
   );
   return (
@@ -81,7 +81,7 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
       isHeld={isHeld}
       onConfirm={onSave}
       onCancel={closeEditor}
-      onProposed={end}
+      onProposed={finish}
       hasDraft={hasDraft}
       otherButton={buttons}
     >
@@ -117,9 +117,13 @@ export function HiddenCheck({ draft, update }: { draft: Draft; update: Update })
  * @param stored the pillar's current value
  */
 export function useReadableSecret({ text, syntax }: Entry, isPlain: boolean, stored?: Value) {
-  const count = (typed: Value | undefined) => (typeof typed === 'string' ? typed.split('!secret').length : 1);
+  const countSegments = (value: Value | undefined) =>
+    typeof value === 'string' ? value.split('!secret').length : 1;
   const isNew =
-    isPlain && syntax === 'text' && count(text) > count(stored) && tagsIn(text).includes('!secret');
+    isPlain &&
+    syntax === 'text' &&
+    countSegments(text) > countSegments(stored) &&
+    tagsIn(text).includes('!secret');
   return useAcknowledgedWarning(
     isNew
       ? 'In Text mode, the secret after !secret stays readable. To encrypt it, choose “YAML”.'

@@ -30,17 +30,17 @@ export type Draft = {
   preview?: { minion: MinionId; change: Change };
 };
 
-type Kept = { owner: string | undefined; all: readonly Draft[] };
+type DraftStore = { owner: string | undefined; all: readonly Draft[] };
 
-const STORED = 'colonnade-drafts';
+const STORAGE_KEY = 'colonnade-drafts';
 /** Fields that hold user data, whose integers, floats and key order must be preserved exactly. */
-const EXACT = new Set(['value', 'outline', 'start']);
+const USER_DATA_FIELDS = new Set(['value', 'outline', 'start']);
 
-const kept = signal<Kept>({ owner: undefined, all: [] });
+const draftStore = signal<DraftStore>({ owner: undefined, all: [] });
 
 /** Returns the signed-in user's drafts, oldest first. */
 export function allDrafts(): readonly Draft[] {
-  return kept.value.owner === user.value?.sub ? kept.value.all : [];
+  return draftStore.value.owner === user.value?.sub ? draftStore.value.all : [];
 }
 
 export function findDraft(task: Task): Draft | undefined {
@@ -48,15 +48,15 @@ export function findDraft(task: Task): Draft | undefined {
 }
 
 export function putDraft(draft: Draft): void {
-  kept.value = { ...kept.value, all: [...draftsBut(draft.task), draft] };
+  draftStore.value = { ...draftStore.value, all: [...listDraftsExcept(draft.task), draft] };
 }
 
 export function dropDraft(task: Task): void {
-  kept.value = { ...kept.value, all: draftsBut(task) };
+  draftStore.value = { ...draftStore.value, all: listDraftsExcept(task) };
 }
 
-function draftsBut(task: Task): Draft[] {
-  return kept.value.all.filter((draft) => keyOf(draft.task) !== keyOf(task));
+function listDraftsExcept(task: Task): Draft[] {
+  return draftStore.value.all.filter((draft) => keyOf(draft.task) !== keyOf(task));
 }
 
 /**
@@ -64,8 +64,10 @@ function draftsBut(task: Task): Draft[] {
  * still contain the old value.
  */
 export function keepInMemory(name: string): void {
-  const all = kept.value.all.map((draft) => (draft.name === name ? { ...draft, isSecret: true } : draft));
-  kept.value = { ...kept.value, all };
+  const drafts = draftStore.value.all.map((draft) =>
+    draft.name === name ? { ...draft, isSecret: true } : draft,
+  );
+  draftStore.value = { ...draftStore.value, all: drafts };
 }
 
 /** Whether a draft must stay in memory. */
@@ -79,37 +81,39 @@ export function mayHoldSecret({ isSecret, entry }: Draft): boolean {
  */
 export function keepDrafts(): void {
   try {
-    takeStored();
-  } catch (thrown) {
+    restoreDrafts();
+  } catch (error) {
     // The console must still load if the browser blocks storage.
-    reportError(thrown);
+    reportError(error);
   }
   effect(() => {
     const owner = user.value?.sub;
-    if (owner !== undefined && owner !== kept.peek().owner) kept.value = { owner, all: [] };
+    if (owner !== undefined && owner !== draftStore.peek().owner) draftStore.value = { owner, all: [] };
   });
   // Store drafts only when the page unloads, because people often type a password before adding its tag.
-  addEventListener('pagehide', store);
-  addEventListener('pageshow', ({ persisted }) => persisted && sessionStorage.removeItem(STORED));
+  addEventListener('pagehide', storeDrafts);
+  addEventListener('pageshow', ({ persisted }) => persisted && sessionStorage.removeItem(STORAGE_KEY));
   addEventListener('beforeunload', (event) => {
     // Closing the tab loses all drafts, but the redirect to the issuer loses only those that are kept in memory.
-    if (kept.value.all.some((draft) => user.value !== undefined || mayHoldSecret(draft)))
+    if (draftStore.value.all.some((draft) => user.value !== undefined || mayHoldSecret(draft)))
       event.preventDefault();
   });
 }
 
-function takeStored(): void {
-  const text = sessionStorage.getItem(STORED);
+function restoreDrafts(): void {
+  const text = sessionStorage.getItem(STORAGE_KEY);
   if (text === null) return;
-  sessionStorage.removeItem(STORED);
-  kept.value = JSON.parse(text, (key, field) => (EXACT.has(key) ? parseValue(field) : field));
+  sessionStorage.removeItem(STORAGE_KEY);
+  draftStore.value = JSON.parse(text, (key, field) =>
+    USER_DATA_FIELDS.has(key) ? parseValue(field) : field,
+  );
 }
 
-function store(): void {
-  const all = kept.value.all.filter((draft) => !mayHoldSecret(draft));
-  if (all.length === 0) return;
-  const text = JSON.stringify({ ...kept.value, all }, (key, field) =>
-    EXACT.has(key) && field !== undefined ? orderedText(field) : field,
+function storeDrafts(): void {
+  const drafts = draftStore.value.all.filter((draft) => !mayHoldSecret(draft));
+  if (drafts.length === 0) return;
+  const text = JSON.stringify({ ...draftStore.value, all: drafts }, (key, field) =>
+    USER_DATA_FIELDS.has(key) && field !== undefined ? orderedText(field) : field,
   );
-  sessionStorage.setItem(STORED, text);
+  sessionStorage.setItem(STORAGE_KEY, text);
 }

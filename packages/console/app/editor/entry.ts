@@ -30,9 +30,9 @@ export function writeAs(syntax: 'yaml' | 'json', value: Value): Entry {
  * Converts the text when switching between YAML and JSON, or when the value is still the one that the editor started
  * with. Otherwise the text is left alone, because the user is choosing how to interpret it.
  */
-export function switchSyntax(entry: Entry, syntax: Syntax, first: Value | undefined): Entry {
+export function switchSyntax(entry: Entry, syntax: Syntax, initialValue: Value | undefined): Entry {
   const { value, isEmpty } = readEntry(entry, false);
-  const isUntouched = isSame(value, first);
+  const isUntouched = isSame(value, initialValue);
   if (value === undefined || isEmpty) return { ...entry, syntax };
   if (syntax === 'text') {
     const asPlainText = isUntouched ? toEntry(value) : undefined;
@@ -46,17 +46,19 @@ export function switchSyntax(entry: Entry, syntax: Syntax, first: Value | undefi
  * user cannot see.
  */
 export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): Reading {
-  const exact = (isCrlf && syntax === 'text' ? text.replaceAll('\n', '\r\n') : text).toWellFormed();
+  const exactText = (isCrlf && syntax === 'text' ? text.replaceAll('\n', '\r\n') : text).toWellFormed();
   const format = { text: isSecret ? asText : asExactText, yaml: asOutlineYaml, json: asJson }[syntax];
   if (syntax !== 'text' && text.trim() === '') return { isEmpty: true };
-  let typed: Typed | undefined;
+  let parsed: Typed | undefined;
   try {
-    typed = readTyped(exact, format);
-    if (!isSecret) checkOutline(typed.value, MAX_DEPTH);
-    return syntax === 'yaml' && typed.isEmpty ? { isEmpty: true } : typed;
-  } catch (thrown) {
-    const { message, line } = thrown as Error & { line?: number };
-    return { fault: { text: message, line: typed ? findMarker(exact, typed.value, message) : line } };
+    parsed = readTyped(exactText, format);
+    if (!isSecret) checkOutline(parsed.value, MAX_DEPTH);
+    return syntax === 'yaml' && parsed.isEmpty ? { isEmpty: true } : parsed;
+  } catch (error) {
+    const { message, line } = error as Error & { line?: number };
+    return {
+      fault: { text: message, line: parsed ? findMarkerLine(exactText, parsed.value, message) : line },
+    };
   }
 }
 
@@ -64,12 +66,14 @@ export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): R
  * Finds the line of the marker whose path appears at the start of the message. For a marker inside a list, returns the
  * list's line.
  */
-function findMarker(text: string, outline: Value, message: string): number | undefined {
-  const found = markersIn(outline).find(({ path }) => message.startsWith(`${showPath(path)}: `));
-  if (found === undefined) return undefined;
-  const inList = found.path.findIndex((step) => typeof step === 'number');
+function findMarkerLine(text: string, outline: Value, message: string): number | undefined {
+  const marker = markersIn(outline).find(({ path }) => message.startsWith(`${showPath(path)}: `));
+  if (marker === undefined) return undefined;
+  const listStepIndex = marker.path.findIndex((step) => typeof step === 'number');
   try {
-    return createKeyFinder(text)(found.path.slice(0, inList === -1 ? undefined : inList).map(String));
+    return createKeyFinder(text)(
+      marker.path.slice(0, listStepIndex === -1 ? undefined : listStepIndex).map(String),
+    );
   } catch {
     // Not all JSON parses as YAML. The message still names the path.
     return undefined;
@@ -81,15 +85,15 @@ function findMarker(text: string, outline: Value, message: string): number | und
  * @throws Error
  */
 export async function readFile(file: File, isSecret: boolean): Promise<Entry> {
-  const text = decode(await file.arrayBuffer());
-  const lines = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
-  if (/\.json$/iu.test(file.name)) return { text: lines, syntax: 'json' };
+  const text = decodeUtf8(await file.arrayBuffer());
+  const normalized = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
+  if (/\.json$/iu.test(file.name)) return { text: normalized, syntax: 'json' };
   return !isSecret && /\.ya?ml$/iu.test(file.name)
-    ? { text: lines, syntax: 'yaml' }
+    ? { text: normalized, syntax: 'yaml' }
     : toEntry(asText(text).value);
 }
 
-function decode(bytes: ArrayBuffer): string {
+function decodeUtf8(bytes: ArrayBuffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {

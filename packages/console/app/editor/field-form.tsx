@@ -20,10 +20,13 @@ import { describeDraft } from './waiting.tsx';
 
 /** Replaces one secret field, provided that it has not changed since the user saw it. */
 export function FieldForm({ task }: { task: FieldTask }) {
-  const [waiting] = useState(findDraft(task));
+  const [existingDraft] = useState(findDraft(task));
   const loaded = useLoad(async (signal): Promise<Place> => {
-    if (waiting !== undefined) return waiting;
-    return placeOf(await call('GET /pillars/:pid', { params: { pid: task.pid }, signal }), task.field);
+    if (existingDraft !== undefined) return existingDraft;
+    return getFieldLocation(
+      await call('GET /pillars/:pid', { params: { pid: task.pid }, signal }),
+      task.field,
+    );
   }, []);
   return (
     <Await loaded={loaded} what="the pillar">
@@ -32,33 +35,34 @@ export function FieldForm({ task }: { task: FieldTask }) {
   );
 }
 
-function placeOf({ name, pillarenv }: Place, field: string): Place {
+function getFieldLocation({ name, pillarenv }: Place, field: string): Place {
   return { name: field === '' ? name : `${name}:${field}`, pillarenv };
 }
 
-function Form({ task, ...opened }: Place & { task: FieldTask }) {
+function Form({ task, ...initialLocation }: Place & { task: FieldTask }) {
   const { pid, field, marker } = task;
   const [draft, update] = useDraft(task, () => ({
     task,
-    ...opened,
+    ...initialLocation,
     entry: toEntry(''),
     hidden: false,
     isSecret: true,
   }));
-  const [place, setPlace] = useState(opened);
-  const move = describeMove(opened, place);
-  const gone = useGone(pid);
-  const reading = readEntry(draft.entry, true);
-  const value = reading.isEmpty ? undefined : (reading.value ?? undefined);
+  const [fieldLocation, setFieldLocation] = useState(initialLocation);
+  const move = describeMove(initialLocation, fieldLocation);
+  const deletion = useGone(pid);
+  const parsed = readEntry(draft.entry, true);
+  const value = parsed.isEmpty ? undefined : (parsed.value ?? undefined);
   const label = useSaveLabel(pid);
-  const type = useSecretType({ pid, clock: 0, is_secret: true }, value, field || undefined);
+  const typeWarning = useSecretType({ pid, clock: 0, is_secret: true }, value, field || undefined);
   const save = async (reason: string) => {
     const pillar = await call('GET /pillars/:pid', { params: { pid } });
     const [outline, keys] = [pillar.outline ?? null, parsePath(field)];
     if (!isSame(findField(outline, keys)?.value, marker))
       throw new ApiError(412, `${pillar.updated_by} changed this field in the meantime`);
     // If the pillar has moved, the user must see its new location before the secret is saved there.
-    if (describeMove(place, placeOf(pillar, field)) !== '') return setPlace(placeOf(pillar, field));
+    if (describeMove(fieldLocation, getFieldLocation(pillar, field)) !== '')
+      return setFieldLocation(getFieldLocation(pillar, field));
     await saveOutline(pillar, setField(outline, keys, markerOf('!secret', value ?? null)), reason);
     announce(`${escapeInvisible(field) || 'The value'} was saved: ${describeValue(value ?? null)}.`);
     endDraft(task);
@@ -66,29 +70,29 @@ function Form({ task, ...opened }: Place & { task: FieldTask }) {
   return (
     <DraftForm
       draft={draft}
-      title={`Replace ${describeDraft(place)}`}
-      action={move ? `Save ${describeDraft(place)}` : label}
+      title={`Replace ${describeDraft(fieldLocation)}`}
+      action={move ? `Save ${describeDraft(fieldLocation)}` : label}
       onSave={
-        value !== undefined && type.isSettled && gone.notice === undefined
-          ? (reason) => save(reason).catch(gone.onFailure)
+        value !== undefined && typeWarning.isSettled && deletion.notice === undefined
+          ? (reason) => save(reason).catch(deletion.onFailure)
           : undefined
       }
       head={
-        gone.notice ??
+        deletion.notice ??
         (move && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> the pillar was {move}.{' '}
-            <Reach key={move} pid={pid} pillarenv={place.pillarenv} />
+            <Reach key={move} pid={pid} pillarenv={fieldLocation.pillarenv} />
           </div>
         ))
       }
-      outcome={type.notice}
+      outcome={typeWarning.notice}
     >
       <ValueField
         entry={draft.entry}
         isSecret
-        remarks={remarkOnText(draft.entry, reading, true)}
-        pillarenv={place.pillarenv}
+        remarks={remarkOnText(draft.entry, parsed, true)}
+        pillarenv={fieldLocation.pillarenv}
         onChange={(entry) => update({ entry })}
       />
     </DraftForm>

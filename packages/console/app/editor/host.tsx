@@ -9,11 +9,11 @@ import { closeEditor, keyOf, type Opening, opening } from './task.ts';
 
 /** Hosts the editor dialog. It sits outside the screens, so the editor stays open if a screen fails to load. */
 export function EditorHost() {
-  const opened = opening.value;
+  const request = opening.value;
   const screen = linkTo(address.value.path);
   // Switching screens or signing out closes the editor.
   useLayoutEffect(() => closeEditor, [screen]);
-  return opened ? <Dialog key={keyOf(opened.task)} opened={opened} /> : null;
+  return request ? <Dialog key={keyOf(request.task)} opened={request} /> : null;
 }
 
 function Dialog({ opened }: { opened: Opening }) {
@@ -26,7 +26,7 @@ function Dialog({ opened }: { opened: Opening }) {
     // Closing the dialog restores the focus.
     return () => element?.close();
   }, []);
-  useEffect(() => () => void setTimeout(rescueFocus), []);
+  useEffect(() => () => void setTimeout(restoreLostFocus), []);
   return (
     <dialog ref={dialog} class="editor" aria-label="Editor" onCancel={closeEditor}>
       <Await loaded={loaded} what="the editor">
@@ -40,6 +40,6 @@ function Dialog({ opened }: { opened: Opening }) {
 }
 
 /** Moves the focus to the main content if the button that opened the editor no longer exists. */
-function rescueFocus(): void {
+function restoreLostFocus(): void {
   if (document.activeElement === document.body) focusOn('main');
 }

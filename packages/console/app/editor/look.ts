@@ -69,7 +69,7 @@ export const invisibles = highlightSpecialChars({
   },
 });
 
-const markers = new MatchDecorator({
+const markerDecorator = new MatchDecorator({
   regexp: /(?<=^|[\s"[{,])!(?:secret-ref|secret-text|secret|sealed|ref|text|generate|remove)(?![\w-])/gu,
   decoration: Decoration.mark({ class: 'marker' }),
 });
@@ -84,35 +84,35 @@ export const highlights: Extension = [
   ),
   ViewPlugin.define(
     (view) => ({
-      found: markers.createDeco(view),
+      found: markerDecorator.createDeco(view),
       update(update: ViewUpdate) {
-        this.found = markers.updateDeco(update, this.found);
+        this.found = markerDecorator.updateDeco(update, this.found);
       },
     }),
     { decorations: ({ found }) => found },
   ),
 ];
 
-const REMARKED_LINE = Decoration.line({ class: 'remarked' });
-const REMARKED_NUMBER = new (class extends GutterMarker {
+const MARKED_LINE = Decoration.line({ class: 'remarked' });
+const MARKED_GUTTER = new (class extends GutterMarker {
   override elementClass = 'remarked';
 })();
 
 /** Highlights lines and their gutter numbers. Line numbers start at 1. */
 export function markLines(lines: readonly number[]): Extension {
-  const startsIn = ({ doc }: EditorState) => [
+  const getLineStarts = ({ doc }: EditorState) => [
     ...new Set(lines.map((line) => doc.line(Math.min(line, doc.lines)).from)),
   ];
   return [
     EditorView.decorations.compute(['doc'], (state) =>
       Decoration.set(
-        startsIn(state).map((start) => REMARKED_LINE.range(start)),
+        getLineStarts(state).map((start) => MARKED_LINE.range(start)),
         true,
       ),
     ),
     gutterLineClass.compute(['doc'], (state) =>
       RangeSet.of(
-        startsIn(state).map((start) => REMARKED_NUMBER.range(start)),
+        getLineStarts(state).map((start) => MARKED_GUTTER.range(start)),
         true,
       ),
     ),

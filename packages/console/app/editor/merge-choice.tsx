@@ -18,13 +18,13 @@ import type { CreateTask } from './task.ts';
  */
 export function useMerge(
   { task, name, pillarenv, choices }: Draft,
-  start: Value | undefined,
+  inheritedValue: Value | undefined,
   update: Update,
 ) {
-  const isCompound = hasFields(start) || Array.isArray(start);
+  const isCompound = hasFields(inheritedValue) || Array.isArray(inheritedValue);
   const canMerge = isCompound && name !== MERGE_OPTIONS && definitionOf(name) === undefined;
   const { data, error } = useLoad(() => (canMerge ? readMerging(pillarenv, name) : undefined), []);
-  const off = {
+  const mergeOff = {
     isOn: false,
     isMerged: false,
     appends: false,
@@ -32,18 +32,18 @@ export function useMerge(
     options: undefined,
     notice: undefined,
   };
-  if (!canMerge || choices?.sort !== 'plain') return off;
+  if (!canMerge || choices?.sort !== 'plain') return mergeOff;
   if (error !== undefined)
     return {
-      ...off,
+      ...mergeOff,
       isKnown: false,
       notice: <p class="alarm">Could not read how it is merged: {error.message}.</p>,
     };
-  if (data === undefined) return { ...off, isKnown: false };
+  if (data === undefined) return { ...mergeOff, isKnown: false };
   const { appends } = data;
   const isMerged = data.options === undefined;
-  if (Array.isArray(start) && !appends) return off;
-  if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return off;
+  if (Array.isArray(inheritedValue) && !appends) return mergeOff;
+  if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return mergeOff;
   const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreateTask);
   const isHarmless = secretsBelow.length === 0 && hiddenBelow.length === 0;
   // Merging is off by default in a collection, because it would also change how its minions' overrides are applied.
@@ -60,13 +60,13 @@ export function useMerge(
       )}
       {secretsBelow.length > 0 && (
         <p class={isOn ? 'alarm' : 'faint'}>
-          If this is checked, minions may also get the overridden secrets of {nameScopes(secretsBelow)}.
+          If this is checked, minions may also get the overridden secrets of {formatScopeNames(secretsBelow)}.
         </p>
       )}
       {hiddenBelow.length > 0 && (
         <p class={isOn ? 'alarm' : 'faint'}>
           If this is checked, minions get {showName(name)} only through references, because it is hidden in{' '}
-          {nameScopes(hiddenBelow)}.
+          {formatScopeNames(hiddenBelow)}.
         </p>
       )}
       {isOn && !isMerged && (
@@ -87,6 +87,6 @@ export function useMerge(
   };
 }
 
-function nameScopes(scopes: readonly string[]): string {
+function formatScopeNames(scopes: readonly string[]): string {
   return scopes.map((scope) => describeScope(scope).name).join(', ');
 }

@@ -4,51 +4,61 @@ import { Check, Choice } from './choices.tsx';
 
 /** The form's values, keyed by recipe option. */
 type Recipe = Record<string, string>;
-type Option = { id: string; label: string; hint?: string; form?: Form };
+type Option = { id: string; label: string; hint?: string; form?: InputPattern };
 /** The browser shows `title` when the input does not match `pattern`. */
-type Form = { pattern: string; title: string };
+type InputPattern = { pattern: string; title: string };
 
 const TYPES = { password: 'Password', 'ssh-key': 'SSH key', certificate: 'Certificate' };
-const DURATION: Form = {
+const DURATION: InputPattern = {
   pattern: '[1-9][0-9]*[smhd]',
   title: 'A number followed by s, m, h or d, such as 90d',
 };
-const NUMBER: Form = { pattern: '[0-9]+', title: 'A whole number' };
-const EVERY: Option = { id: 'every', label: 'Rotate every', hint: 'never, or e.g. 90d', form: DURATION };
+const NUMBER: InputPattern = { pattern: '[0-9]+', title: 'A whole number' };
+const ROTATION_OPTION: Option = {
+  id: 'every',
+  label: 'Rotate every',
+  hint: 'never, or e.g. 90d',
+  form: DURATION,
+};
 const OPTIONS: Record<string, Option[]> = {
-  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', form: NUMBER }, EVERY],
-  'ssh-key': [EVERY],
+  password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', form: NUMBER }, ROTATION_OPTION],
+  'ssh-key': [ROTATION_OPTION],
   certificate: [
     { id: 'ca', label: 'Certificate authority' },
     { id: 'names', label: 'Names, separated by commas', hint: "the minion's id" },
     { id: 'valid', label: 'Valid for', hint: '30d', form: DURATION },
-    EVERY,
+    ROTATION_OPTION,
   ],
 };
 
 /** Builds the `!generate` marker from the form. pillar-api validates its options. */
-export function toMarker({ type = 'password', per, previous, ...given }: Recipe): Value {
+export function toMarker({ type = 'password', per, previous, ...optionValues }: Recipe): Value {
   const members: [string, Value][] = [['type', type]];
   for (const { id } of OPTIONS[type] ?? []) {
-    const text = given[id]?.trim();
-    if (text) members.push([id, readOption(id, text)]);
+    const text = optionValues[id]?.trim();
+    if (text) members.push([id, parseOption(id, text)]);
   }
   if (per) members.push(['per', 'minion']);
   if (previous) members.push(['previous', true]);
   return markerOf('!generate', objectOf(members));
 }
 
-function readOption(id: string, text: string): Value {
+function parseOption(id: string, text: string): Value {
   if (id === 'names') return text.split(/[\s,]+/u).filter(Boolean);
   return id === 'length' && /^\d{1,9}$/u.test(text) ? BigInt(text) : text;
 }
 
 export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (recipe: Recipe) => void }) {
   const { type = 'password' } = recipe;
-  const set = (id: string, text: string) => onChange({ ...recipe, [id]: text });
+  const setOption = (id: string, text: string) => onChange({ ...recipe, [id]: text });
   return (
     <div class="recipe">
-      <Choice<string> label="Type" options={TYPES} chosen={type} onChoose={(chosen) => set('type', chosen)} />
+      <Choice<string>
+        label="Type"
+        options={TYPES}
+        chosen={type}
+        onChoose={(chosen) => setOption('type', chosen)}
+      />
       {OPTIONS[type]?.map(({ id, label, hint, form }) => (
         <label key={id} class="field">
           {label}
@@ -58,14 +68,14 @@ export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (
             {...form}
             required={hint === undefined}
             value={recipe[id] ?? ''}
-            onInput={({ currentTarget }) => set(id, currentTarget.value)}
+            onInput={({ currentTarget }) => setOption(id, currentTarget.value)}
           />
         </label>
       ))}
-      <Check isOn={Boolean(recipe.per)} onChange={(isOn) => set('per', isOn ? 'minion' : '')}>
+      <Check isOn={Boolean(recipe.per)} onChange={(isOn) => setOption('per', isOn ? 'minion' : '')}>
         Each minion gets its own value
       </Check>
-      <Check isOn={Boolean(recipe.previous)} onChange={(isOn) => set('previous', isOn ? 'true' : '')}>
+      <Check isOn={Boolean(recipe.previous)} onChange={(isOn) => setOption('previous', isOn ? 'true' : '')}>
         Minions also get the previous value
       </Check>
     </div>

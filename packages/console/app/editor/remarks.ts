@@ -4,18 +4,24 @@ import { contentOf, findField, isInSecret, markersIn, plainOf, showPath } from '
 import type { Entry, Reading, Remark } from './entry.ts';
 
 /** Returns the parse error, or warnings about places where the parsed value differs from what was typed. */
-export function remarkOnText({ text, syntax }: Entry, reading: Reading, isSecret: boolean): Remark[] {
-  const { value = null, fault, respellings = [], omissions = [] } = reading;
+export function remarkOnText({ text, syntax }: Entry, parsed: Reading, isSecret: boolean): Remark[] {
+  const { value = null, fault, respellings = [], omissions = [] } = parsed;
   if (fault !== undefined) return [{ ...fault, text: `This cannot be saved: ${fault.text}` }];
-  const atLine = (line: number, what: string): Remark => ({ line, text: `Line ${line}: ${what}` });
+  const toLineDiagnostic = (line: number, message: string): Remark => ({
+    line,
+    text: `Line ${line}: ${message}`,
+  });
   const isFolded = syntax === 'yaml' && typeof value === 'string' && /^[^"'|>].*\n./su.test(text.trim());
   return [
     ...(isFolded ? [{ text: 'YAML joins these lines. To keep them, choose “Text”' }] : []),
     ...omissions
       .filter(({ path }) => isInSecret(value, path))
-      .map((one) => atLine(one.line, describeOmission(one))),
-    ...respellings.map((one) =>
-      atLine(one.line, describeRespelling(one, isSecret || isInSecret(value, one.path))),
+      .map((omission) => toLineDiagnostic(omission.line, describeOmission(omission))),
+    ...respellings.map((respelling) =>
+      toLineDiagnostic(
+        respelling.line,
+        describeRespelling(respelling, isSecret || isInSecret(value, respelling.path)),
+      ),
     ),
   ];
 }
@@ -24,7 +30,7 @@ export function remarkOnText({ text, syntax }: Entry, reading: Reading, isSecret
 export function remarkOnChange(before: Value, after: Value): Remark[] {
   return [
     ...unsealedFields(before, after).map((path) => `${path} is no longer secret`),
-    ...droppedRecipes(before, after).map((path) => `The generated value at ${path} is dropped`),
+    ...findDroppedRecipes(before, after).map((path) => `The generated value at ${path} is dropped`),
   ].map((text) => ({ text }));
 }
 
@@ -44,17 +50,17 @@ export function unsealedFields(before: Value, after: Value): string[] {
   return markersIn(before).flatMap(({ tag, path }) => {
     const keys = path.filter((step) => typeof step === 'string');
     const isSecret = tag === '!sealed' || tag === '!secret';
-    const now = isSecret && keys.length === path.length ? findField(after, keys)?.value : undefined;
-    return now === undefined || plainOf(now) === undefined ? [] : [showPath(path)];
+    const newValue = isSecret && keys.length === path.length ? findField(after, keys)?.value : undefined;
+    return newValue === undefined || plainOf(newValue) === undefined ? [] : [showPath(path)];
   });
 }
 
 /** Returns the paths of generated values that would be lost. Moving a recipe to another path also loses its value. */
-function droppedRecipes(before: Value, after: Value): string[] {
-  const [old = [], kept = []] = [before, after].map((outline) =>
+function findDroppedRecipes(before: Value, after: Value): string[] {
+  const [oldPaths = [], newPaths = []] = [before, after].map((outline) =>
     markersIn(outline)
       .filter(({ tag }) => tag === '!generate')
       .map(({ path }) => showPath(path)),
   );
-  return old.filter((path) => !kept.includes(path));
+  return oldPaths.filter((path) => !newPaths.includes(path));
 }

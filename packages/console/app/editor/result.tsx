@@ -11,40 +11,40 @@ import { toHolder } from './draft-form.tsx';
 import { MERGE_OPTIONS } from './scope.ts';
 import type { MinionId } from './task.ts';
 
-type ResultProps = { minion: MinionId; creation: Creation; options: Value | undefined };
+type ResultPreviewProps = { minion: MinionId; creation: Creation; options: Value | undefined };
 type Key = Explained['keys'][number];
 
-const TYPING_PAUSE_MS = 300;
+const DEBOUNCE_MS = 300;
 
 /**
  * Shows what a minion would get from a new pillar, according to the server's merge.
  * @param options a new `colonnade_merge`
  */
-export function Result({ minion, creation: { pillarenv, name, body }, options }: ResultProps) {
-  const place = { op: 'set', ...targetOf(pillarenv) } as const;
+export function Result({ minion, creation: { pillarenv, name, body }, options }: ResultPreviewProps) {
+  const baseChange = { op: 'set', ...targetOf(pillarenv) } as const;
   const changes = [
-    { ...place, name, ...withoutSecrets(body) },
-    ...(options === undefined ? [] : [{ ...place, name: MERGE_OPTIONS, value: options }]),
+    { ...baseChange, name, ...redactSecrets(body) },
+    ...(options === undefined ? [] : [{ ...baseChange, name: MERGE_OPTIONS, value: options }]),
   ];
-  const find = ({ keys }: Explained) => keys.find((key) => key.name === name);
-  const now = useLoad((signal) => call('GET /explain', { query: minion, signal }), []);
-  const then = useLoad(
+  const findKey = ({ keys }: Explained) => keys.find((key) => key.name === name);
+  const current = useLoad((signal) => call('GET /explain', { query: minion, signal }), []);
+  const preview = useLoad(
     async (signal) => {
-      await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+      await new Promise((resolve) => setTimeout(resolve, DEBOUNCE_MS));
       return await call('POST /explain/preview', { body: { ...minion, changes }, signal });
     },
-    [orderedText([withoutSecrets(body), options ?? null])],
+    [orderedText([redactSecrets(body), options ?? null])],
   );
-  const error = now.error ?? then.error;
+  const error = current.error ?? preview.error;
   if (error !== undefined) return <p class="alarm">Could not preview the result: {error.message}.</p>;
-  const [before, after] = [now.data && find(now.data), then.data && find(then.data)];
+  const [before, after] = [current.data && findKey(current.data), preview.data && findKey(preview.data)];
   return (
-    <div class="result" aria-busy={then.isStale}>
+    <div class="result" aria-busy={preview.isStale}>
       <h4>{hostOf(minion.minion_id)} would get</h4>
-      {then.data?.warnings?.map((warning) => (
+      {preview.data?.warnings?.map((warning) => (
         <p class="faint">Warning: {warning}</p>
       ))}
-      {after && now.data && (
+      {after && current.data && (
         <>
           {after.winner.change === undefined && after.merge === undefined && (
             <p class="faint">A more specific layer overrides this one.</p>
@@ -56,10 +56,10 @@ export function Result({ minion, creation: { pillarenv, name, body }, options }:
                 {showPath(parsePath(path))} is broken: {fault}.
               </p>
             ))}
-          <Difference before={before && holderOf(before)} after={holderOf(after)} />
+          <Difference before={before && toKeyHolder(before)} after={toKeyHolder(after)} />
           <details>
             <summary>The whole value</summary>
-            <p class="big mono block">{showFully(holderOf(after))}</p>
+            <p class="big mono block">{showFully(toKeyHolder(after))}</p>
           </details>
         </>
       )}
@@ -68,7 +68,7 @@ export function Result({ minion, creation: { pillarenv, name, body }, options }:
 }
 
 /** A secret leaves the browser only when it is saved. */
-function withoutSecrets(body: Body): Body {
+function redactSecrets(body: Body): Body {
   if ('value' in body) return body;
   const outline = mapMarkers(body.outline, ({ tag, marker }) =>
     tag === '!secret' ? markerOf(tag, 'x') : marker,
@@ -76,15 +76,15 @@ function withoutSecrets(body: Body): Body {
   return { ...body, outline };
 }
 
-function holderOf({ fields, value, is_secret, hidden = false }: Key): Holder {
+function toKeyHolder({ fields, value, is_secret, hidden = false }: Key): Holder {
   if (fields === undefined) return { value, is_secret, hidden };
   let outline: Value = objectOf([]);
   // The placeholder for an unsaved secret must differ from the one for the stored secret.
-  for (const { path, value: given, marker = null } of fields)
+  for (const { path, value: fieldValue, marker = null } of fields)
     outline = setField(
       outline,
       parsePath(path),
-      tagOf(marker) === '!secret' ? markerOf('!secret', 'x') : given,
+      tagOf(marker) === '!secret' ? markerOf('!secret', 'x') : fieldValue,
     );
   return toHolder({ outline, hidden });
 }

@@ -12,8 +12,8 @@ export async function saveChange({ pillar, value, asOutline }: Change, reason: s
     return await (asOutline
       ? saveOutline(pillar, value, reason, asOutline.hidden)
       : saveValue(pillar, value, reason));
-  } catch (thrown) {
-    if (!hasStatus(thrown, 404)) throw thrown;
+  } catch (error) {
+    if (!hasStatus(error, 404)) throw error;
     throw new ApiError(
       404,
       `${showName(pillar.name)} is gone. Open its draft from the top bar to see what you can do`,

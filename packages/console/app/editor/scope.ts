@@ -12,7 +12,7 @@ import type { MinionId } from './task.ts';
 /** The name of the pillar that configures how other pillars are merged. */
 export const MERGE_OPTIONS = 'colonnade_merge';
 
-const PILLARS_READ = 2000;
+const MAX_PILLARS = 2000;
 /** The maximum number of scopes that a search accepts. */
 const MAX_SCOPES = 100;
 
@@ -28,14 +28,14 @@ export function minionOf(pillarenv: string): MinionId | undefined {
  */
 export async function readSeen(pillarenv: string, name?: string): Promise<PillarView[]> {
   const scopes = (await readScopes(pillarenv)).slice(-MAX_SCOPES);
-  const found = await readPages(
+  const pillars = await readPages(
     (cursor) =>
       call('POST /pillars/search', {
         body: { scopes, limit: BigInt(PAGE_ROWS), ...(name && { name }), ...(cursor && { cursor }) },
       }),
-    PILLARS_READ,
+    MAX_PILLARS,
   );
-  return found.sort((a, b) => scopes.indexOf(a.pillarenv) - scopes.indexOf(b.pillarenv));
+  return pillars.sort((a, b) => scopes.indexOf(a.pillarenv) - scopes.indexOf(b.pillarenv));
 }
 
 async function readScopes(pillarenv: string): Promise<string[]> {
@@ -53,18 +53,21 @@ async function readScopes(pillarenv: string): Promise<string[]> {
  * @throws ApiError
  */
 export async function readPaths(pillarenv: string, minion?: MinionId): Promise<string[]> {
-  const seen = await readSeen(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
-  const paths = seen
-    .filter((one) => one.name !== MERGE_OPTIONS && !isGeneratedName(one.name) && !definitionOf(one.name, one))
-    .flatMap(({ name, value, outline }) => pathsIn(name, outline ?? outlineOf(value), []));
+  const pillars = await readSeen(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
+  const paths = pillars
+    .filter(
+      (pillar) =>
+        pillar.name !== MERGE_OPTIONS && !isGeneratedName(pillar.name) && !definitionOf(pillar.name, pillar),
+    )
+    .flatMap(({ name, value, outline }) => listPaths(name, outline ?? outlineOf(value), []));
   return [...new Set(paths)];
 }
 
-function pathsIn(name: string, outline: Value, steps: string[]): string[] {
+function listPaths(name: string, outline: Value, steps: string[]): string[] {
   const members = hasFields(outline) ? entriesOf(outline) : [];
   return [
     writeReference(name, steps),
-    ...members.flatMap(([key, member]) => pathsIn(name, member, [...steps, key])),
+    ...members.flatMap(([key, member]) => listPaths(name, member, [...steps, key])),
   ];
 }
 

@@ -2,7 +2,7 @@
 // errors.
 
 const SECRET_TAG = /(?:!|\\u0021)sec/iu;
-const OTHER_THAN_HARMLESS_TAG = /(?:^|[\s"'[{,:])!(?!(?:ref|text|generate|int|!?binary|!str)\b)|\\u0021/u;
+const SUSPICIOUS_TAG = /(?:^|[\s"'[{,:])!(?!(?:ref|text|generate|int|!?binary|!str)\b)|\\u0021/u;
 
 /** Whether the text contains `!secret`, even if only partly typed. */
 export function hasSecretTag(text: string): boolean {
@@ -11,5 +11,5 @@ export function hasSecretTag(text: string): boolean {
 
 /** Whether the text contains a tag that is not known to be harmless, such as a misspelled `!secret`. */
 export function hasDoubtfulTag(text: string): boolean {
-  return hasSecretTag(text) || OTHER_THAN_HARMLESS_TAG.test(text);
+  return hasSecretTag(text) || SUSPICIOUS_TAG.test(text);
 }

@@ -32,33 +32,33 @@ export function useSecretType(
     [pid, clock],
   );
   const isLoading = is_secret && pid !== undefined && loaded.data === undefined;
-  const isJudged = is_secret && value !== undefined && !isLoading;
-  const doubt = useAcknowledgedWarning(
-    isJudged ? doubtOf(value, loaded.data?.type ?? null) : undefined,
+  const canCheck = is_secret && value !== undefined && !isLoading;
+  const warning = useAcknowledgedWarning(
+    canCheck ? getTypeWarning(value, loaded.data?.type ?? null) : undefined,
     `Save it as ${nameType(typeOfValue(value ?? null))}`,
   );
-  const notice = isJudged && (
+  const notice = canCheck && (
     <>
       <p class="faint">To be saved: {describeValue(value)}.</p>
-      {doubt.notice}
+      {warning.notice}
     </>
   );
-  return { isSettled: !isLoading && doubt.isSettled, notice };
+  return { isSettled: !isLoading && warning.isSettled, notice };
 }
 
-function doubtOf(value: Value, old: ValueType | null): string | undefined {
+function getTypeWarning(value: Value, oldType: ValueType | null): string | undefined {
   const type = typeOfValue(value);
-  if (old === type) return undefined;
-  const read = typeof value === 'string' ? tryJson(value) : undefined;
-  const spelled = read && typeOfValue(read.value);
-  const hint = spelled && ` For ${nameType(spelled)}, choose “JSON”.`;
-  if (old !== null)
-    return `The secret would change from ${nameType(old)} to ${nameType(type)}.${spelled === old ? hint : jsonFaultOf(value)}`;
-  return spelled === 'mapping' || spelled === 'list' ? `This text looks like JSON.${hint}` : undefined;
+  if (oldType === type) return undefined;
+  const parsed = typeof value === 'string' ? tryJson(value) : undefined;
+  const jsonType = parsed && typeOfValue(parsed.value);
+  const hint = jsonType && ` For ${nameType(jsonType)}, choose “JSON”.`;
+  if (oldType !== null)
+    return `The secret would change from ${nameType(oldType)} to ${nameType(type)}.${jsonType === oldType ? hint : describeJsonProblem(value)}`;
+  return jsonType === 'mapping' || jsonType === 'list' ? `This text looks like JSON.${hint}` : undefined;
 }
 
 /** Explains why a string that starts like JSON is not valid JSON. Returns an empty string for any other value. */
-function jsonFaultOf(text: Value): string {
+function describeJsonProblem(text: Value): string {
   if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
   const { fault } = readEntry({ text, syntax: 'json' }, true);
   return fault === undefined ? '' : ` It is not valid JSON: ${fault.text}.`;

@@ -30,15 +30,15 @@ export type Opening<T extends Task = Task> = { task: T; minion?: MinionId; onClo
 
 export const opening = signal<Opening | undefined>(undefined);
 
-export function openEditor(wanted: Opening): void {
-  opening.value = wanted;
+export function openEditor(request: Opening): void {
+  opening.value = request;
 }
 
 /** Closes the editor and keeps its draft. */
 export function closeEditor(): void {
-  const closed = opening.peek();
+  const request = opening.peek();
   opening.value = undefined;
-  closed?.onClose?.();
+  request?.onClose?.();
 }
 
 /** Tasks with the same key share a draft. */

@@ -25,7 +25,7 @@ type FieldProps = {
   onChange: (entry: Entry) => void;
 };
 
-const REMARKS_SHOWN = 3;
+const MAX_DIAGNOSTICS_SHOWN = 3;
 const SYNTAXES = { text: 'Text', yaml: 'YAML', json: 'JSON' };
 /** YAML is not offered, because it could treat parts of a masked password as syntax without the user noticing. */
 const SECRET_SYNTAXES = { text: 'Text', json: 'JSON' };
@@ -44,7 +44,7 @@ export function ValueField({
   const view = useRef<EditorView>(null);
   const { run, error } = useAction();
   const { getPaths, fault } = usePaths(pillarenv, minion);
-  const choose = (syntax: Syntax) =>
+  const chooseSyntax = (syntax: Syntax) =>
     onChange(isSecret ? { ...entry, syntax } : switchSyntax(entry, syntax, first));
   return (
     <div class="value-field">
@@ -53,7 +53,7 @@ export function ValueField({
           label="Read as"
           options={isSecret ? SECRET_SYNTAXES : SYNTAXES}
           chosen={entry.syntax}
-          onChoose={choose}
+          onChoose={chooseSyntax}
         />
         {entry.syntax === 'text' && entry.isCrlf !== undefined && (
           <Check isOn={entry.isCrlf} onChange={(isCrlf) => onChange({ ...entry, isCrlf })}>
@@ -87,7 +87,7 @@ export function ValueField({
       <ActionError error={error} />
       {fault && <p class="faint">Could not load path suggestions: {fault.message}.</p>}
       <div class="remarks" role="status">
-        {remarks.slice(0, REMARKS_SHOWN).map(({ text, line }) => (
+        {remarks.slice(0, MAX_DIAGNOSTICS_SHOWN).map(({ text, line }) => (
           <p class="alarm">
             {text}.{' '}
             {line !== undefined && (
@@ -97,7 +97,9 @@ export function ValueField({
             )}
           </p>
         ))}
-        {remarks.length > REMARKS_SHOWN && <p class="faint">And {remarks.length - REMARKS_SHOWN} more.</p>}
+        {remarks.length > MAX_DIAGNOSTICS_SHOWN && (
+          <p class="faint">And {remarks.length - MAX_DIAGNOSTICS_SHOWN} more.</p>
+        )}
       </div>
     </div>
   );
@@ -110,16 +112,16 @@ function isLong(text: string): boolean {
 
 /** Loads the paths once, when the user starts typing a reference. */
 function usePaths(pillarenv: string, minion: MinionId | undefined) {
-  const [fault, setFault] = useState<Error>();
+  const [pathsError, setPathsError] = useState<Error>();
   const getPaths = useMemo(() => {
     let paths: Promise<string[]> | undefined;
     return () => {
       paths ??= readPaths(pillarenv, minion).catch((error: Error) => {
-        setFault(error);
+        setPathsError(error);
         return [];
       });
       return paths;
     };
   }, [pillarenv]);
-  return { getPaths, fault };
+  return { getPaths, fault: pathsError };
 }

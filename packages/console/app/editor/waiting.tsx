@@ -8,21 +8,21 @@ import { keyOf, openEditor } from './task.ts';
 
 /** Shows the number of unsaved drafts on every screen, with a link to each. */
 export function WaitingDrafts() {
-  const all = allDrafts();
-  if (all.length === 0) return null;
+  const drafts = allDrafts();
+  if (drafts.length === 0) return null;
   return (
     <>
       <button
         type="button"
         class="drafts"
         popovertarget="drafts"
-        aria-label={formatCount(all.length, 'draft')}
+        aria-label={formatCount(drafts.length, 'draft')}
       >
-        {all.length} <span>{all.length === 1 ? 'draft' : 'drafts'}</span>
+        {drafts.length} <span>{drafts.length === 1 ? 'draft' : 'drafts'}</span>
         <Icon name="change" />
       </button>
       <ul id="drafts" popover="auto" aria-label="Drafts">
-        {all.map((draft) => (
+        {drafts.map((draft) => (
           <li key={keyOf(draft.task)}>
             <Button class="link" onClick={() => openEditor({ task: draft.task })}>
               {describeDraft(draft)}

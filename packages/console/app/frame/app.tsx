@@ -26,9 +26,9 @@ import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WriteDialog } from './write-dialog.tsx';
 
-const HEALTH_VIEW_MS = 3000;
-const SYSTEM_MS = 5000;
-const BADGE_MS = 60_000;
+const HEALTH_POLL_MS = 3000;
+const SYSTEM_POLL_MS = 5000;
+const BADGE_POLL_MS = 60_000;
 
 export function App() {
   return user.value === undefined ? <SignIn /> : <Console />;
@@ -37,17 +37,21 @@ export function App() {
 function Console() {
   const { path } = address.value;
   const [screen = 'overview'] = path;
-  const view = viewOf(path);
-  const everyMs =
-    view === 'health' ? HEALTH_VIEW_MS : view === undefined || view === 'tasks' ? BADGE_MS : SYSTEM_MS;
+  const view = findSystemView(path);
+  const pollIntervalMs =
+    view === 'health'
+      ? HEALTH_POLL_MS
+      : view === undefined || view === 'tasks'
+        ? BADGE_POLL_MS
+        : SYSTEM_POLL_MS;
   const health = useLoad(
     (signal) => (seesEstate() ? call('GET /health', { signal }) : undefined),
-    [everyMs],
-    everyMs,
+    [pollIntervalMs],
+    pollIntervalMs,
   );
-  const waiting = useLoad(readWaiting, [screen === 'proposals' && linkTo(path)], BADGE_MS);
+  const waitingProposals = useLoad(readWaiting, [screen === 'proposals' && linkTo(path)], BADGE_POLL_MS);
   useRoleTree();
-  useScreenKeys();
+  useScreenShortcuts();
   useEffect(() => {
     document.title = `${screen === 'pillars' ? 'pillar' : (path.at(-1) ?? screen)} · Colonnade`;
   }, [path]);
@@ -55,7 +59,7 @@ function Console() {
     <>
       <TopBar
         screen={view === undefined ? screen : 'system'}
-        counts={{ system: health.data?.problems.length, proposals: waiting.data?.length }}
+        counts={{ system: health.data?.problems.length, proposals: waitingProposals.data?.length }}
       />
       <main tabIndex={-1}>
         <Screen key={view === undefined ? screen : 'system'} path={path} health={health} />
@@ -68,23 +72,23 @@ function Console() {
 }
 
 /** Returns the view of the System screen that a path names. Health has an address of its own. */
-function viewOf([screen, view = 'diagram']: readonly string[]) {
+function findSystemView([screen, view = 'diagram']: readonly string[]) {
   if (screen === 'health') return screen;
   return screen === 'system' && isView(view) ? view : undefined;
 }
 
 function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport> }) {
   const [screen = 'overview', first, second] = path;
-  const [fault, reset] = useErrorBoundary(reportError);
-  if (fault) {
+  const [error, reset] = useErrorBoundary(reportError);
+  if (error) {
     return (
       <EmptyState kind="error" title="The console could not display this screen">
-        <p>{String(fault)}</p>
+        <p>{String(error)}</p>
         <Button onClick={reset}>Try again</Button>
       </EmptyState>
     );
   }
-  const view = viewOf(path);
+  const view = findSystemView(path);
   if (view && !seesEstate()) return <NotCovered what="the state of the installation" />;
   if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="everything a minion gets" />;
   if (screen === 'overview') return <Overview health={health} />;
@@ -103,13 +107,13 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   );
 }
 
-function useScreenKeys(): void {
+function useScreenShortcuts(): void {
   const lastKey = useRef('');
   useShortcuts((event) => {
     const { key, target } = event;
-    const wanted = lastKey.current === 'g' ? screensWithKeys().find((id) => id[0] === key) : undefined;
+    const targetScreen = lastKey.current === 'g' ? screensWithKeys().find((id) => id[0] === key) : undefined;
     lastKey.current = key;
-    if (wanted !== undefined) go(linkTo([wanted]));
+    if (targetScreen !== undefined) go(linkTo([targetScreen]));
     if (key === '/') {
       event.preventDefault();
       focusOn('main [type=search]');

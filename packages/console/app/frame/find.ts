@@ -11,10 +11,10 @@ import type { IconName } from '../parts/icon.tsx';
 import { isView, linkToView, VIEWS } from '../screens/system/views.ts';
 import { offeredScreens } from './screens.ts';
 
-const EACH = 6;
+const MAX_HITS_PER_KIND = 6;
 const BEFORE_MATCH_CHARS = 20;
 const NOTE_CHARS = 200;
-const TYPING_PAUSE_MS = 100;
+const DEBOUNCE_MS = 100;
 
 export type Hit = { icon: IconName; kind: string; name: string; note: string; link: string };
 
@@ -25,29 +25,30 @@ export type Hit = { icon: IconName; kind: string; name: string; note: string; li
  * @throws ApiError
  */
 export async function findEverything(text: string, signal: AbortSignal): Promise<Hit[]> {
-  const wanted = text.toLowerCase();
-  const screens = findScreens(wanted);
+  const searchTerm = text.toLowerCase();
+  const screens = findScreens(searchTerm);
   if (text === '' || text === '=') return screens;
-  await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+  await new Promise((resolve) => setTimeout(resolve, DEBOUNCE_MS));
   if (text.startsWith('=')) return await findPillars({ value: text.slice(1).trim() }, signal);
-  const found = await Promise.all([
+  const hitGroups = await Promise.all([
     findMinions(text, signal),
-    findCollections(wanted, signal),
+    findCollections(searchTerm, signal),
     findPillars({ name_prefix: text }, signal),
   ]);
-  const rank = ({ name }: Hit) => [hostOf(name), name].findLastIndex((one) => one.toLowerCase() === wanted);
-  const bestFirst = (hits: Hit[]) => hits.sort((a, b) => rank(b) - rank(a));
-  return bestFirst([...found, screens].flatMap((hits) => bestFirst(hits).slice(0, EACH)));
+  const rank = ({ name }: Hit) =>
+    [hostOf(name), name].findLastIndex((candidate) => candidate.toLowerCase() === searchTerm);
+  const sortByRank = (hits: Hit[]) => hits.sort((a, b) => rank(b) - rank(a));
+  return sortByRank([...hitGroups, screens].flatMap((hits) => sortByRank(hits).slice(0, MAX_HITS_PER_KIND)));
 }
 
 /** The views of the System screen appear only once the user has typed something. */
-function findScreens(wanted: string): Hit[] {
+function findScreens(searchTerm: string): Hit[] {
   const screens = offeredScreens()
-    .filter(({ id }) => id.startsWith(wanted))
+    .filter(({ id }) => id.startsWith(searchTerm))
     .map(({ id, title }): Hit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }));
   const views = Object.keys(VIEWS)
     .filter(isView)
-    .filter((id) => wanted !== '' && seesEstate() && id.startsWith(wanted))
+    .filter((id) => searchTerm !== '' && seesEstate() && id.startsWith(searchTerm))
     .map(
       (id): Hit => ({
         icon: 'system',
@@ -71,12 +72,12 @@ async function findMinions(search: string, signal: AbortSignal): Promise<Hit[]> 
   }));
 }
 
-async function findCollections(wanted: string, signal: AbortSignal): Promise<Hit[]> {
-  const all = await readPages((cursor) =>
+async function findCollections(searchTerm: string, signal: AbortSignal): Promise<Hit[]> {
+  const collections = await readPages((cursor) =>
     call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
   );
-  return all
-    .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(wanted))
+  return collections
+    .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(searchTerm))
     .map(({ id, name }) => ({
       icon: 'collections',
       kind: 'collection',
@@ -87,11 +88,11 @@ async function findCollections(wanted: string, signal: AbortSignal): Promise<Hit
 }
 
 async function findPillars(
-  by: { value: string } | { name_prefix: string },
+  filter: { value: string } | { name_prefix: string },
   signal: AbortSignal,
 ): Promise<Hit[]> {
   const pillars = await readPages(
-    (cursor) => call('POST /pillars/search', { body: { ...by, cursor, limit: 30n }, signal }),
+    (cursor) => call('POST /pillars/search', { body: { ...filter, cursor, limit: 30n }, signal }),
     1,
   );
   return pillars
@@ -103,7 +104,8 @@ async function findPillars(
         kind: `${definition?.kind ?? 'pillar'} in ${describeScope(pillar.pillarenv).short}`,
         name: pillar.name,
         note:
-          ('value' in by ? showMatch(pillar.value, by.value) : definition?.summary) ?? showBriefly(pillar),
+          ('value' in filter ? formatMatch(pillar.value, filter.value) : definition?.summary) ??
+          showBriefly(pillar),
         link: linkTo(['pillars', pillar.pid]),
       };
     });
@@ -113,13 +115,13 @@ async function findPillars(
  * Returns the field that contains the search text, or else the matching part of the JSON. Returns undefined if the
  * match is already visible at the start of the value.
  */
-function showMatch(value: Value, wanted: string): string | undefined {
+function formatMatch(value: Value, searchTerm: string): string | undefined {
   const fields = leavesOfOutline(outlineOf(value), []).map(
     ({ field }) => `${field.path}: ${orderedText(field.value)}`,
   );
-  const whole = orderedText(value);
-  const text = (typeof value === 'object' && fields.find((one) => one.includes(wanted))) || whole;
-  const from = Math.max(0, text.indexOf(wanted) - BEFORE_MATCH_CHARS);
-  if (text === whole && from === 0) return undefined;
-  return `${from > 0 ? '…' : ''}${text.slice(from, from + NOTE_CHARS).toWellFormed()}`;
+  const fullText = orderedText(value);
+  const text = (typeof value === 'object' && fields.find((field) => field.includes(searchTerm))) || fullText;
+  const start = Math.max(0, text.indexOf(searchTerm) - BEFORE_MATCH_CHARS);
+  if (text === fullText && start === 0) return undefined;
+  return `${start > 0 ? '…' : ''}${text.slice(start, start + NOTE_CHARS).toWellFormed()}`;
 }

@@ -32,7 +32,7 @@ export function Search() {
 
 function Palette({ onClose }: { onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const [{ text, index, isChosen }, setAsked] = useState({ text: '', index: 0, isChosen: false });
+  const [{ text, index, isChosen }, setSearch] = useState({ text: '', index: 0, isChosen: false });
   const {
     data: hits = [],
     error,
@@ -54,7 +54,7 @@ function Palette({ onClose }: { onClose: () => void }) {
     const step = { ArrowDown: 1, ArrowUp: -1, Enter: 0 }[event.key];
     if (step === undefined || event.isComposing) return;
     event.preventDefault();
-    setAsked({ text, index: Math.max(0, Math.min(hits.length - 1, index + step)), isChosen: step === 0 });
+    setSearch({ text, index: Math.max(0, Math.min(hits.length - 1, index + step)), isChosen: step === 0 });
   };
   const hint =
     hits.length === 0 && !isStale
@@ -76,7 +76,7 @@ function Palette({ onClose }: { onClose: () => void }) {
           spellcheck={false}
           value={text}
           onKeyDown={onKeyDown}
-          onInput={({ currentTarget }) => setAsked({ text: currentTarget.value, index: 0, isChosen: false })}
+          onInput={({ currentTarget }) => setSearch({ text: currentTarget.value, index: 0, isChosen: false })}
         />
         <Button class="bare" label="Close" onClick={onClose}>
           <Icon name="close" />

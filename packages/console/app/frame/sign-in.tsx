@@ -45,11 +45,11 @@ export async function signInByLink(): Promise<void> {
   setQuery({ code: undefined });
   if (user.value !== undefined) return;
   try {
-    const answer = await send('/console/sign-in', {
+    const response = await send('/console/sign-in', {
       method: 'POST',
       headers: { authorization: `Bearer ${code}` },
     });
-    await signInWith((await answer.json()).token);
+    await signInWith((await response.json()).token);
   } catch {
     signInNote.value =
       'This link works once, within an hour, and only on the host running npm start. Use the admin token that it printed.';

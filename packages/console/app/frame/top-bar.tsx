@@ -64,9 +64,9 @@ function Account() {
         </p>
         <ul>
           {Object.entries({ ...SHORTCUTS, 'Screens: g, then': screensWithKeys().map((id) => id[0]) }).map(
-            ([what, keys]) => (
-              <li key={what}>
-                <span>{what}</span>
+            ([label, keys]) => (
+              <li key={label}>
+                <span>{label}</span>
                 {keys.map((key) => (
                   <kbd key={key}>{key}</kbd>
                 ))}
@@ -74,7 +74,7 @@ function Account() {
             ),
           )}
         </ul>
-        <Button onClick={switchTheme}>Toggle dark mode</Button>
+        <Button onClick={toggleTheme}>Toggle dark mode</Button>
         <a href="../docs" target="_blank" rel="noopener">
           HTTP API
         </a>
@@ -87,7 +87,7 @@ function Account() {
   );
 }
 
-function switchTheme(): void {
+function toggleTheme(): void {
   const { dataset } = document.documentElement;
   const isDark = dataset.theme
     ? dataset.theme === 'dark'

@@ -12,7 +12,7 @@ import { useReason } from '../parts/reason.tsx';
  * draft.
  */
 export function WriteDialog() {
-  const [question] = questions.value;
+  const [prompt] = questions.value;
   // Cancel pending writes, so that the next user of this tab does not inherit them.
   useEffect(
     () => () => {
@@ -21,7 +21,7 @@ export function WriteDialog() {
     },
     [],
   );
-  return question ? <Dialog key={question} question={question} /> : null;
+  return prompt ? <Dialog key={prompt} question={prompt} /> : null;
 }
 
 function Dialog({ question }: { question: Question }) {
@@ -29,31 +29,37 @@ function Dialog({ question }: { question: Question }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const { reason, field } = useReason('Reason', question.reason);
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const end = (way?: Reply['way']) => {
+  const finish = (mode?: Reply['way']) => {
     // Closing the dialog restores the focus.
     dialog.current?.close();
-    questions.value = questions.value.filter((one) => one !== question);
-    question.settle(way && reason ? { way, reason } : undefined);
+    questions.value = questions.value.filter((other) => other !== question);
+    question.settle(mode && reason ? { way: mode, reason } : undefined);
   };
-  const { title, action, way } = choiceOf(question);
-  const emergency = held?.mayOverride && (
-    <Button class="urgent" disabled={!reason} onClick={() => end('emergency')}>
+  const { title, action, way } = getPrimaryAction(question);
+  const emergencyButton = held?.mayOverride && (
+    <Button class="urgent" disabled={!reason} onClick={() => finish('emergency')}>
       Emergency
     </Button>
   );
   return (
-    <dialog ref={dialog} class="question" aria-label={title} aria-describedby="asked" onCancel={() => end()}>
+    <dialog
+      ref={dialog}
+      class="question"
+      aria-label={title}
+      aria-describedby="asked"
+      onCancel={() => finish()}
+    >
       <Confirm
         title={title}
         action={action}
-        onConfirm={reason ? async () => end(way) : undefined}
+        onConfirm={reason ? async () => finish(way) : undefined}
         asksReason={false}
-        onCancel={() => end()}
-        otherButton={emergency}
+        onCancel={() => finish()}
+        otherButton={emergencyButton}
       >
         <div id="asked">
           <p>
-            Your change to <SubjectName {...subject} /> is not saved yet.
+            Your change to <TargetName {...subject} /> is not saved yet.
           </p>
           {repository && (
             <p>
@@ -63,7 +69,7 @@ function Dialog({ question }: { question: Question }) {
           )}
           {held && <p>If you propose it, it can be applied once it has enough approvals.</p>}
           {misfit && <p class="alarm">{escapeInvisible(misfit)}.</p>}
-          {(emergency || misfit) && (
+          {(emergencyButton || misfit) && (
             <p>Emergency saves it immediately and raises an alert until an approver acknowledges it.</p>
           )}
         </div>
@@ -74,7 +80,7 @@ function Dialog({ question }: { question: Question }) {
 }
 
 /** Returns the dialog's title, the label of its main button, and what that button does. */
-function choiceOf({ repository, held, misfit }: Question): {
+function getPrimaryAction({ repository, held, misfit }: Question): {
   title: string;
   action: string;
   way: Reply['way'];
@@ -86,7 +92,7 @@ function choiceOf({ repository, held, misfit }: Question): {
   return { title, action: 'Propose', way: 'propose' };
 }
 
-function SubjectName({ pillarenv, name, what }: Subject) {
+function TargetName({ pillarenv, name, what }: Subject) {
   if (what !== undefined) return <b>{what}</b>;
   return (
     <>

@@ -3,10 +3,10 @@ import { signal } from '@preact/signals';
 type Query = Record<string, string | undefined>;
 
 /** The URL fragment, which holds the screen, key, time and filters. It never contains a pillar's value. */
-export const address = signal(readAddress());
+export const address = signal(readRoute());
 
 addEventListener('hashchange', () => {
-  address.value = readAddress();
+  address.value = readRoute();
 });
 
 /** Builds the URL of a screen, omitting empty query fields. */
@@ -21,12 +21,12 @@ export function go(link: string): void {
 
 /** Updates query fields without adding an entry to the browser's history. */
 export function setQuery(change: Query): void {
-  const { path, query } = readAddress();
+  const { path, query } = readRoute();
   history.replaceState(null, '', linkTo(path, { ...query, ...change }));
-  address.value = readAddress();
+  address.value = readRoute();
 }
 
-function readAddress(): { path: string[]; query: Query } {
+function readRoute(): { path: string[]; query: Query } {
   const [path = '', query] = location.hash.slice(2).split('?');
   return {
     path: path.split('/').filter(Boolean).map(decodePart),

@@ -28,12 +28,12 @@ export function leavesOfFields(fields: readonly ExplainedField[]): Leaf[] {
  */
 export function leavesOfOutline(outline: Value, origins: readonly Origin[], pid?: string): Leaf[] {
   const byPath = new Map(origins.map(({ path, from }) => [JSON.stringify(path), from]));
-  const walk = (value: Value, steps: Step[], above: string[]): Leaf[] => {
+  const walk = (value: Value, steps: Step[], parentOrigins: string[]): Leaf[] => {
     const plainPath = steps.map((step) => String(typeof step === 'string' ? readKey(step) : step));
-    const from = byPath.get(JSON.stringify(plainPath)) ?? above;
-    const members = membersOf(value);
+    const from = byPath.get(JSON.stringify(plainPath)) ?? parentOrigins;
+    const members = listMembers(value);
     if (members.length > 0) return members.flatMap(([step, member]) => walk(member, [...steps, step], from));
-    return [{ steps, field: { ...describe(value, writePath(steps), pid), from } }];
+    return [{ steps, field: { ...toExplainedField(value, writePath(steps), pid), from } }];
   };
   return walk(outline, [], []);
 }
@@ -43,12 +43,12 @@ export function branchesOf(leaves: readonly Leaf[], depth: number): [Step, Leaf[
   return [...Map.groupBy(leaves, ({ steps }) => steps[depth] ?? '')];
 }
 
-function membersOf(value: Value): (readonly [Step, Value])[] {
+function listMembers(value: Value): (readonly [Step, Value])[] {
   if (typeof value !== 'object' || value === null || isMarker(value)) return [];
   return Array.isArray(value) ? [...value.entries()] : entriesOf(value);
 }
 
-function describe(value: Value, path: string, pid: string | undefined): Omit<ExplainedField, 'from'> {
+function toExplainedField(value: Value, path: string, pid: string | undefined): Omit<ExplainedField, 'from'> {
   const tag = tagOf(value);
   if (!isMarker(value) || isScalarTag(tag)) return { path, value, is_secret: false };
   return {

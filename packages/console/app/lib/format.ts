@@ -6,16 +6,16 @@ export const DAY_MS = 24 * HOUR_MS;
 type Time = string | number;
 
 /** Formats times in the browser's time zone. A string that is not a valid time is shown unchanged. */
-function timeFormat(options: Intl.DateTimeFormatOptions): (time: Time) => string {
+function createTimeFormatter(options: Intl.DateTimeFormatOptions): (time: Time) => string {
   const { format } = new Intl.DateTimeFormat('en-GB', options);
   return (time) => (Number.isNaN(new Date(time).getTime()) ? String(time) : format(new Date(time)));
 }
 
-export const formatClock = timeFormat({ timeStyle: 'short' });
-export const formatDay = timeFormat({ day: 'numeric', month: 'short' });
-export const formatDate = timeFormat({ weekday: 'long', day: 'numeric', month: 'long' });
-export const formatExact = timeFormat({ dateStyle: 'medium', timeStyle: 'medium' });
-const formatMonth = timeFormat({ month: 'short', year: 'numeric' });
+export const formatClock = createTimeFormatter({ timeStyle: 'short' });
+export const formatDay = createTimeFormatter({ day: 'numeric', month: 'short' });
+export const formatDate = createTimeFormatter({ weekday: 'long', day: 'numeric', month: 'long' });
+export const formatExact = createTimeFormatter({ dateStyle: 'medium', timeStyle: 'medium' });
+const formatMonth = createTimeFormatter({ month: 'short', year: 'numeric' });
 export const formatNumber = new Intl.NumberFormat('en-GB').format;
 
 /** Formats a time in the shortest unambiguous form: `02:41`, `3 Mar` or `Aug 2025`. */

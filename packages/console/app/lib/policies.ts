@@ -3,7 +3,7 @@ import { isMapping, type Value } from '@colonnade/value/json';
 import { formatCount } from './format.ts';
 import { type Holder, showBriefly } from './values.ts';
 
-const RUNS: Record<string, string> = {
+const RUN_MODE_LABELS: Record<string, string> = {
   one: 'runs one directive',
   many: 'runs each directive',
   merged: 'merges its directives',
@@ -23,7 +23,7 @@ export function definitionOf(name: string, { value, is_secret }: Holder = {}): D
   const facts = [
     value.enabled === false && 'disabled',
     describeMainField(kind, value[MAIN_FIELD[kind]]),
-    value.priority !== undefined && `priority ${show(value.priority)}`,
+    value.priority !== undefined && `priority ${formatValue(value.priority)}`,
     isMapping(value.parameters) &&
       kind === 'directive' &&
       formatCount(Object.keys(value.parameters).length, 'parameter'),
@@ -32,11 +32,11 @@ export function definitionOf(name: string, { value, is_secret }: Holder = {}): D
   return { kind, id, summary: title + facts.filter(Boolean).join(', ') };
 }
 
-function show(value: Value | undefined): string {
+function formatValue(value: Value | undefined): string {
   return showBriefly({ value });
 }
 
 function describeMainField(kind: Kind, field: Value | undefined): string {
-  if (Array.isArray(field)) return `applies ${field.map(show).join(', ') || 'no directive'}`;
-  return kind === 'technique' ? (RUNS[show(field)] ?? '') : `uses ${show(field)}`;
+  if (Array.isArray(field)) return `applies ${field.map(formatValue).join(', ') || 'no directive'}`;
+  return kind === 'technique' ? (RUN_MODE_LABELS[formatValue(field)] ?? '') : `uses ${formatValue(field)}`;
 }

@@ -2,14 +2,14 @@ import type { Role, ScopedRole } from '@colonnade/contracts';
 import { showName } from '@colonnade/value/json';
 import { TARGET_WORDS } from './scopes.ts';
 
-type Holder = {
+type RoleHolder = {
   roles: readonly Role[];
   scoped_roles: readonly ScopedRole[];
   inventories_of?: string | undefined;
 };
 
 /** Describes roles, for example as `viewer; editor for web, limited to pillars that begin with app_`. */
-export function listRoles({ roles, scoped_roles, inventories_of: master }: Holder): string {
+export function listRoles({ roles, scoped_roles, inventories_of: master }: RoleHolder): string {
   if (master !== undefined) return `inventories of ${master}`;
   return [...roles, ...scoped_roles.map(describeScopedRole)].join('; ');
 }

@@ -11,7 +11,7 @@ import {
 import { contentOf, readKey, recipeOf, stateOf, tagOf } from '@colonnade/value/outline';
 
 export const MASK = '••••••••';
-const LINE_CHARS = 200;
+const MAX_LINE_CHARS = 200;
 /** Matches strings that could be mistaken for another type or that contain invisible characters. */
 const NEEDS_QUOTES = /^(?:[-+]?[\d.]*\d(?:e[-+]?\d+)?|true|false|null|)$|^[\s"[{•]|\s$|\s\s|\p{C}/iu;
 
@@ -42,7 +42,7 @@ export function showField({ value, is_secret, marker, fault }: ExplainedField): 
   if (tagOf(marker) === '!remove') return '(removed)';
   if (fault !== undefined) return isStop(marker) ? '(stopped)' : '(broken)';
   if (typeof value !== 'object' || value === null) return showBriefly({ value, is_secret });
-  return escapeInvisible(writeOutline(value)).replaceAll('"*******"', MASK).slice(0, LINE_CHARS);
+  return escapeInvisible(formatOutline(value)).replaceAll('"*******"', MASK).slice(0, MAX_LINE_CHARS);
 }
 
 /** Formats a value on one short line, with secrets masked. */
@@ -50,16 +50,16 @@ export function showBriefly(holder: Holder): string {
   const { fields } = holder;
   const text = fields
     ? fields
-        .slice(0, LINE_CHARS)
+        .slice(0, MAX_LINE_CHARS)
         .map((field) => `${field.path && `${escapeInvisible(field.path)}: `}${showField(field)}`)
         .join(', ')
-    : show(holder, '', (value) => escapeInvisible(writeJson(value)));
-  return text.length > LINE_CHARS ? `${text.slice(0, LINE_CHARS)}…` : text;
+    : formatHolder(holder, '', (value) => escapeInvisible(writeJson(value)));
+  return text.length > MAX_LINE_CHARS ? `${text.slice(0, MAX_LINE_CHARS)}…` : text;
 }
 
 /** Formats a value in full, with secrets masked. */
 export function showFully(holder: Holder): string {
-  return show(holder, '\n', (value) =>
+  return formatHolder(holder, '\n', (value) =>
     escapeInLines(typeof value === 'string' && /\n./su.test(value) ? value : writeJson(value, '\n')),
   );
 }
@@ -69,46 +69,49 @@ export function escapeInLines(text: string): string {
   return text.replaceAll(/[^\t\r\n]+|\r(?!\n)/gu, escapeInvisible);
 }
 
-function show(
+function formatHolder(
   { value, is_secret, purged, op, outline }: Holder,
   lineStart: string,
-  write: (value: Value) => string,
+  serialize: (value: Value) => string,
 ): string {
   if (op === 'delete') return '(deleted)';
   if (purged) return '(purged)';
-  if (outline !== undefined) return escapeInLines(writeOutline(outline, lineStart));
+  if (outline !== undefined) return escapeInLines(formatOutline(outline, lineStart));
   if (is_secret) return MASK;
   if (value === undefined) return '…';
   const isVersionNumber = typeof value === 'string' && /^\d+(?:\.\d+){2,}$/u.test(value);
-  return typeof value === 'string' && (isVersionNumber || !NEEDS_QUOTES.test(value)) ? value : write(value);
+  return typeof value === 'string' && (isVersionNumber || !NEEDS_QUOTES.test(value))
+    ? value
+    : serialize(value);
 }
 
 /** Writes JSON with exact numbers and the original key order. Pass `\n` as `lineStart` to indent it. */
 export function writeJson(value: Value, lineStart = ''): string {
-  return writeTree(value, lineStart, false);
+  return formatTree(value, lineStart, false);
 }
 
 /** Like `writeJson`, but writes each marker as its tag. */
-function writeOutline(outline: Value, lineStart = ''): string {
-  return writeTree(outline, lineStart, true);
+function formatOutline(outline: Value, lineStart = ''): string {
+  return formatTree(outline, lineStart, true);
 }
 
-function writeTree(value: Value, lineStart: string, isOutline: boolean): string {
+function formatTree(value: Value, lineStart: string, isOutline: boolean): string {
   if (typeof value !== 'object' || value === null) return orderedText(value);
-  if (isOutline && tagOf(value) !== undefined) return writeMarker(value as ValueObject);
-  const inner = lineStart && `${lineStart}  `;
-  const parts = Array.isArray(value)
-    ? value.map((item) => writeTree(item, inner, isOutline))
+  if (isOutline && tagOf(value) !== undefined) return formatMarker(value as ValueObject);
+  const innerLineStart = lineStart && `${lineStart}  `;
+  const members = Array.isArray(value)
+    ? value.map((item) => formatTree(item, innerLineStart, isOutline))
     : entriesOf(value).map(([key, item]) => {
-        const read = isOutline ? (readKey(key) ?? key) : key;
-        return `${typeof read === 'string' ? orderedText(read) : read}: ${writeTree(item, inner, isOutline)}`;
+        const parsedKey = isOutline ? (readKey(key) ?? key) : key;
+        return `${typeof parsedKey === 'string' ? orderedText(parsedKey) : parsedKey}: ${formatTree(item, innerLineStart, isOutline)}`;
       });
-  const body = parts.length === 0 ? '' : `${inner}${parts.join(`,${inner || ' '}`)}${lineStart}`;
+  const body =
+    members.length === 0 ? '' : `${innerLineStart}${members.join(`,${innerLineStart || ' '}`)}${lineStart}`;
   return Array.isArray(value) ? `[${body}]` : `{${body}}`;
 }
 
 /** The content of a new secret is always masked. */
-function writeMarker(marker: ValueObject): string {
+function formatMarker(marker: ValueObject): string {
   const [tag, content] = [tagOf(marker), contentOf(marker)];
   if (tag === '!secret') return content === null ? tag : `${tag} ${MASK}`;
   if (tag === '!remove') return tag;

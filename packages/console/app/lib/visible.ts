@@ -6,11 +6,11 @@ import { escapeInLines } from './values.ts';
  * can also contain bidirectional controls, and handling them here means that no screen can forget to.
  */
 export function escapeAllText(): void {
-  const next = options.vnode;
+  const previousHook = options.vnode;
   options.vnode = (vnode) => {
     // Preact keeps the content of a text node as its props.
     const node = vnode as { props: unknown };
     if (typeof node.props === 'string') node.props = escapeInLines(node.props);
-    next?.(vnode);
+    previousHook?.(vnode);
   };
 }

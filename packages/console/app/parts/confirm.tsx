@@ -10,7 +10,7 @@ import { useReason } from './reason.tsx';
 import { ActionError } from './states.tsx';
 import { announceProposed } from './toast.tsx';
 
-type ConfirmProps = {
+type ConfirmFormProps = {
   title: string;
   action: string;
   /** If this is undefined, the main button is disabled. The reason is empty if the user gives none. */
@@ -40,7 +40,7 @@ export function Confirm({
   hasDraft = false,
   otherButton,
   children,
-}: ConfirmProps) {
+}: ConfirmFormProps) {
   const form = useRef<HTMLFormElement>(null);
   const { run, error, isBusy } = useAction();
   const { reason, field } = useReason(isHeld ? 'Reason' : 'Reason (optional)');

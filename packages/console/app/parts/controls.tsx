@@ -54,13 +54,13 @@ export function Chip({ id, label, count }: { id?: string; label: string; count?:
 }
 
 /** Formatting is slow, so the tooltip is built only on hover. */
-function showExact({ currentTarget }: { currentTarget: HTMLTimeElement }): void {
+function setExactTimeTooltip({ currentTarget }: { currentTarget: HTMLTimeElement }): void {
   currentTarget.title = formatExact(currentTarget.dateTime);
 }
 
 export function Time({ at, format = formatWhen }: { at: string; format?: (time: string) => string }) {
   return (
-    <time dateTime={at} onPointerMove={showExact}>
+    <time dateTime={at} onPointerMove={setExactTimeTooltip}>
       {format(at)}
     </time>
   );

@@ -4,7 +4,7 @@ import { Button } from './controls.tsx';
 import { Icon } from './icon.tsx';
 import { ActionError } from './states.tsx';
 
-const CONFIRMED_MS = 2000;
+const CONFIRMATION_MS = 2000;
 
 type CopyProps = {
   /** Called only on click, so that a secret is fetched only when it is copied. */
@@ -20,13 +20,13 @@ export function CopyButton({ text, label, isBare }: CopyProps) {
   const [isCopied, setCopied] = useState(false);
   useEffect(() => {
     if (!isCopied) return;
-    const timer = setTimeout(() => setCopied(false), CONFIRMED_MS);
+    const timer = setTimeout(() => setCopied(false), CONFIRMATION_MS);
     return () => clearTimeout(timer);
   }, [isCopied]);
   const copy = async () => {
     if (!isSecureContext) throw new Error('the browser allows copying only over https or on localhost');
     // Safari allows clipboard writes only during the click, so pass a promise for the text.
-    const blob = Promise.resolve(text()).then((copied) => new Blob([copied], { type: 'text/plain' }));
+    const blob = Promise.resolve(text()).then((content) => new Blob([content], { type: 'text/plain' }));
     await Promise.all([blob, navigator.clipboard.write([new ClipboardItem({ 'text/plain': blob })])]);
     setCopied(true);
   };

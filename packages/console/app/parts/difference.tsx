@@ -6,33 +6,34 @@ import { changesOf, readableOf } from '../lib/changes.ts';
 import { type Holder, isWholeSecret } from '../lib/values.ts';
 import { Button } from './controls.tsx';
 
-const CHANGES_SHOWN = 20;
+const INITIAL_CHANGE_LIMIT = 20;
 const TAGS = { removed: 'del', added: 'ins', context: 'span', note: 'i' } as const;
 
 type Sides = { before: Holder | undefined; after: Holder | undefined };
 
 /** Shows a diff, with removals in ochre and additions in blue. Mappings and lists are compared by path. */
 export function Difference({ before, after }: Sides) {
-  const [limit, setLimit] = useState(CHANGES_SHOWN);
+  const [limit, setLimit] = useState(INITIAL_CHANGE_LIMIT);
   if (isWholeSecret(before ?? {}) || isWholeSecret(after ?? {}))
     return <p class="faint">Changes to a secret are not shown.</p>;
   const changes = before && after && changesOf(before, after, limit + 1);
-  const hides = Boolean(after?.hidden);
-  const changesHiding = after !== undefined && after.op !== 'delete' && Boolean(before?.hidden) !== hides;
-  const hiding = hides ? 'It becomes hidden.' : 'It is no longer hidden.';
+  const isHidden = Boolean(after?.hidden);
+  const hasHiddenChanged =
+    after !== undefined && after.op !== 'delete' && Boolean(before?.hidden) !== isHidden;
+  const hiddenNote = isHidden ? 'It becomes hidden.' : 'It is no longer hidden.';
   if (changes === undefined) {
     const view = viewChange({ before: before && readableOf(before), after: after && readableOf(after) });
     const notes = [
-      changesHiding && hiding,
+      hasHiddenChanged && hiddenNote,
       (before?.purged || after?.purged) && 'One of the values was purged.',
       view.note,
     ];
     return <Lines lines={view.lines} notes={notes} />;
   }
-  if (changes.length === 0 && !changesHiding) return <p class="faint">The value stays the same.</p>;
+  if (changes.length === 0 && !hasHiddenChanged) return <p class="faint">The value stays the same.</p>;
   return (
     <ul class="changes" aria-label="Changes">
-      {changesHiding && <li>{hiding}</li>}
+      {hasHiddenChanged && <li>{hiddenNote}</li>}
       {changes.slice(0, limit).map((change) => (
         <ChangeLine {...change} />
       ))}

@@ -21,20 +21,26 @@ export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
 export function RotateField({ pid, field, marker, minion, onClose }: FieldProps & { minion?: string }) {
   const { per, previous } = recipeOf(marker);
   const [dropsPrevious, setDropsPrevious] = useState(false);
-  const only = per === 'minion' ? minion : undefined;
+  const targetMinion = per === 'minion' ? minion : undefined;
   const rotate = async (reason: string) => {
-    const body = { field, drop_previous: dropsPrevious, ...(only !== undefined && { minion: only }) };
+    const body = {
+      field,
+      drop_previous: dropsPrevious,
+      ...(targetMinion !== undefined && { minion: targetMinion }),
+    };
     const params = { pid };
     const pillar = await call('GET /pillars/:pid', { params });
     await write('POST /pillars/:pid/rotate', { params, body }, pillar, reason);
     const name = escapeInvisible(field) || showName(pillar.name);
-    announce(`${name} ${per === 'minion' && only === undefined ? 'is being rotated' : 'was rotated'}.`);
+    announce(
+      `${name} ${per === 'minion' && targetMinion === undefined ? 'is being rotated' : 'was rotated'}.`,
+    );
     onClose();
   };
   return (
     <Confirm
       title={`Rotate ${escapeInvisible(field) || 'the value'}`}
-      action={`Rotate for ${only ? 'this minion' : 'all its minions'}`}
+      action={`Rotate for ${targetMinion ? 'this minion' : 'all its minions'}`}
       onConfirm={rotate}
       onCancel={onClose}
     >

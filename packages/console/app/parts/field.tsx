@@ -37,10 +37,12 @@ export function Field({
   const { path, pid = '', field = '', from, fault, refers_to: targets = [] } = row;
   const marker = row.marker as ValueObject;
   const tag = tagOf(row.marker);
-  const place = tag === '!sealed' || tag === '!generate' ? placeOf?.(pid) : undefined;
+  const pillar = tag === '!sealed' || tag === '!generate' ? placeOf?.(pid) : undefined;
   const isPerMinion = tag === '!generate' && recipeOf(marker).per === 'minion';
-  const revealed = isPerMinion ? row.generated_pid && { pid: row.generated_pid, field: '' } : { pid, field };
-  const isOnlySecret = place && revealed && (tag === '!sealed' || typeof row.value === 'string');
+  const revealTarget = isPerMinion
+    ? row.generated_pid && { pid: row.generated_pid, field: '' }
+    : { pid, field };
+  const isOnlySecret = pillar && revealTarget && (tag === '!sealed' || typeof row.value === 'string');
   const plain = row.is_secret || fault !== undefined || tag === '!remove' ? undefined : plainOf(row.value);
   const onClose = () => setChanging(false);
   return (
@@ -57,14 +59,14 @@ export function Field({
       {plain !== undefined && (
         <CopyButton isBare label={`Copy ${path || 'the value'}`} text={() => toCopied(plain)} />
       )}
-      {place && revealed && !isChanging && (
-        <Secret key={showBriefly({ outline: marker })} place={place} {...revealed}>
-          {mayOn('pillar:write', place) && (
+      {pillar && revealTarget && !isChanging && (
+        <Secret key={showBriefly({ outline: marker })} place={pillar} {...revealTarget}>
+          {mayOn('pillar:write', pillar) && (
             <Button onClick={() => setChanging(true)}>{tag === '!sealed' ? 'Replace' : 'Rotate'}</Button>
           )}
         </Secret>
       )}
-      {place && !revealed && !isChanging && mayOn('pillar:write', place) && (
+      {pillar && !revealTarget && !isChanging && mayOn('pillar:write', pillar) && (
         <Button onClick={() => setChanging(true)}>Rotate</Button>
       )}
       {targets.map((target) => (

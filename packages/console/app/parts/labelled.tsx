@@ -33,10 +33,10 @@ type Options<T> = { options: readonly (readonly [value: T, text: string])[] };
 export function Choice<T extends string>({ label, value, onChange, hint, options }: Props<T> & Options<T>) {
   const id = useId();
   // Avoid rerendering thousands of options on every keystroke in another field.
-  const drawn = useMemo(
+  const optionElements = useMemo(
     () =>
-      options.map(([one, text]) => (
-        <option key={one} value={one}>
+      options.map(([option, text]) => (
+        <option key={option} value={option}>
           {text}
         </option>
       )),
@@ -51,23 +51,28 @@ export function Choice<T extends string>({ label, value, onChange, hint, options
         value={value}
         onChange={({ currentTarget }) => onChange(currentTarget.value as T)}
       >
-        {drawn}
+        {optionElements}
       </select>
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
   );
 }
 
-type ChecksProps<T> = Options<T> & { label: string; value: readonly T[]; onChange: (value: T[]) => void };
+type CheckboxGroupProps<T> = Options<T> & {
+  label: string;
+  value: readonly T[];
+  onChange: (value: T[]) => void;
+};
 
-export function Checks<T extends string>({ label, value, onChange, options }: ChecksProps<T>) {
-  const toggle = (one: T) => (value.includes(one) ? value.filter((other) => other !== one) : [...value, one]);
+export function Checks<T extends string>({ label, value, onChange, options }: CheckboxGroupProps<T>) {
+  const toggle = (option: T) =>
+    value.includes(option) ? value.filter((other) => other !== option) : [...value, option];
   return (
     <fieldset class="checks">
       <legend>{label}</legend>
-      {options.map(([one, text]) => (
-        <label key={one} class="check">
-          <input type="checkbox" checked={value.includes(one)} onChange={() => onChange(toggle(one))} />
+      {options.map(([option, text]) => (
+        <label key={option} class="check">
+          <input type="checkbox" checked={value.includes(option)} onChange={() => onChange(toggle(option))} />
           {text}
         </label>
       ))}

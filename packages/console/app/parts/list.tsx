@@ -2,9 +2,9 @@ import { signal } from '@preact/signals';
 import { Component, type ComponentChildren } from 'preact';
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 
-const SPARE_ROWS = 6;
+const OVERSCAN_ROWS = 6;
 const ROW_PX = { desktop: 34, oneLine: 40, twoLines: 60 };
-const STEPS: Record<string, number> = {
+const KEY_STEPS: Record<string, number> = {
   ArrowDown: 1,
   j: 1,
   ArrowUp: -1,
@@ -15,10 +15,10 @@ const STEPS: Record<string, number> = {
   Home: -1e9,
 };
 
-const phone = matchMedia('(max-width: 700px)');
-const isPhone = signal(phone.matches);
-phone.addEventListener('change', () => {
-  isPhone.value = phone.matches;
+const phoneQuery = matchMedia('(max-width: 700px)');
+const isPhone = signal(phoneQuery.matches);
+phoneQuery.addEventListener('change', () => {
+  isPhone.value = phoneQuery.matches;
 });
 
 type ListProps<T> = {
@@ -42,8 +42,8 @@ type ListProps<T> = {
 export function List<T>(props: ListProps<T>) {
   const { label, rows, onOpen, isPrimary, onPhone = 'twoLines', isHeading, selection, more } = props;
   const id = useId();
-  const [own, setOwn] = useState(0);
-  const selected = selection?.index ?? Math.min(own, rows.length - 1);
+  const [localIndex, setLocalIndex] = useState(0);
+  const selected = selection?.index ?? Math.min(localIndex, rows.length - 1);
   const rowPx = ROW_PX[isPhone.value ? onPhone : 'desktop'];
   const { ref, from, count, onScroll } = useWindow(selected, rowPx);
   const to = from + count;
@@ -51,12 +51,12 @@ export function List<T>(props: ListProps<T>) {
     if (to >= rows.length) more?.();
   }, [to >= rows.length, rows]);
   const onKeyDown = (event: KeyboardEvent) => {
-    const step = event.key === 'Enter' ? 0 : STEPS[event.key];
+    const step = event.key === 'Enter' ? 0 : KEY_STEPS[event.key];
     if (step === undefined || event.ctrlKey || event.metaKey || rows.length === 0) return;
     event.preventDefault();
     let next = Math.max(0, Math.min(rows.length - 1, selected + step));
     if (isHeading?.(rows[next] as T)) next += next > 0 && step < 0 ? -1 : 1;
-    setOwn(next);
+    setLocalIndex(next);
     if (step === 0) onOpen(rows[next] as T, true);
     else selection?.set(rows[next] as T);
   };
@@ -122,13 +122,13 @@ function useWindow(selected: number, rowPx: number) {
   const [from, setFrom] = useState(0);
   const [count, setCount] = useState(0);
   const onScroll = () => {
-    setFrom(Math.max(0, Math.floor((ref.current?.scrollTop ?? 0) / rowPx) - SPARE_ROWS));
+    setFrom(Math.max(0, Math.floor((ref.current?.scrollTop ?? 0) / rowPx) - OVERSCAN_ROWS));
     // Don't highlight rows that scroll under a stationary pointer.
     ref.current?.removeAttribute('data-pointed');
   };
   const measure = () => {
     onScroll();
-    setCount(Math.ceil((ref.current?.clientHeight ?? 0) / rowPx) + 2 * SPARE_ROWS);
+    setCount(Math.ceil((ref.current?.clientHeight ?? 0) / rowPx) + 2 * OVERSCAN_ROWS);
   };
   useLayoutEffect(() => {
     const observer = new ResizeObserver(measure);

@@ -26,15 +26,15 @@ export function NewPillar({ onClose, ...task }: NewPillarProps) {
  */
 export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps, 'pillarenv' | 'scopes'>) {
   const [isOpen, setOpen] = useState(false);
-  const allowed = [...new Set([pillarenv, ...scopes.toReversed()])].filter(
+  const allowedScopes = [...new Set([pillarenv, ...scopes.toReversed()])].filter(
     (scope) => takesNewPillars(scope) && mayWriteIn(scope),
   );
-  const [first] = allowed;
-  if (first === undefined) return null;
+  const [defaultScope] = allowedScopes;
+  if (defaultScope === undefined) return null;
   return (
     <>
       <Button onClick={() => setOpen(true)}>New pillar</Button>
-      {isOpen && <NewPillar pillarenv={first} scopes={allowed} onClose={() => setOpen(false)} />}
+      {isOpen && <NewPillar pillarenv={defaultScope} scopes={allowedScopes} onClose={() => setOpen(false)} />}
     </>
   );
 }

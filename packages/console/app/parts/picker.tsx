@@ -2,7 +2,7 @@ import { useId, useLayoutEffect, useState } from 'preact/hooks';
 
 const PICKER_ROWS = 6;
 
-const STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };
+const KEY_STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };
 
 type PickerProps<T> = {
   label: string;
@@ -25,7 +25,7 @@ export function Picker<T>(props: PickerProps<T>) {
   const [active, setActive] = useState(0);
   /** Whether Enter was pressed before the options loaded. */
   const [isWaiting, setWaiting] = useState(false);
-  const shown = isOpen ? (options?.slice(0, PICKER_ROWS) ?? []) : [];
+  const visibleOptions = isOpen ? (options?.slice(0, PICKER_ROWS) ?? []) : [];
   const pick = (option: T | undefined) => {
     setWaiting(false);
     if (option === undefined) return;
@@ -34,14 +34,14 @@ export function Picker<T>(props: PickerProps<T>) {
     onPick(option);
   };
   useLayoutEffect(() => {
-    if (isWaiting && options !== undefined) pick(shown[active]);
+    if (isWaiting && options !== undefined) pick(visibleOptions[active]);
   }, [isWaiting, options]);
   const onKeyDown = (event: KeyboardEvent) => {
-    const step = STEPS[event.key];
+    const step = KEY_STEPS[event.key];
     if (step === undefined && !(event.key === 'Enter' && isOpen)) return;
     event.preventDefault();
     if (step === undefined) setWaiting(true);
-    else if (isOpen) setActive(Math.max(0, Math.min(shown.length - 1, active + step)));
+    else if (isOpen) setActive(Math.max(0, Math.min(visibleOptions.length - 1, active + step)));
     else setOpen(true);
   };
   const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) => {
@@ -56,9 +56,9 @@ export function Picker<T>(props: PickerProps<T>) {
       <input
         id={id}
         role="combobox"
-        aria-expanded={shown.length > 0}
+        aria-expanded={visibleOptions.length > 0}
         aria-controls={`${id}-options`}
-        aria-activedescendant={active < shown.length ? `${id}-${active}` : undefined}
+        aria-activedescendant={active < visibleOptions.length ? `${id}-${active}` : undefined}
         placeholder="Search by name"
         autocomplete="off"
         autocapitalize="off"
@@ -68,8 +68,8 @@ export function Picker<T>(props: PickerProps<T>) {
         onInput={onInput}
         onKeyDown={onKeyDown}
       />
-      <div id={`${id}-options`} role="listbox" aria-label="Matches" hidden={shown.length === 0}>
-        {shown.map((option, index) => {
+      <div id={`${id}-options`} role="listbox" aria-label="Matches" hidden={visibleOptions.length === 0}>
+        {visibleOptions.map((option, index) => {
           const { name, note } = describe(option);
           return (
             <button

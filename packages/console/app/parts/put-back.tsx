@@ -22,12 +22,12 @@ export type Reversal = {
  * Whether the API can restore a version. Its value must still be stored, and either both or neither of the two versions
  * must be a whole secret.
  */
-export function canRestore(seen: Version, wanted: Version): boolean {
+export function canRestore(current: Version, desired: Version): boolean {
   return (
-    wanted.op !== 'delete' &&
-    !wanted.purged &&
-    isWholeSecret(wanted) === isWholeSecret(seen) &&
-    wanted.clock !== seen.clock
+    desired.op !== 'delete' &&
+    !desired.purged &&
+    isWholeSecret(desired) === isWholeSecret(current) &&
+    desired.clock !== current.clock
   );
 }
 
@@ -40,9 +40,9 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);
   const save = async (reason: string) => {
     const pillar = { pid, name: seen.name, pillarenv: seen.pillarenv };
-    const now = await restore(pillar, from, to, reason);
+    const newState = await restore(pillar, from, to, reason);
     announce(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
-      restore(pillar, now, from),
+      restore(pillar, newState, from),
     );
     onClose(true);
   };
@@ -53,7 +53,7 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
         before={from === 'deleted' ? inherited : seen}
         after={to === 'deleted' ? inherited : wanted}
       />
-      {bringsSecretsBack(seen, wanted) && (
+      {restoresOldSecrets(seen, wanted) && (
         <p class="alarm">
           This restores an earlier secret, which may have been exposed or be overdue for rotation.
         </p>
@@ -62,7 +62,7 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
   );
 }
 
-function bringsSecretsBack(seen: Version, wanted: Version | undefined): boolean {
-  const present = new Set(sealedIn(seen.outline ?? null).map(({ id }) => id));
-  return sealedIn(wanted?.outline ?? null).some(({ id }) => !present.has(id));
+function restoresOldSecrets(current: Version, desired: Version | undefined): boolean {
+  const currentIds = new Set(sealedIn(current.outline ?? null).map(({ id }) => id));
+  return sealedIn(desired?.outline ?? null).some(({ id }) => !currentIds.has(id));
 }

@@ -4,10 +4,10 @@ import { useState } from 'preact/hooks';
 const MAX_BYTES = 1000;
 
 /** Renders the reason field. `reason` is undefined while the text is too long. */
-export function useReason(label: string, first = '') {
-  const [text, setText] = useState(first);
+export function useReason(label: string, initialText = '') {
+  const [text, setText] = useState(initialText);
   const reason = text.replaceAll(/\p{Cc}/gu, ' ').trim();
-  const fits = new TextEncoder().encode(reason).length <= MAX_BYTES;
+  const isWithinLimit = new TextEncoder().encode(reason).length <= MAX_BYTES;
   const field = (
     <>
       <label class="reason">
@@ -18,12 +18,12 @@ export function useReason(label: string, first = '') {
           onInput={({ currentTarget }) => setText(currentTarget.value)}
         />
       </label>
-      {!fits && (
+      {!isWithinLimit && (
         <p class="alarm" role="alert">
           A reason can be at most {MAX_BYTES} bytes. Shorten it.
         </p>
       )}
     </>
   );
-  return { reason: fits ? reason : undefined, field };
+  return { reason: isWithinLimit ? reason : undefined, field };
 }

@@ -4,9 +4,9 @@ import { escapeInvisible, showName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { type Loaded, useLoad } from '../api/load.ts';
 import {
-  type Safeguards as Found,
   type Protection,
   readSafeguards,
+  type Safeguards as SafeguardData,
   type Schema,
   touches,
 } from '../api/safeguards.ts';
@@ -14,21 +14,21 @@ import { linkTo } from '../lib/address.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { showFully } from '../lib/values.ts';
 
-type Place = { pillarenv: string; name?: string };
+type SafeguardTarget = { pillarenv: string; name?: string };
 
-const PROPOSALS_SHOWN = 3;
-const NAMES_SHOWN = 8;
+const MAX_PROPOSALS_SHOWN = 3;
+const MAX_NAMES_SHOWN = 8;
 
 /**
  * Shows the protections, repository, schemas and open proposals of a pillar or, without `name`, of a whole scope. It
  * renders nothing if there are none.
  */
-export function Safeguards(place: Place) {
-  return <SafeguardList {...place} loaded={useSafeguards(place.pillarenv)} />;
+export function Safeguards(target: SafeguardTarget) {
+  return <SafeguardList {...target} loaded={useSafeguards(target.pillarenv)} />;
 }
 
 /** Has no data while another scope's safeguards are being replaced. */
-export function useSafeguards(pillarenv: string): Loaded<Found> {
+export function useSafeguards(pillarenv: string): Loaded<SafeguardData> {
   const loaded = useLoad((signal) => readSafeguards(pillarenv, signal), [pillarenv]);
   return loaded.data?.pillarenv === pillarenv ? loaded : { ...loaded, data: undefined };
 }
@@ -37,25 +37,25 @@ export function SafeguardList({
   pillarenv,
   name,
   loaded: { data, error },
-}: Place & { loaded: Loaded<Found> }) {
+}: SafeguardTarget & { loaded: Loaded<SafeguardData> }) {
   if (error !== undefined)
     return <p class="faint">Could not check for protections, schemas and proposals: {error.message}.</p>;
   if (data === undefined) return null;
   const { covering, others, repository } = data;
-  const schemas = data.schemas.filter((one) => name === undefined || one.name === name);
-  const proposals = data.proposals.filter((one) => touches(one, pillarenv, name));
-  const protections = covering.length + others.length;
-  if (protections + schemas.length + proposals.length === 0 && repository === undefined) return null;
+  const schemas = data.schemas.filter((schema) => name === undefined || schema.name === name);
+  const proposals = data.proposals.filter((proposal) => touches(proposal, pillarenv, name));
+  const protectionCount = covering.length + others.length;
+  if (protectionCount + schemas.length + proposals.length === 0 && repository === undefined) return null;
   return (
     <dl class="safeguards">
       <Row term="Protection" count={covering.length || others.length}>
-        {covering.map((one) => (
-          <Covering key={one.id} {...one} />
+        {covering.map((protection) => (
+          <ProtectionSummary key={protection.id} {...protection} />
         ))}
         {others.length > 0 && (
           <p class="faint">
             A change {covering.length > 0 && 'also '}needs approval if it affects a minion in{' '}
-            {listNames(
+            {formatNameList(
               others.map(({ collection }) => collection ?? ''),
               'disjunction',
             )}
@@ -68,11 +68,11 @@ export function SafeguardList({
       </Row>
       <Row term="Schema" count={schemas.length}>
         {name === undefined
-          ? `Values are checked for ${listNames(
-              schemas.map((one) => one.name),
+          ? `Values are checked for ${formatNameList(
+              schemas.map((schema) => schema.name),
               'conjunction',
             )}.`
-          : schemas.map((one) => <SchemaText key={one.id} {...one} />)}
+          : schemas.map((schema) => <SchemaText key={schema.id} {...schema} />)}
       </Row>
       <Row term="Open proposal" count={proposals.length}>
         <ProposalLinks proposals={proposals} />
@@ -91,11 +91,11 @@ function Row({ term, count, children }: { term: string; count: number; children:
   );
 }
 
-function Covering({ id, approvals, approvers }: Protection) {
+function ProtectionSummary({ id, approvals, approvers }: Protection) {
   return (
     <p>
       <b>{id}</b> requires {formatCount(approvals, 'approval')} from{' '}
-      {listNames(approvers, approvals < approvers.length ? 'disjunction' : 'conjunction')}.
+      {formatNameList(approvers, approvals < approvers.length ? 'disjunction' : 'conjunction')}.
     </p>
   );
 }
@@ -116,23 +116,23 @@ function SchemaText({ collection_id, required, schema }: Schema) {
 }
 
 function ProposalLinks({ proposals }: { proposals: ProposalView[] }) {
-  const more = proposals.length - PROPOSALS_SHOWN;
+  const omittedCount = proposals.length - MAX_PROPOSALS_SHOWN;
   return (
     <>
-      {proposals.slice(0, PROPOSALS_SHOWN).map(({ id, reason, author }) => (
+      {proposals.slice(0, MAX_PROPOSALS_SHOWN).map(({ id, reason, author }) => (
         <p key={id}>
           <a href={linkTo(['proposals', id])}>{escapeInvisible(reason)}</a> by {escapeInvisible(author)}
         </p>
       ))}
-      {more > 0 && <a href={linkTo(['proposals'])}>{formatNumber(more)} more</a>}
+      {omittedCount > 0 && <a href={linkTo(['proposals'])}>{formatNumber(omittedCount)} more</a>}
     </>
   );
 }
 
-function listNames(names: readonly string[], type: Intl.ListFormatType): string {
-  const all = [...new Set(names)].map(showName);
-  const rest = all.splice(NAMES_SHOWN);
+function formatNameList(names: readonly string[], type: Intl.ListFormatType): string {
+  const shownNames = [...new Set(names)].map(showName);
+  const rest = shownNames.splice(MAX_NAMES_SHOWN);
   return new Intl.ListFormat('en', { type }).format(
-    rest.length > 0 ? [...all, formatCount(rest.length, 'other')] : all,
+    rest.length > 0 ? [...shownNames, formatCount(rest.length, 'other')] : shownNames,
   );
 }

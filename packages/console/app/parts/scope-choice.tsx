@@ -4,7 +4,7 @@ import { call, seesEstate } from '../api/client.ts';
 import { PAGE_ROWS, readPages, useLoad } from '../api/load.ts';
 import { ActionError } from './states.tsx';
 
-const OFFERED = 20;
+const MAX_SUGGESTIONS = 20;
 
 type Scope = { text: string; kind: string; pillarenv: string };
 
@@ -13,15 +13,15 @@ type Scope = { text: string; kind: string; pillarenv: string };
  */
 export function useScopeChoice(label: string) {
   const id = useId();
-  const [typed, setTyped] = useState('');
-  const text = typed.trim();
-  const shared = useLoad(readShared, []);
+  const [input, setInput] = useState('');
+  const text = input.trim();
+  const sharedScopes = useLoad(readSharedScopes, []);
   const minions = useLoad((signal) => findMinions(text, signal), [text]);
-  const scopes = [...(shared.data ?? []), ...(minions.data ?? [])];
-  const chosen = scopes.find((one) => one.text === text);
-  const offered = scopes
-    .filter((one) => one.text.toLowerCase().includes(text.toLowerCase()))
-    .slice(0, OFFERED);
+  const scopes = [...(sharedScopes.data ?? []), ...(minions.data ?? [])];
+  const chosenScope = scopes.find((scope) => scope.text === text);
+  const suggestions = scopes
+    .filter((scope) => scope.text.toLowerCase().includes(text.toLowerCase()))
+    .slice(0, MAX_SUGGESTIONS);
   const field = (
     <>
       <label class="reason">
@@ -31,35 +31,35 @@ export function useScopeChoice(label: string) {
           autocomplete="off"
           spellcheck={false}
           placeholder="base, a collection, or MASTER/MINION"
-          value={typed}
-          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+          value={input}
+          onInput={({ currentTarget }) => setInput(currentTarget.value)}
         />
       </label>
       <datalist id={id}>
-        {offered.map((one) => (
-          <option key={one.pillarenv} value={one.text} label={one.kind} />
+        {suggestions.map((scope) => (
+          <option key={scope.pillarenv} value={scope.text} label={scope.kind} />
         ))}
       </datalist>
-      {text && !chosen && !minions.isStale && !shared.isStale && (
+      {text && !chosenScope && !minions.isStale && !sharedScopes.isStale && (
         <p class="faint">
-          {offered[0]
-            ? `Enter a full name, such as ${offered[0].text}.`
+          {suggestions[0]
+            ? `Enter a full name, such as ${suggestions[0].text}.`
             : seesEstate()
               ? 'No collection or minion has this name.'
               : 'Your role does not cover any collection or minion with this name.'}
         </p>
       )}
-      <ActionError error={shared.error ?? minions.error} />
+      <ActionError error={sharedScopes.error ?? minions.error} />
     </>
   );
-  return { pillarenv: chosen?.pillarenv, field };
+  return { pillarenv: chosenScope?.pillarenv, field };
 }
 
-async function readShared(signal: AbortSignal): Promise<Scope[]> {
-  const all = await readPages((cursor) =>
+async function readSharedScopes(signal: AbortSignal): Promise<Scope[]> {
+  const records = await readPages((cursor) =>
     call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
   );
-  const collections = all.map(({ id, owner }) => ({
+  const collections = records.map(({ id, owner }) => ({
     // A collection may itself be named `base`.
     text: id === 'base' ? collectionEnv(id) : id,
     kind: 'collection',

@@ -11,7 +11,7 @@ import { CopyButton } from './copy.tsx';
 import { Icon } from './icon.tsx';
 import { ActionError } from './states.tsx';
 
-const SHOWN_MS = 30_000;
+const REVEAL_DURATION_MS = 30_000;
 
 type SecretProps = {
   pid: string;
@@ -28,10 +28,10 @@ type SecretProps = {
  * version as `key`.
  */
 export function Secret({ pid, field, proposal, place, children }: SecretProps) {
-  const holder = useRef<HTMLSpanElement>(null);
+  const valueElement = useRef<HTMLSpanElement>(null);
   const [isShown, setShown] = useState(false);
   const { run, error } = useAction();
-  const read = async () =>
+  const fetchSecret = async () =>
     (
       await call('POST /pillars/:pid/reveal', {
         params: { pid },
@@ -39,15 +39,17 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
       })
     ).value;
   const reveal = async () => {
-    const value = await read();
-    holder.current?.replaceChildren(field === undefined ? showFully({ value }) : showParts(value));
+    const value = await fetchSecret();
+    valueElement.current?.replaceChildren(
+      field === undefined ? showFully({ value }) : formatGeneratedValue(value),
+    );
     setShown(true);
   };
   useLayoutEffect(() => {
     if (!isShown) return;
     if (!isVisible.value) setShown(false);
-    const element = holder.current;
-    const timer = setTimeout(() => setShown(false), SHOWN_MS);
+    const element = valueElement.current;
+    const timer = setTimeout(() => setShown(false), REVEAL_DURATION_MS);
     return () => {
       clearTimeout(timer);
       element?.replaceChildren();
@@ -56,7 +58,7 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
   return (
     <div class="secret">
       <p class="big mono" translate={false}>
-        <span ref={holder} />
+        <span ref={valueElement} />
         {!isShown && MASK}
       </p>
       {mayOn('secret:reveal', place) && (
@@ -69,7 +71,7 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
             <Icon name={isShown ? 'lock' : 'reveal'} />
             {isShown ? 'Hide' : 'Reveal for 30 s'}
           </Button>
-          <CopyButton label="Copy the secret" text={async () => toCopied(await read())} />
+          <CopyButton label="Copy the secret" text={async () => toCopied(await fetchSecret())} />
         </>
       )}
       {children}
@@ -79,9 +81,9 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
 }
 
 /** Lists the parts of a generated value on separate lines, so that a key can be copied. */
-function showParts(value: Value): string {
+function formatGeneratedValue(value: Value): string {
   if (!isMapping(value)) return showFully({ value });
   return entriesOf(value)
-    .map(([key, part]) => `${showName(key)}:\n${showParts(part)}`)
+    .map(([key, part]) => `${showName(key)}:\n${formatGeneratedValue(part)}`)
     .join('\n');
 }

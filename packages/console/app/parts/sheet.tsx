@@ -8,7 +8,7 @@ type TableProps<T> = {
 };
 
 /** On a phone, a table with more columns than this shows each row as a list. */
-const MOST_COLUMNS = 4;
+const MAX_PHONE_COLUMNS = 4;
 
 export function Sheet<T>({ empty = 'None.', ...table }: TableProps<T> & { empty?: ComponentChildren }) {
   return (
@@ -39,7 +39,7 @@ export function Panel({ title, count = 0, tools, children }: PanelProps) {
 export function Table<T>({ title, rows, columns }: TableProps<T>) {
   const names = Object.keys(columns);
   return (
-    <table aria-label={title} class={names.length > MOST_COLUMNS ? 'stacks' : undefined}>
+    <table aria-label={title} class={names.length > MAX_PHONE_COLUMNS ? 'stacks' : undefined}>
       <thead>
         <tr>
           {names.map((name) => (

@@ -18,7 +18,7 @@ export function Await<T>({
   what: string;
   children: (data: T) => ComponentChildren;
 }) {
-  if (loaded.error !== undefined) return <Failure error={loaded.error} what={what} retry={loaded.retry} />;
+  if (loaded.error !== undefined) return <LoadError error={loaded.error} what={what} retry={loaded.retry} />;
   if (loaded.data !== undefined) return children(loaded.data);
   return (
     <div class="skeleton" role="status" aria-label={`Loading ${what}`}>
@@ -63,18 +63,18 @@ export function NotCovered({ what, children }: { what: string; children?: Compon
   );
 }
 
-function Failure({ error, what, retry }: { error: Error; what: string; retry: () => void }) {
+function LoadError({ error, what, retry }: { error: Error; what: string; retry: () => void }) {
   if (hasStatus(error, 403)) {
     return (
       <NotCovered what={what}>
-        <p class="faint">Cause: {causeOf(error)}.</p>
+        <p class="faint">Cause: {describeError(error)}.</p>
         <RequestId error={error} />
       </NotCovered>
     );
   }
   return (
     <EmptyState kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
-      <p>Cause: {causeOf(error)}.</p>
+      <p>Cause: {describeError(error)}.</p>
       <p class="faint">
         Nothing was changed. {isTransient(error) && `The console retries every ${RETRY_S} seconds.`}
       </p>
@@ -96,7 +96,7 @@ export function ActionError({ error, lead }: { error: Error | undefined; lead?: 
   return (
     <div ref={box} class="alarm" role="alert">
       <p>
-        <b>{lead ?? (isTransient(error) ? 'Not confirmed' : 'Not done')}:</b> {causeOf(error)}.
+        <b>{lead ?? (isTransient(error) ? 'Not confirmed' : 'Not done')}:</b> {describeError(error)}.
       </p>
       <RequestId error={error} />
     </div>
@@ -107,7 +107,7 @@ export function ActionError({ error, lead }: { error: Error | undefined; lead?: 
  * Rewords permission errors. The API's message lists the roles that have the permission, which would suggest to an
  * editor of one collection that they already have it.
  */
-function causeOf(error: Error): string {
+function describeError(error: Error): string {
   const { permission, place } = detailsOf(error, 'needs_right') ?? {};
   // For other kinds of denial, keep the API's message, which explains why the permission is needed.
   if (place !== 'target' && place !== 'estate') return escapeInvisible(error.message);

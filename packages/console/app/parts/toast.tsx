@@ -7,7 +7,7 @@ import { linkTo } from '../lib/address.ts';
 import { formatCount } from '../lib/format.ts';
 import { Button } from './controls.tsx';
 
-const SHOWN_MS = 20_000;
+const TOAST_DURATION_MS = 20_000;
 
 type Write = () => Promise<unknown>;
 type Message = { text: string; undo?: Write | readonly Write[]; link?: { href: string; text: string } };
@@ -29,14 +29,14 @@ function withWarnings(text: string): string {
  * @param saved the number of other changes that were saved, or a sentence describing them
  */
 export function announceProposed(ids: readonly string[], saved: number | string = 0): void {
-  const others =
+  const savedNote =
     typeof saved === 'string' ? saved : saved > 0 ? `${formatCount(saved, 'other change')} saved.` : '';
   const link =
     ids.length === 1
       ? { href: linkTo(['proposals', ...ids]), text: 'Open the proposal' }
       : { href: linkTo(['proposals']), text: 'Open the proposals' };
   message.value = {
-    text: withWarnings(`${formatCount(ids.length, 'change')} proposed, not saved. ${others}`.trim()),
+    text: withWarnings(`${formatCount(ids.length, 'change')} proposed, not saved. ${savedNote}`.trim()),
     link,
   };
   refresh();
@@ -53,11 +53,11 @@ function dismiss(): void {
 async function undoAll(undos: readonly Write[]): Promise<void> {
   dismiss();
   let refusal: ApiError | undefined;
-  const keep = (thrown: unknown) => {
-    if (!(thrown instanceof ApiError)) throw thrown;
-    refusal ??= thrown;
+  const recordRefusal = (error: unknown) => {
+    if (!(error instanceof ApiError)) throw error;
+    refusal ??= error;
   };
-  const ids = await writeEach(undos.map((undo) => () => undo().catch(keep)));
+  const ids = await writeEach(undos.map((undo) => () => undo().catch(recordRefusal)));
   if (refusal !== undefined) throw refusal;
   if (ids.length > 0) announceProposed(ids, undos.length - ids.length);
   else announce('Undone.');
@@ -71,7 +71,7 @@ export function Toast() {
     // Keep the toast open while it is hovered or focused.
     const timer = setInterval(
       () => document.querySelector('.toast:is(:hover, :focus-within)') ?? dismiss(),
-      SHOWN_MS,
+      TOAST_DURATION_MS,
     );
     return () => clearInterval(timer);
   }, [message.value]);

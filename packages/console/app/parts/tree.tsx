@@ -7,20 +7,20 @@ import { Field, type FieldContext, Origins } from './field.tsx';
 import { Icon } from './icon.tsx';
 
 /** A branch with at most this many fields starts out expanded. */
-const UNFOLDED_FIELDS = 12;
-const MEMBERS_SHOWN = 20;
+const MAX_EXPANDED_FIELDS = 12;
+const INITIAL_MEMBER_LIMIT = 20;
 
 type TreeProps = FieldContext & { leaves: readonly Leaf[]; depth?: number };
 
 /** Shows a value as a collapsible tree, with the origin of each field. Collapsed branches are not rendered. */
 export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
-  const [limit, setLimit] = useState(MEMBERS_SHOWN);
+  const [limit, setLimit] = useState(INITIAL_MEMBER_LIMIT);
   const branches = useMemo(() => branchesOf(leaves, depth), [leaves]);
-  const isUnfolded = leaves.length <= UNFOLDED_FIELDS || branches.length === 1;
+  const isExpanded = leaves.length <= MAX_EXPANDED_FIELDS || branches.length === 1;
   return (
     <ul class="fields" aria-label={depth === 0 ? 'Fields' : undefined}>
-      {branches.slice(0, limit).map(([step, below]) => {
-        const [first] = below;
+      {branches.slice(0, limit).map(([step, branchLeaves]) => {
+        const [first] = branchLeaves;
         return first && first.steps.length <= depth + 1 ? (
           <Field
             key={step}
@@ -32,9 +32,9 @@ export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
           <Branch
             key={step}
             step={step}
-            leaves={below}
+            leaves={branchLeaves}
             depth={depth + 1}
-            isUnfolded={isUnfolded}
+            isUnfolded={isExpanded}
             {...context}
           />
         );

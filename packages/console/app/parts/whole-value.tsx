@@ -7,11 +7,11 @@ import { CopyButton } from './copy.tsx';
 import type { FieldContext } from './field.tsx';
 import { Tree } from './tree.tsx';
 
-const LINES_SHOWN = 14;
+const MAX_LINES_SHOWN = 14;
 /** A tree with more fields than this gets a search, because the browser's own cannot find fields that are not shown. */
-const FEW_FIELDS = 12;
+const SEARCH_THRESHOLD = 12;
 
-type WholeValueProps = FieldContext & {
+type ValueViewProps = FieldContext & {
   holder: Holder;
   /** The ID of the pillar that the outline belongs to. */
   pid?: string;
@@ -21,8 +21,8 @@ type WholeValueProps = FieldContext & {
 };
 
 /** Shows a value that is not a whole secret, as a tree if it has fields and otherwise as text. */
-export function WholeValue({ holder, pid, origins = [], tone = '', ...context }: WholeValueProps) {
-  const leaves = useMemo(() => leavesOf(holder, origins, pid), [holder]);
+export function WholeValue({ holder, pid, origins = [], tone = '', ...context }: ValueViewProps) {
+  const leaves = useMemo(() => getLeaves(holder, origins, pid), [holder]);
   const isPlain =
     !holder.is_secret && !holder.purged && holder.fields === undefined && holder.op !== 'delete';
   const plain = isPlain ? holder.value : undefined;
@@ -41,13 +41,13 @@ export function WholeValue({ holder, pid, origins = [], tone = '', ...context }:
 }
 
 function SearchableTree({ leaves, ...context }: FieldContext & { leaves: readonly Leaf[] }) {
-  const [typed, setTyped] = useState('');
-  const wanted = typed.trim().toLowerCase();
-  const found = useMemo(
-    () => (wanted ? leaves.filter((leaf) => matches(leaf, wanted)) : leaves),
-    [leaves, wanted],
+  const [input, setInput] = useState('');
+  const searchTerm = input.trim().toLowerCase();
+  const matchingLeaves = useMemo(
+    () => (searchTerm ? leaves.filter((leaf) => matches(leaf, searchTerm)) : leaves),
+    [leaves, searchTerm],
   );
-  if (leaves.length <= FEW_FIELDS) return <Tree leaves={leaves} {...context} />;
+  if (leaves.length <= SEARCH_THRESHOLD) return <Tree leaves={leaves} {...context} />;
   return (
     <>
       <div class="finder">
@@ -57,25 +57,25 @@ function SearchableTree({ leaves, ...context }: FieldContext & { leaves: readonl
           placeholder="Find a field"
           autocomplete="off"
           spellcheck={false}
-          value={typed}
-          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+          value={input}
+          onInput={({ currentTarget }) => setInput(currentTarget.value)}
         />
         <small class="faint" role="status">
-          {wanted && `${formatNumber(found.length)} of `}
+          {searchTerm && `${formatNumber(matchingLeaves.length)} of `}
           {formatCount(leaves.length, 'field')}
         </small>
       </div>
-      {found.length > 0 && <Tree key={wanted} leaves={found} {...context} />}
+      {matchingLeaves.length > 0 && <Tree key={searchTerm} leaves={matchingLeaves} {...context} />}
     </>
   );
 }
 
-function matches({ steps, field }: Leaf, wanted: string): boolean {
+function matches({ steps, field }: Leaf, searchTerm: string): boolean {
   const value = field.is_secret || field.value === undefined ? '' : showFully(holderOf(field.value));
-  return [field.path, steps.join(':'), value].some((text) => text.toLowerCase().includes(wanted));
+  return [field.path, steps.join(':'), value].some((text) => text.toLowerCase().includes(searchTerm));
 }
 
-function leavesOf(
+function getLeaves(
   { fields, outline, value, is_secret, purged, op }: Holder,
   origins: readonly Origin[],
   pid?: string,
@@ -87,15 +87,15 @@ function leavesOf(
 }
 
 function Text({ text, tone }: { text: string; tone: string }) {
-  const start = text
-    .slice(0, 40 * LINES_SHOWN)
-    .split('\n', LINES_SHOWN)
+  const excerpt = text
+    .slice(0, 40 * MAX_LINES_SHOWN)
+    .split('\n', MAX_LINES_SHOWN)
     .join('\n');
-  if (start === text) return <p class={`big mono ${tone} ${text.includes('\n') ? 'block' : ''}`}>{text}</p>;
+  if (excerpt === text) return <p class={`big mono ${tone} ${text.includes('\n') ? 'block' : ''}`}>{text}</p>;
   return (
     <details class={`big mono block ${tone}`}>
       <summary>
-        <span>{start}…</span>The whole value
+        <span>{excerpt}…</span>The whole value
       </summary>
       {text}
     </details>

@@ -22,17 +22,17 @@ export type AuditCursor = {
   isLastLog: boolean;
 };
 
-const LAST = '-only';
+const LAST_LOG_SUFFIX = '-only';
 
 export function formatAuditCursor({ place = '', position, log, isLastLog }: AuditCursor): string {
-  return position === undefined ? place : `${place}~${position}~${log}${isLastLog ? LAST : ''}`;
+  return position === undefined ? place : `${place}~${position}~${log}${isLastLog ? LAST_LOG_SUFFIX : ''}`;
 }
 
 /** Parses a cursor. A string in an unknown format is treated as a `place`, so the log rejects it. */
 export function parseAuditCursor(cursor: string | undefined): AuditCursor {
-  const [, place, position, log, last] = /^([^~]*)~([^~]+)~(first|copy)(-only)?$/u.exec(cursor ?? '') ?? [];
+  const [, place, position, log, suffix] = /^([^~]*)~([^~]+)~(first|copy)(-only)?$/u.exec(cursor ?? '') ?? [];
   if (log !== 'first' && log !== 'copy') return { place: cursor, log: 'first', isLastLog: false };
-  return { place: place || undefined, position, log, isLastLog: last === LAST };
+  return { place: place || undefined, position, log, isLastLog: suffix === LAST_LOG_SUFFIX };
 }
 
 export function formatPosition(position: AuditPosition): string {

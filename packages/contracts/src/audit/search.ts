@@ -25,7 +25,7 @@ export const zAuditFilter = z.strictObject({
   until: zTimeInput.optional(),
 });
 
-const zPlace = z.strictObject({ pillarenv: z.string(), name: z.string() });
+const zPillarLocation = z.strictObject({ pillarenv: z.string(), name: z.string() });
 
 /** A completed request in the audit log, without its bodies. Strings that the record lacks are empty. */
 export const zAuditEntry = z.strictObject({
@@ -59,7 +59,7 @@ export const zAuditEntry = z.strictObject({
     .strictObject({
       /** The environment of a root pillar that is not in `base`. */
       environment: z.string().optional(),
-      move: z.strictObject({ from: zPlace, to: zPlace }).optional(),
+      move: z.strictObject({ from: zPillarLocation, to: zPillarLocation }).optional(),
       /** Whether a batch or a proposal put back an earlier version of the pillar. */
       is_restore: z.boolean().optional(),
       /** Whether the caller asked for an emergency write, even if it was refused. */

@@ -123,16 +123,16 @@ export function masterRedisUser(master: string): string {
  * @param password appears in the rules only as a hash
  */
 export function masterAclRules(master: string, password: string): readonly string[] {
-  const request = bridgeRequestKey(master);
+  const requestKey = bridgeRequestKey(master);
   return [
     'reset',
     'on',
     `#${createHash('sha256').update(password).digest('hex')}`,
     'resetchannels',
     '-@all',
-    ...['fcall', 'xadd', 'xlen', 'exists', 'time', 'ping', 'hello', 'auth'].map((c) => `+${c}`),
+    ...['fcall', 'xadd', 'xlen', 'exists', 'time', 'ping', 'hello', 'auth'].map((command) => `+${command}`),
     '+client|setname',
-    `~${request}`,
+    `~${requestKey}`,
     `%R~${BRIDGE_ALIVE_KEY}`,
     // A separate selector, because XADD on its reply keys would let a master create streams that never expire.
     `(+blpop +lpop ~${bridgeReplyKey(master, '*')})`,
@@ -193,7 +193,7 @@ export function mergerAclRules(password: string): readonly string[] {
     `#${createHash('sha256').update(password).digest('hex')}`,
     'resetchannels',
     '-@all',
-    ...commands.map((c) => `+${c}`),
+    ...commands.map((command) => `+${command}`),
     '~colonnade:bridge:*',
   ];
 }

@@ -4,7 +4,7 @@ import { ColonnadeError } from '../errors.ts';
 
 const KEY_BYTES = 32;
 /** The PKCS #8 prefix of an X25519 key (RFC 8410). `node:crypto` does not accept raw private keys. */
-const PKCS8_START = Buffer.from('302e020100300506032b656e04220420', 'hex');
+const PKCS8_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex');
 
 /** Private and public keys have the same format. */
 export function isBridgeKey(text: string): boolean {
@@ -27,7 +27,7 @@ export function publicBridgeKey(privateKey: string, file: string): string {
       'misconfigured',
       `${file} does not contain a bridge key (32 bytes in base64): create one with "colonnade bridge-key FILE"`,
     );
-  const der = Buffer.concat([PKCS8_START, Buffer.from(privateKey, 'base64')]);
+  const der = Buffer.concat([PKCS8_PREFIX, Buffer.from(privateKey, 'base64')]);
   const publicKey = createPublicKey(createPrivateKey({ key: der, format: 'der', type: 'pkcs8' }));
   return publicKey.export({ format: 'der', type: 'spki' }).subarray(-KEY_BYTES).toString('base64');
 }

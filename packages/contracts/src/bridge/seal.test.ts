@@ -80,23 +80,23 @@ test('fuzz: damaged or forged messages never decrypt, and no parser throws', asy
   const { sender, request, recipient } = await setUp();
   const reply = sealReply(recipient, request, 'the reply');
   const bytes = fc.uint8Array({ maxLength: 100, size: 'max' });
-  const damaged = (whole: Buffer) => {
-    const place = fc.nat(whole.length - 1);
-    const splice = (at: number, removed: number, added: Uint8Array) =>
-      Buffer.concat([whole.subarray(0, at), added, whole.subarray(at + removed)]);
+  const arbitraryCorruption = (original: Buffer) => {
+    const position = fc.nat(original.length - 1);
+    const splice = (offset: number, removed: number, added: Uint8Array) =>
+      Buffer.concat([original.subarray(0, offset), added, original.subarray(offset + removed)]);
     return fc
       .oneof(
         fc
-          .tuple(place, fc.nat(7))
-          .map(([at, bit]) => splice(at, 1, Buffer.of(Number(whole[at]) ^ (1 << bit)))),
-        place.map((at) => whole.subarray(0, at)),
-        fc.tuple(fc.nat(whole.length), place, bytes).map((change) => splice(...change)),
-        bytes.map((rest) => splice(1, whole.length, rest)),
+          .tuple(position, fc.nat(7))
+          .map(([offset, bit]) => splice(offset, 1, Buffer.of(Number(original[offset]) ^ (1 << bit)))),
+        position.map((offset) => original.subarray(0, offset)),
+        fc.tuple(fc.nat(original.length), position, bytes).map((change) => splice(...change)),
+        bytes.map((rest) => splice(1, original.length, rest)),
       )
-      .filter((message) => !message.equals(whole));
+      .filter((message) => !message.equals(original));
   };
   fc.assert(
-    fc.property(damaged(request), damaged(reply), (badRequest, badReply) => {
+    fc.property(arbitraryCorruption(request), arbitraryCorruption(reply), (badRequest, badReply) => {
       assert.equal(headerOf(badRequest) !== undefined, badRequest[0] === 2 && badRequest.length >= 69);
       assert.equal(openRequest(recipient, badRequest), undefined);
       assert.equal(openReply(sender, request, badReply), undefined);

@@ -16,7 +16,7 @@ import {
 import { CipherSuite, DhkemX25519HkdfSha256, ExportOnly, HkdfSha256 } from '@hpke/core';
 
 /** The first byte of a sealed message. JSON never starts with this byte. */
-const SEALED = 0x02;
+const SEALED_MARKER = 0x02;
 const ALGORITHM = 'aes-256-gcm';
 const KEY_BYTES = 32;
 const KEY_ID_BYTES = 8;
@@ -26,7 +26,7 @@ const TAG_BYTES = 16;
 const ENC_START = 1 + KEY_ID_BYTES;
 const ENC_END = ENC_START + ENC_BYTES;
 const HEADER_BYTES = ENC_END + NONCE_BYTES;
-const REPLY_START = Buffer.of(SEALED);
+const REPLY_PREFIX = Buffer.of(SEALED_MARKER);
 
 /** The bytes that sealing adds to a reply. */
 export const SEALED_REPLY_OVERHEAD = 1 + NONCE_BYTES + TAG_BYTES;
@@ -62,11 +62,11 @@ export function bridgeKeyId(publicKey: string): string {
 export async function setUpSender(publicKey: string, master: string): Promise<SenderSeal> {
   const context = await BRIDGE_SUITE.createSenderContext({
     recipientPublicKey: await BRIDGE_SUITE.kem.deserializePublicKey(Buffer.from(publicKey, 'base64')),
-    info: infoOf(master),
+    info: buildHpkeInfo(master),
   });
   const keyId = Buffer.from(bridgeKeyId(publicKey), 'hex');
-  const start = Buffer.concat([Buffer.of(SEALED), keyId, Buffer.from(context.enc)]);
-  return { ...(await exportKeys(context)), start };
+  const prefix = Buffer.concat([Buffer.of(SEALED_MARKER), keyId, Buffer.from(context.enc)]);
+  return { ...(await exportKeys(context)), start: prefix };
 }
 
 /**
@@ -85,26 +85,26 @@ export async function setUpRecipient(
       publicKey: await kem.deserializePublicKey(Buffer.from(pair.publicKey, 'base64')),
     },
     enc: request.subarray(ENC_START, ENC_END),
-    info: infoOf(master),
+    info: buildHpkeInfo(master),
   });
   return await exportKeys(context);
 }
 
 /** Includes the master, so that a request copied to another master's stream fails to decrypt. */
-function infoOf(master: string): Buffer {
+function buildHpkeInfo(master: string): Buffer {
   return Buffer.from(`colonnade bridge v2\0${master}`);
 }
 
 async function exportKeys(context: {
   export(label: Uint8Array, bytes: number): Promise<ArrayBuffer>;
 }): Promise<SealKeys> {
-  const keyOf = async (label: string) =>
+  const exportKey = async (label: string) =>
     createSecretKey(Buffer.from(await context.export(Buffer.from(label), KEY_BYTES)));
-  return { request: await keyOf('request'), reply: await keyOf('reply') };
+  return { request: await exportKey('request'), reply: await exportKey('reply') };
 }
 
 export function isSealed(message: Buffer): boolean {
-  return message[0] === SEALED;
+  return message[0] === SEALED_MARKER;
 }
 
 /**
@@ -132,7 +132,7 @@ export function openRequest(keys: SealKeys, request: Buffer): Buffer | undefined
 export function sealReply(keys: SealKeys, request: Buffer, text: string): Buffer {
   const nonce = nextNonce();
   const header = request.subarray(0, HEADER_BYTES);
-  return Buffer.concat([REPLY_START, nonce, ...encrypt(keys.reply, nonce, header, text)]);
+  return Buffer.concat([REPLY_PREFIX, nonce, ...encrypt(keys.reply, nonce, header, text)]);
 }
 
 /** @returns undefined if the reply was altered, or sealed with other keys or for another request */
@@ -153,17 +153,17 @@ function decrypt(key: KeyObject, message: Buffer, start: number, header: Buffer)
   if (!isSealed(message) || end < start) return undefined;
   const decipher = createDecipheriv(ALGORITHM, key, message.subarray(start - NONCE_BYTES, start));
   decipher.setAAD(header).setAuthTag(message.subarray(end));
-  const text = decipher.update(message.subarray(start, end));
+  const plaintext = decipher.update(message.subarray(start, end));
   try {
     decipher.final();
-    return text;
+    return plaintext;
   } catch {
     // `final` throws only when the tag is wrong.
     return undefined;
   }
 }
 
-const NONCES_AT_ONCE = 256;
+const NONCE_POOL_SIZE = 256;
 let nonces = Buffer.alloc(0);
 let usedBytes = 0;
 
@@ -172,7 +172,7 @@ let usedBytes = 0;
  * encryption.
  */
 function nextNonce(): Buffer {
-  if (usedBytes === nonces.length) [nonces, usedBytes] = [randomBytes(NONCES_AT_ONCE * NONCE_BYTES), 0];
+  if (usedBytes === nonces.length) [nonces, usedBytes] = [randomBytes(NONCE_POOL_SIZE * NONCE_BYTES), 0];
   usedBytes += NONCE_BYTES;
   return nonces.subarray(usedBytes - NONCE_BYTES, usedBytes);
 }

@@ -36,7 +36,8 @@ const zKeyPage = z
   .refine(
     ({ after = '', up_to, accepted }) =>
       accepted.every(
-        ({ id }, at) => compareIds(accepted[at - 1]?.id ?? after, id) < 0 && compareIds(id, up_to ?? id) <= 0,
+        ({ id }, index) =>
+          compareIds(accepted[index - 1]?.id ?? after, id) < 0 && compareIds(id, up_to ?? id) <= 0,
       ),
     'the keys must be sorted, and within the bounds',
   );
@@ -54,10 +55,15 @@ const zSummary = z.strictObject({
 });
 export type StatusSummary = z.infer<typeof zSummary>;
 
-const content = { master: zMasterId, host: zHost, summary: zSummary.optional(), keys: zKeyPage.optional() };
+const contentFields = {
+  master: zMasterId,
+  host: zHost,
+  summary: zSummary.optional(),
+  keys: zKeyPage.optional(),
+};
 
 const zBridgeStatus = z.strictObject({
-  ...content,
+  ...contentFields,
   v: int({ min: 1, max: 1 }),
   event: z.literal(BRIDGE_STATUS_EVENT),
   sent_at_ms: int({ min: 0 }),
@@ -69,7 +75,7 @@ export type BridgeStatus = z.infer<typeof zBridgeStatus>;
 
 /** A report as a merger forwards it. One with `lockout` is unverified, and has no other content. */
 export const zMasterStatus = z.object({
-  ...content,
+  ...contentFields,
   /** When it reached Redis, on the merger's clock. */
   at_ms: int(),
   lockout: zLockoutCause.optional(),

@@ -24,7 +24,7 @@ const request = fc
     { requiredKeys: ['v', 'event', 'master', 'minion_id', 'pillarenv', 'token', 'ttl_ms'] },
   )
   .filter(({ minion_id }) => !minion_id.includes('\\'));
-const plain = {
+const validRequest = {
   v: 1,
   event: BRIDGE_EVENT,
   master: 'm1',
@@ -37,16 +37,16 @@ const plain = {
 describe('the handwritten codec for bridge messages', () => {
   test('writes and reads a request exactly as the schema does', () => {
     fc.assert(
-      fc.property(request, (asked) => {
-        const written = writeBridgeRequest(asked);
-        assert.equal(written, encodeText(zBridgeRequest, asked));
-        const bytes = Buffer.from(written);
+      fc.property(request, (bridgeRequest) => {
+        const json = writeBridgeRequest(bridgeRequest);
+        assert.equal(json, encodeText(zBridgeRequest, bridgeRequest));
+        const bytes = Buffer.from(json);
         assert.deepEqual({ ...readBridgeRequest(bytes) }, { ...decode(zBridgeRequest, bytes) });
       }),
     );
   });
 
-  const wrong: object[] = [
+  const invalidOverrides: object[] = [
     ...[{ v: 2 }, { v: 1.5 }, { event: 'other' }, { master: 'a:b' }, { minion_id: 'a/b' }, { token: '' }],
     ...[{ token: 7 }, { ttl_ms: 99 }, { ttl_ms: 0.5 }, { ttl_ms: '1000' }, { ttl_ms: 2 ** 60 }],
     ...[
@@ -65,20 +65,20 @@ describe('the handwritten codec for bridge messages', () => {
       { pillarenv: '' },
     ],
   ];
-  for (const change of wrong) {
+  for (const change of invalidOverrides) {
     test(`rejects a request with ${JSON.stringify(change).slice(0, 40)} as the schema does`, () => {
-      const bytes = Buffer.from(JSON.stringify({ ...plain, ...change }));
-      const refusal = (work: () => unknown) => {
+      const bytes = Buffer.from(JSON.stringify({ ...validRequest, ...change }));
+      const captureError = (work: () => unknown) => {
         try {
           return work();
         } catch (error) {
           return (error as Error).message;
         }
       };
-      const expected = refusal(() => decode(zBridgeRequest, bytes));
+      const expected = captureError(() => decode(zBridgeRequest, bytes));
       assert.equal(typeof expected, 'string');
       assert.equal(
-        refusal(() => readBridgeRequest(bytes)),
+        captureError(() => readBridgeRequest(bytes)),
         expected,
       );
     });
@@ -91,15 +91,15 @@ describe('the handwritten codec for bridge messages', () => {
   ];
   for (const reply of replies) {
     test(`reads ${reply} as the schema does`, () => {
-      const [read, expected] = [readBridgeReply(reply), decode(zBridgeReply, reply)];
-      assert.equal(read.ok, expected.ok);
-      if (read.ok && expected.ok) {
+      const [actual, expected] = [readBridgeReply(reply), decode(zBridgeReply, reply)];
+      assert.equal(actual.ok, expected.ok);
+      if (actual.ok && expected.ok) {
         assert.deepEqual(
-          [read.v, read.id, read.clock, read.collections],
+          [actual.v, actual.id, actual.clock, actual.collections],
           [expected.v, expected.id, expected.clock, expected.collections],
         );
-        assert.ok(valuesEqual(read.pillar, expected.pillar as Value));
-      } else assert.deepEqual({ ...read }, { ...expected });
+        assert.ok(valuesEqual(actual.pillar, expected.pillar as Value));
+      } else assert.deepEqual({ ...actual }, { ...expected });
     });
   }
 

@@ -17,72 +17,72 @@ import {
  * the schema's, and any message that fails the fast checks falls back to the schema.
  */
 
-const REQUEST_KEYS = 7;
-const REPLY_KEYS = 6;
+const REQUEST_KEY_COUNT = 7;
+const REPLY_KEY_COUNT = 6;
 
 /** Serializes a request as canonical JSON. */
 export function writeBridgeRequest(request: BridgeRequest): string {
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;
   const digest = request.inventory === undefined ? '' : `"inventory":${canonicalText(request.inventory)},`;
-  const isToRegister = register === undefined ? '' : `"register":${register},`;
+  const registerField = register === undefined ? '' : `"register":${register},`;
   const sentAt = sent_at_ms === undefined ? '' : `"sent_at_ms":${sent_at_ms},`;
   const trace = traceparent === undefined ? '' : `"traceparent":${canonicalText(traceparent)},`;
   return (
     `{"event":"${event}",${digest}"master":${canonicalText(master)},"minion_id":${canonicalText(minion_id)},` +
-    `"pillarenv":${canonicalText(pillarenv)},${isToRegister}${sentAt}"token":${canonicalText(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
+    `"pillarenv":${canonicalText(pillarenv)},${registerField}${sentAt}"token":${canonicalText(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
   );
 }
 
 /** @throws ColonnadeError `bad_request` with the first invalid field, or the position of the JSON syntax error */
 export function readBridgeRequest(bytes: Uint8Array): BridgeRequest {
   const tree = parseMessage(bytes);
-  return plainRequest(tree) ?? decodeTree(zBridgeRequest, tree);
+  return tryFastDecodeRequest(tree) ?? decodeTree(zBridgeRequest, tree);
 }
 
-function plainRequest(tree: Value): BridgeRequest | undefined {
+function tryFastDecodeRequest(tree: Value): BridgeRequest | undefined {
   if (typeof tree !== 'object' || tree === null) return undefined;
   const isTraced = 'traceparent' in tree;
-  const saysRegister = 'register' in tree;
-  const isDated = 'sent_at_ms' in tree;
+  const hasRegister = 'register' in tree;
+  const hasSentAt = 'sent_at_ms' in tree;
   const hasDigest = 'inventory' in tree;
-  const optional = Number(isTraced) + Number(saysRegister) + Number(isDated) + Number(hasDigest);
-  if (!hasKeys(tree, REQUEST_KEYS + optional)) return undefined;
+  const optionalCount = Number(isTraced) + Number(hasRegister) + Number(hasSentAt) + Number(hasDigest);
+  if (!hasKeys(tree, REQUEST_KEY_COUNT + optionalCount)) return undefined;
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } = tree;
-  const isPlain =
+  const passesFastChecks =
     v === 1n &&
     event === BRIDGE_EVENT &&
-    isIntFrom(ttl_ms, LIMITS.bridgeTtlMinMs) &&
-    (!isDated || isIntFrom(sent_at_ms, 0)) &&
+    isIntAtLeast(ttl_ms, LIMITS.bridgeTtlMinMs) &&
+    (!hasSentAt || isIntAtLeast(sent_at_ms, 0)) &&
     isText(token, 1, 8192) &&
     (!isTraced || isText(traceparent, 0, 64)) &&
     (!hasDigest || isText(tree.inventory, 1, 64)) &&
-    (!saysRegister || typeof register === 'boolean') &&
+    (!hasRegister || typeof register === 'boolean') &&
     zMasterId.safeParse(master).success &&
     zMinionId.safeParse(minion_id).success &&
     zPillarenvRequest.safeParse(pillarenv).success;
-  if (!isPlain) return undefined;
+  if (!passesFastChecks) return undefined;
   const request = { ...(tree as object), v: 1, ttl_ms: Number(ttl_ms) } as BridgeRequest;
-  if (isDated) request.sent_at_ms = Number(sent_at_ms);
+  if (hasSentAt) request.sent_at_ms = Number(sent_at_ms);
   return request;
 }
 
-function isIntFrom(value: Value | undefined, min: number): boolean {
+function isIntAtLeast(value: Value | undefined, min: number): boolean {
   return typeof value === 'bigint' && value >= min && value <= Number.MAX_SAFE_INTEGER;
 }
 
 /** @throws ColonnadeError `bad_request` */
 export function readBridgeReply(text: string): BridgeReply {
   const tree = parseMessage(text);
-  const isPlain =
-    hasKeys(tree, REPLY_KEYS) &&
+  const passesFastChecks =
+    hasKeys(tree, REPLY_KEY_COUNT) &&
     tree.v === 1n &&
     tree.ok === true &&
     typeof tree.id === 'string' &&
-    isIntFrom(tree.clock, Number.MIN_SAFE_INTEGER) &&
+    isIntAtLeast(tree.clock, Number.MIN_SAFE_INTEGER) &&
     tree.pillar !== undefined &&
     Array.isArray(tree.collections) &&
     tree.collections.every((id) => typeof id === 'string');
-  if (!isPlain) return decodeTree(zBridgeReply, tree);
+  if (!passesFastChecks) return decodeTree(zBridgeReply, tree);
   return { ...(tree as object), v: 1, clock: Number(tree.clock) } as BridgeReply;
 }

@@ -49,17 +49,17 @@ describe('rejects invalid input and says where the problem is', () => {
     });
   }
   test('reports the field, even an unknown one', () => {
-    const fieldOf = (text: string) => {
+    const getErrorField = (text: string) => {
       try {
         return decode(schema, text);
-      } catch (thrown) {
-        return (thrown as ColonnadeError).field;
+      } catch (error) {
+        return (error as ColonnadeError).field;
       }
     };
-    assert.equal(fieldOf('{"n":1,"v":1,"x":1}'), 'x');
-    assert.equal(fieldOf('{"n":1,"v":1,"i":{"b":true,"x":1}}'), 'i.x');
-    assert.equal(fieldOf('{"n":11,"v":1}'), 'n');
-    assert.equal(fieldOf('[]'), undefined);
+    assert.equal(getErrorField('{"n":1,"v":1,"x":1}'), 'x');
+    assert.equal(getErrorField('{"n":1,"v":1,"i":{"b":true,"x":1}}'), 'i.x');
+    assert.equal(getErrorField('{"n":11,"v":1}'), 'n');
+    assert.equal(getErrorField('[]'), undefined);
   });
   test('a body over its limit is too_large', () => {
     assert.throws(() => decode(schema, '{"n":1,"v":"xxxxxxxxxxxxxxxxx"}', { maxBytes: 10 }), {

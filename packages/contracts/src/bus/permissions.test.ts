@@ -6,24 +6,26 @@ import { BUS_USERS } from './endpoints.ts';
 import { allBusRights, busRights, ENDPOINTS, inboxPrefix, replyPrefixes } from './permissions.ts';
 
 test('no two endpoints share a subject or a name', () => {
-  assert.equal(new Set(ENDPOINTS.map((e) => e.subject)).size, ENDPOINTS.length);
-  assert.equal(new Set(ENDPOINTS.map((e) => e.name)).size, ENDPOINTS.length);
+  assert.equal(new Set(ENDPOINTS.map((endpoint) => endpoint.subject)).size, ENDPOINTS.length);
+  assert.equal(new Set(ENDPOINTS.map((endpoint) => endpoint.name)).size, ENDPOINTS.length);
 });
 
 test('a subject that names a caller is restricted to that caller', () => {
-  const short = { api: 'pillar-api', merger: 'pillar-merger' } as const;
+  const usersByShortName = { api: 'pillar-api', merger: 'pillar-merger' } as const;
   for (const endpoint of ENDPOINTS) {
-    const caller = short[endpoint.subject.split('.')[4] as keyof typeof short];
+    const caller = usersByShortName[endpoint.subject.split('.')[4] as keyof typeof usersByShortName];
     if (caller !== undefined) assert.deepEqual(endpoint.callers, [caller], endpoint.subject);
   }
 });
 
 test('users read only their own inbox, and only the provisioner changes streams, except to make room', () => {
-  for (const [user, rights] of allBusRights()) {
-    const inboxes = rights.subscribe.filter((s) => s.startsWith('_INBOX'));
+  for (const [user, permissions] of allBusRights()) {
+    const inboxes = permissions.subscribe.filter((subject) => subject.startsWith('_INBOX'));
     assert.deepEqual(inboxes, [`${inboxPrefix(user)}.>`]);
-    const api = rights.publish.filter(
-      (s) => s.startsWith('$JS.API.STREAM') && !/\.(INFO|NAMES|LIST|MSG\.GET\.SHARED_FILES)(\.|$)/u.test(s),
+    const api = permissions.publish.filter(
+      (subject) =>
+        subject.startsWith('$JS.API.STREAM') &&
+        !/\.(INFO|NAMES|LIST|MSG\.GET\.SHARED_FILES)(\.|$)/u.test(subject),
     );
     if (user === 'pillar-api') assert.deepEqual(api, ['$JS.API.STREAM.PURGE.EVENTS_EXTERNAL']);
     else assert.equal(api.length > 0, user === 'provisioner', user);
@@ -32,25 +34,27 @@ test('users read only their own inbox, and only the provisioner changes streams,
 
 test('replies go to callers only', () => {
   for (const user of BUS_USERS) {
-    const published = busRights(user).publish.filter((s) => s.startsWith('_INBOX.'));
+    const published = busRights(user).publish.filter((subject) => subject.startsWith('_INBOX.'));
     assert.deepEqual(
       published,
-      replyPrefixes(user).map((p) => `${p}>`),
+      replyPrefixes(user).map((prefix) => `${prefix}>`),
     );
   }
 });
 
 test('only the owner of a consumer can use it, and only to fetch, inspect and acknowledge', () => {
-  for (const [user, rights] of allBusRights()) {
-    const own = POSSIBLE_CONSUMERS.filter((c) => c.user === user);
-    const acks = rights.publish.filter((s) => s.startsWith('$JS.ACK'));
+  for (const [user, permissions] of allBusRights()) {
+    const ownConsumers = POSSIBLE_CONSUMERS.filter((consumer) => consumer.user === user);
+    const acks = permissions.publish.filter((subject) => subject.startsWith('$JS.ACK'));
     assert.deepEqual(
       acks,
-      own.map(({ stream, durable }) => `$JS.ACK.${stream}.${durable}.>`),
+      ownConsumers.map(({ stream, durable }) => `$JS.ACK.${stream}.${durable}.>`),
     );
-    const next = rights.publish.filter((s) => s.includes('.CONSUMER.MSG.NEXT.'));
-    assert.equal(next.length, own.length);
-    const changes = rights.publish.filter((s) => /\.CONSUMER\.(CREATE|DELETE|DURABLE)/u.test(s));
+    const fetches = permissions.publish.filter((subject) => subject.includes('.CONSUMER.MSG.NEXT.'));
+    assert.equal(fetches.length, ownConsumers.length);
+    const changes = permissions.publish.filter((subject) =>
+      /\.CONSUMER\.(CREATE|DELETE|DURABLE)/u.test(subject),
+    );
     assert.equal(changes.length > 0, user === 'provisioner', user);
   }
 });
@@ -59,7 +63,7 @@ test('each event type has exactly one publisher, and nobody has a wildcard for e
   const prefix = EVENTS_SUBJECTS.slice(0, -1);
   const publishers = new Map<string, string>();
   for (const [user, { publish }] of allBusRights())
-    for (const subject of publish.filter((one) => one.startsWith(prefix))) {
+    for (const subject of publish.filter((candidate) => candidate.startsWith(prefix))) {
       assert.doesNotMatch(subject, /[*>]/u, `${user}: ${subject}`);
       assert.equal(publishers.get(subject), undefined, `${subject} is of two users`);
       publishers.set(subject, user);

@@ -149,12 +149,14 @@ export function inboxPrefix(user: BusUser): string {
 
 /** The prefixes that a service may reply to: the inboxes of its callers, and of the two users that monitor services. */
 export function replyPrefixes(server: BusUser): readonly string[] {
-  const callers = new Set(ENDPOINTS.filter((e) => e.server === server).flatMap((e) => e.callers));
+  const callers = new Set(
+    ENDPOINTS.filter((endpoint) => endpoint.server === server).flatMap((endpoint) => endpoint.callers),
+  );
   if (SERVICES.has(server)) callers.add('operator').add('pillar-api');
   return [...callers].map((caller) => `${inboxPrefix(caller)}.`);
 }
 
-const infoOf = (stream: string) => `$JS.API.STREAM.INFO.${stream}`;
+const streamInfoSubject = (stream: string) => `$JS.API.STREAM.INFO.${stream}`;
 /** The streams in every installation. Only the provisioner can create them, and nobody can delete them. */
 export const STREAMS: readonly string[] = [
   EVENTS_STREAM,
@@ -175,33 +177,38 @@ export const POSSIBLE_STREAMS: readonly string[] = [
 ];
 
 /** The permission to read a stream's entries directly. It avoids a consumer, which could deliver to any subject. */
-function readEntries(stream: string): string {
+function directGetSubject(stream: string): string {
   return `$JS.API.DIRECT.GET.${stream}`;
 }
 
 /** The subjects that each user publishes to besides its requests and replies. */
-const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
+const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
   'pillar-api': [
     ...[...EVENT_TYPES.map(eventSubject), auditSubject('pillar-api')],
     // `GET /health` needs the running services, stream sizes and reader lag. None of these subjects exposes a message.
-    ...['$SRV.PING', '$SRV.INFO', '$SRV.STATS', VITALS_SUBJECT, ...POSSIBLE_STREAMS.map(infoOf)],
+    ...['$SRV.PING', '$SRV.INFO', '$SRV.STATS', VITALS_SUBJECT, ...POSSIBLE_STREAMS.map(streamInfoSubject)],
     ...POSSIBLE_CONSUMERS.map(({ stream, durable }) => `$JS.API.CONSUMER.INFO.${stream}.${durable}`),
     // Events from outside services, and dead letters for those that are rejected.
     ...[SERVICE_EVENTS_SUBJECTS, EVENTS_DEAD_SUBJECTS],
     // pillar-api reads events in order to list them and to copy them into subscribers' inboxes.
-    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM, EVENTS_DEAD_STREAM].map(readEntries),
+    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM, EVENTS_DEAD_STREAM].map(directGetSubject),
     // To free up space, pillar-api purges the service events that every reader has handled.
     `$JS.API.STREAM.PURGE.${SERVICE_EVENTS_STREAM}`,
     // Only pillar-api writes task states. It also reads them, to correct entries left by an earlier process.
-    ...[TASK_STATES_SUBJECTS, readEntries(TASK_STATES_STREAM)],
+    ...[TASK_STATES_SUBJECTS, directGetSubject(TASK_STATES_STREAM)],
     ...[`${SHARED_FILES_PREFIX}.>`, `$JS.API.STREAM.MSG.GET.${SHARED_FILES_STREAM}`],
   ],
   // Mergers and crypto-kms ask for the audit stream's size to check that they can reach its leader.
-  'pillar-merger': [auditSubject('pillar-merger'), infoOf(AUDIT_STREAM)],
+  'pillar-merger': [auditSubject('pillar-merger'), streamInfoSubject(AUDIT_STREAM)],
   'crypto-kms': [
-    ...[auditSubject('crypto-kms'), infoOf(AUDIT_STREAM), readEntries(TASK_STATES_STREAM)],
+    ...[auditSubject('crypto-kms'), streamInfoSubject(AUDIT_STREAM), directGetSubject(TASK_STATES_STREAM)],
     ...KEY_EVENT_TYPES.map(eventSubject),
-    ...[KMS_SNAPSHOT_SUBJECT, KMS_BARRIER_SUBJECT, readEntries(KMS_STATE_STREAM), `${KMS_USED_PREFIX}.*`],
+    ...[
+      KMS_SNAPSHOT_SUBJECT,
+      KMS_BARRIER_SUBJECT,
+      directGetSubject(KMS_STATE_STREAM),
+      `${KMS_USED_PREFIX}.*`,
+    ],
   ],
   'audit-sink': [
     auditSubject('audit-sink'),
@@ -211,17 +218,21 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
     auditAnchorSubject('file'),
     // audit-sink only reads the stream's usage and identity. It needs no permission to trim the stream, which trims
     // itself.
-    infoOf(AUDIT_STREAM),
+    streamInfoSubject(AUDIT_STREAM),
     AUDIT_ALERT_SUBJECT,
   ],
   'tls-rotator': [...TLS_EVENT_TYPES.map(eventSubject), auditSubject('tls-rotator')],
   // Events whose hooks keep failing become dead letters.
   'hook-runner': [
     auditSubject('hook-runner'),
-    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(infoOf),
+    ...[EVENTS_STREAM, SERVICE_EVENTS_STREAM].map(streamInfoSubject),
     EVENTS_DEAD_SUBJECTS,
     ...GENERATION_EVENT_TYPES.map(eventSubject),
-    ...[`${HOOK_HISTORY_PREFIX}.>`, infoOf(HOOK_HISTORY_STREAM), readEntries(HOOK_HISTORY_STREAM)],
+    ...[
+      `${HOOK_HISTORY_PREFIX}.>`,
+      streamInfoSubject(HOOK_HISTORY_STREAM),
+      directGetSubject(HOOK_HISTORY_STREAM),
+    ],
     hookRunnerSubject('*'),
   ],
   // `verify` depends on reading the anchors, which contain hashes but no records.
@@ -229,18 +240,21 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
     '$SRV.>',
     '$JS.API.STREAM.NAMES',
     '$JS.API.STREAM.LIST',
-    ...POSSIBLE_STREAMS.map(infoOf),
+    ...POSSIBLE_STREAMS.map(streamInfoSubject),
     // Shows each reader's lag without allowing access to messages.
     ...POSSIBLE_CONSUMERS.map(({ stream, durable }) => `$JS.API.CONSUMER.INFO.${stream}.${durable}`),
     `$JS.API.DIRECT.GET.${AUDIT_ANCHOR_STREAM}`,
     // The operator must be able to read dead letters: records with masked secrets, and refused events.
-    ...[AUDIT_DEAD_STREAM, EVENTS_DEAD_STREAM].map(readEntries),
+    ...[AUDIT_DEAD_STREAM, EVENTS_DEAD_STREAM].map(directGetSubject),
   ],
   provisioner: [
     // Before its first change, the provisioner checks the account's limits and looks for streams that are in the way.
     ...['$JS.API.INFO', '$JS.API.STREAM.NAMES'],
-    ...POSSIBLE_STREAMS.flatMap((s) => [`$JS.API.STREAM.CREATE.${s}`, `$JS.API.STREAM.UPDATE.${s}`]),
-    ...POSSIBLE_STREAMS.map(infoOf),
+    ...POSSIBLE_STREAMS.flatMap((stream) => [
+      `$JS.API.STREAM.CREATE.${stream}`,
+      `$JS.API.STREAM.UPDATE.${stream}`,
+    ]),
+    ...POSSIBLE_STREAMS.map(streamInfoSubject),
     ...POSSIBLE_CONSUMERS.flatMap(provisionerRights),
     `$JS.API.CONSUMER.DELETE.${AUDIT_STREAM}.${auditCopyConsumer.durable}`,
     // The provisioner writes an audit record of the messages that a removed reader will never receive.
@@ -249,22 +263,28 @@ const OWN_PUBLISH: Readonly<Record<BusUser, readonly string[]>> = {
 };
 
 export function busRights(user: BusUser): BusRights {
-  const asks = ENDPOINTS.filter((e) => e.callers.includes(user)).map((e) => e.subject);
-  const answers = ENDPOINTS.filter((e) => e.server === user).map((e) => `${e.subject} ${user}`);
+  const calledSubjects = ENDPOINTS.filter((endpoint) => endpoint.callers.includes(user)).map(
+    (endpoint) => endpoint.subject,
+  );
+  const servedSubjects = ENDPOINTS.filter((endpoint) => endpoint.server === user).map(
+    (endpoint) => `${endpoint.subject} ${user}`,
+  );
   const replies = replyPrefixes(user).map((prefix) => `${prefix}>`);
-  const consumes = POSSIBLE_CONSUMERS.filter((c) => c.user === user).flatMap(readerRights);
+  const consumerSubjects = POSSIBLE_CONSUMERS.filter((consumer) => consumer.user === user).flatMap(
+    readerRights,
+  );
   const isService = SERVICES.has(user);
   return {
     publish: [
-      ...asks,
+      ...calledSubjects,
       ...replies,
-      ...OWN_PUBLISH[user],
-      ...consumes,
+      ...EXTRA_PUBLISH_SUBJECTS[user],
+      ...consumerSubjects,
       ...(isService ? [peerSubject(user, '*')] : []),
     ],
     subscribe: [
       `${inboxPrefix(user)}.>`,
-      ...answers,
+      ...servedSubjects,
       ...(user === 'hook-runner' ? [hookRunnerSubject('*')] : []),
       ...(isService ? ['$SRV.>', peerSubject('*', '*')] : []),
     ],

@@ -12,13 +12,15 @@ import {
   WEBHOOK,
 } from './outside.ts';
 
-const zStored = z.object({
+const zStoredReply = z.object({
   stream: z.string(),
   seq: int({ min: 0 }),
   ...zEventPublished.omit({ id: true }).shape,
 });
 const zStatus = int({ min: 400, max: 599 });
-const zRefused = z.object({ error: z.object({ code: zStatus, err_code: zStatus, description: z.string() }) });
+const zRefusedReply = z.object({
+  error: z.object({ code: zStatus, err_code: zStatus, description: z.string() }),
+});
 const zPull = z.object({
   batch: int({ min: 1 }).optional(),
   expires: int({ min: 0 }).optional().describe('Nanoseconds to wait for events.'),
@@ -74,7 +76,10 @@ const channels = {
     address: null,
     description: "The publisher's reply subject.",
     ...onExchange,
-    messages: { stored: { payload: jsonSchemaOf(zStored) }, refused: { payload: jsonSchemaOf(zRefused) } },
+    messages: {
+      stored: { payload: jsonSchemaOf(zStoredReply) },
+      refused: { payload: jsonSchemaOf(zRefusedReply) },
+    },
   },
   'inbox-pull': {
     address: '$JS.API.CONSUMER.MSG.NEXT.INBOX_{service}.{service}',
@@ -103,34 +108,34 @@ const channels = {
   },
 };
 
-const on = (name: keyof typeof channels) => ({ channel: { $ref: `#/channels/${name}` } });
+const channelRef = (name: keyof typeof channels) => ({ channel: { $ref: `#/channels/${name}` } });
 
 const operations = {
   publish: {
     action: 'receive',
-    ...on('publish'),
+    ...channelRef('publish'),
     summary: 'A service publishes one event',
     description: 'Publish with JetStream, because a message without a reply subject can be lost unnoticed.',
-    reply: on('publish-reply'),
+    reply: channelRef('publish-reply'),
   },
   'inbox-pull': {
     action: 'receive',
-    ...on('inbox-pull'),
+    ...channelRef('inbox-pull'),
     summary: 'A subscriber asks for its next events',
     description: 'With a JetStream client, bind to the pull consumer `NAME` of the stream `INBOX_NAME`.',
-    reply: on('inbox'),
+    reply: channelRef('inbox'),
   },
   inbox: {
     action: 'send',
-    ...on('inbox'),
+    ...channelRef('inbox'),
     summary: 'Colonnade delivers an event from the inbox',
     description:
       '`+ACK` acknowledges it, and `+TERM` drops it. Otherwise it is retried until it becomes a dead letter.',
-    reply: on('inbox-ack'),
+    reply: channelRef('inbox-ack'),
   },
   webhook: {
     action: 'send',
-    ...on('webhook'),
+    ...channelRef('webhook'),
     summary: WEBHOOK.summary,
     description: WEBHOOK.description,
     bindings: { http: { method: 'POST' } },

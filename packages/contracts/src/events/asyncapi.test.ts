@@ -5,6 +5,6 @@ import { buildAsyncApi } from './asyncapi.ts';
 
 test('asyncapi.generated.json matches the current contracts', () => {
   const file = new URL('../../asyncapi.generated.json', import.meta.url);
-  const now = JSON.parse(JSON.stringify(buildAsyncApi()));
-  assert.deepEqual(JSON.parse(readFileSync(file, 'utf8')), now, 'run: node scripts/write-asyncapi.ts');
+  const current = JSON.parse(JSON.stringify(buildAsyncApi()));
+  assert.deepEqual(JSON.parse(readFileSync(file, 'utf8')), current, 'run: node scripts/write-asyncapi.ts');
 });

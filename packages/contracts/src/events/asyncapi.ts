@@ -38,9 +38,9 @@ export function buildAsyncApi(): Json {
   const channels: Json = { ...EXCHANGE_API.channels };
   const operations: Json = { ...EXCHANGE_API.operations };
   for (const endpoint of ENDPOINTS) {
-    channels[endpoint.name] = channel(endpoint.subject, {
-      request: message(endpoint.request),
-      answer: message(endpoint.response),
+    channels[endpoint.name] = buildChannel(endpoint.subject, {
+      request: buildMessage(endpoint.request),
+      answer: buildMessage(endpoint.response),
     });
     operations[endpoint.name] = {
       action: 'receive',
@@ -52,23 +52,23 @@ export function buildAsyncApi(): Json {
   }
   for (const [type, data] of Object.entries(EVENT_DATA)) {
     const name = `event-${type}`;
-    channels[name] = channel(eventSubject(type as AnyEventType), {
-      event: message(zCloudEvent.extend({ data })),
+    channels[name] = buildChannel(eventSubject(type as AnyEventType), {
+      event: buildMessage(zCloudEvent.extend({ data })),
     });
     operations[name] = { action: 'send', channel: { $ref: `#/channels/${name}` } };
   }
-  channels.audit = channel(AUDIT_SUBJECTS, {
-    record: message(zAuditEvent),
-    records: message(zAuditEventList),
+  channels.audit = buildChannel(AUDIT_SUBJECTS, {
+    record: buildMessage(zAuditEvent),
+    records: buildMessage(zAuditEventList),
   });
   operations.audit = { action: 'send', channel: { $ref: '#/channels/audit' } };
-  channels['audit-dead'] = channel(AUDIT_DEAD_SUBJECTS, { letter: message(zDeadLetter) });
+  channels['audit-dead'] = buildChannel(AUDIT_DEAD_SUBJECTS, { letter: buildMessage(zDeadLetter) });
   operations['audit-dead'] = { action: 'send', channel: { $ref: '#/channels/audit-dead' } };
-  channels['events-external'] = channel(SERVICE_EVENTS_SUBJECTS, { event: message(zServiceEvent) });
+  channels['events-external'] = buildChannel(SERVICE_EVENTS_SUBJECTS, { event: buildMessage(zServiceEvent) });
   operations['events-external'] = { action: 'send', channel: { $ref: '#/channels/events-external' } };
-  channels['events-dead'] = channel(EVENTS_DEAD_SUBJECTS, { letter: message(zDeadLetter) });
+  channels['events-dead'] = buildChannel(EVENTS_DEAD_SUBJECTS, { letter: buildMessage(zDeadLetter) });
   operations['events-dead'] = { action: 'send', channel: { $ref: '#/channels/events-dead' } };
-  channels['audit-anchors'] = channel(AUDIT_ANCHOR_SUBJECTS, { anchor: message(zAuditAnchor) });
+  channels['audit-anchors'] = buildChannel(AUDIT_ANCHOR_SUBJECTS, { anchor: buildMessage(zAuditAnchor) });
   operations['audit-anchors'] = { action: 'send', channel: { $ref: '#/channels/audit-anchors' } };
   return {
     asyncapi: '3.0.0',
@@ -81,10 +81,10 @@ export function buildAsyncApi(): Json {
   };
 }
 
-function channel(address: string, messages: Json): Json {
+function buildChannel(address: string, messages: Json): Json {
   return { address, servers: [{ $ref: '#/servers/bus' }], messages };
 }
 
-function message(schema: z.ZodType): Json {
+function buildMessage(schema: z.ZodType): Json {
   return { payload: jsonSchemaOf(schema) };
 }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zTgtType } from '../names.ts';
 
-const zTexts = z.array(z.string());
+const zStrings = z.array(z.string());
 
 export const zPillarEventPlace = z.object({
   tgt_type: zTgtType,
@@ -32,13 +32,13 @@ const zFacts = z.object({
   os_version: zFact,
   os_service_pack: zFact,
   os_string: zFact,
-  ips: zTexts.catch([]),
+  ips: zStrings.catch([]),
   agent_type: zFact,
-  roles: zTexts.catch([]),
+  roles: zStrings.catch([]),
 });
 const zMinionName = z.object({ master: z.string(), id: z.string() });
 const zMinion = zMinionName.extend({
-  collections: zTexts,
+  collections: zStrings,
   registered_by: z.string(),
   facts: zFacts.optional(),
 });
@@ -46,7 +46,7 @@ const zInventory = zMinionName.extend({ state: z.enum(['pending', 'accepted']), 
 
 const zMaster = z.object({
   id: z.string(),
-  envs: zTexts,
+  envs: zStrings,
   on_unknown_minion: z.string(),
   serve: z.literal('generation').optional(),
 });
@@ -57,7 +57,7 @@ const zTask = z.object({
   tpl_id: z.string(),
   state: z.string(),
   minions: z.array(z.object({ master: z.string(), minion_id: z.string() })),
-  collections: zTexts,
+  collections: zStrings,
 });
 
 /** `by` is the user who caused this event. `protections` lists those that applied when the proposal was made. */
@@ -66,7 +66,7 @@ const zProposal = z.object({
   author: z.string(),
   by: z.string(),
   reason: z.string(),
-  protections: zTexts,
+  protections: zStrings,
 });
 
 /**
@@ -111,7 +111,7 @@ export const ESTATE_EVENTS = {
     import_id: z.string(),
     part: int(),
     parts: int(),
-    scopes: zTexts,
+    scopes: zStrings,
     pillars: z.object({ created: int(), updated: int(), deleted: int().optional() }),
   }),
 };

@@ -5,9 +5,9 @@ export type EventName = { service: string | undefined; type: string };
 
 /** The name of the event that is stored under this subject of EVENTS or EVENTS_EXTERNAL. */
 export function eventNameOf(subject: string): EventName {
-  const [, area, , ...words] = subject.split('.');
-  const service = area === 'events' ? undefined : words.shift();
-  return { service, type: words.join('.') };
+  const [, area, , ...tokens] = subject.split('.');
+  const service = area === 'events' ? undefined : tokens.shift();
+  return { service, type: tokens.join('.') };
 }
 
 /**
@@ -15,7 +15,7 @@ export function eventNameOf(subject: string): EventName {
  * rest of a type.
  */
 export function matchesEvent(pattern: string, { service, type }: EventName): boolean {
-  const [wanted = '', of] = pattern.split(':').reverse();
-  if (of === '*' ? service === undefined : of !== service) return false;
-  return wanted.endsWith('*') ? type.startsWith(wanted.slice(0, -1)) : type === wanted;
+  const [typePattern = '', servicePattern] = pattern.split(':').reverse();
+  if (servicePattern === '*' ? service === undefined : servicePattern !== service) return false;
+  return typePattern.endsWith('*') ? type.startsWith(typePattern.slice(0, -1)) : type === typePattern;
 }

@@ -6,7 +6,7 @@ export const CLOUD_EVENT_MEDIA_TYPES = {
   batched: 'application/cloudevents-batch+json',
 } as const;
 
-const text = (description: string) => ({ type: 'string', description });
+const stringSchema = (description: string) => ({ type: 'string', description });
 
 /** Events are passed on byte for byte, so no zod schema validates them on the way out. */
 export const DELIVERED_EVENT = {
@@ -14,38 +14,40 @@ export const DELIVERED_EVENT = {
   description:
     'A CloudEvent as a subscriber receives it. Other fields are extensions, such as `traceparent`.',
   properties: {
-    specversion: text('`1.0`'),
-    id: text('Together with `source`, identifies the event across deliveries.'),
-    source: text("`urn:colonnade:service:NAME` for a service's event, then `#` and its own source, if any."),
-    type: text('Such as `order.placed` or `colonnade.pillar.created.v1`.'),
-    subject: text('The thing that the event is about.'),
-    time: { ...text('When the event happened.'), format: 'date-time' },
-    datacontenttype: text('The media type of the data.'),
+    specversion: stringSchema('`1.0`'),
+    id: stringSchema('Together with `source`, identifies the event across deliveries.'),
+    source: stringSchema(
+      "`urn:colonnade:service:NAME` for a service's event, then `#` and its own source, if any.",
+    ),
+    type: stringSchema('Such as `order.placed` or `colonnade.pillar.created.v1`.'),
+    subject: stringSchema('The thing that the event is about.'),
+    time: { ...stringSchema('When the event happened.'), format: 'date-time' },
+    datacontenttype: stringSchema('The media type of the data.'),
     data: { description: 'Any JSON value, depending on `type`.' },
-    data_base64: text('Binary data, instead of `data`.'),
-    clock: text("Orders the estate's changes. It is `0` or absent for other events."),
-    incarnation: text("For a service's event, the enrollment ID of the host that published it."),
+    data_base64: stringSchema('Binary data, instead of `data`.'),
+    clock: stringSchema("Orders the estate's changes. It is `0` or absent for other events."),
+    incarnation: stringSchema("For a service's event, the enrollment ID of the host that published it."),
   },
   required: ['specversion', 'id', 'source', 'type', 'time'],
   additionalProperties: true,
 };
 
 export const TRACE_HEADERS = {
-  traceparent: text('The W3C trace that the event belongs to.'),
-  tracestate: text('The vendor data that goes with `traceparent`.'),
+  traceparent: stringSchema('The W3C trace that the event belongs to.'),
+  tracestate: stringSchema('The vendor data that goes with `traceparent`.'),
 };
 
 export const BINARY_MODE_HEADERS = {
   type: 'object',
   properties: {
-    'ce-specversion': text(
+    'ce-specversion': stringSchema(
       "`1.0` selects binary mode, in which the body is the event's data, of any media type.",
     ),
-    'ce-id': text("The event's `id`. Required in binary mode."),
-    'ce-source': text("The event's `source`. Required in binary mode."),
-    'ce-type': text("The event's `type`. Required in binary mode."),
-    'ce-subject': text("The event's `subject` in binary mode."),
-    'ce-time': text("The event's `time` in binary mode."),
+    'ce-id': stringSchema("The event's `id`. Required in binary mode."),
+    'ce-source': stringSchema("The event's `source`. Required in binary mode."),
+    'ce-type': stringSchema("The event's `type`. Required in binary mode."),
+    'ce-subject': stringSchema("The event's `subject` in binary mode."),
+    'ce-time': stringSchema("The event's `time` in binary mode."),
     ...TRACE_HEADERS,
   },
   required: ['ce-specversion', 'ce-id', 'ce-source', 'ce-type'],
@@ -60,9 +62,9 @@ export const WEBHOOK = {
   headers: {
     type: 'object',
     properties: {
-      'webhook-id': text('The same for every attempt to deliver one event.'),
-      'webhook-timestamp': text('The time of this attempt, in seconds since 1970.'),
-      'webhook-signature': text('`v1,` and the HMAC-SHA256 of `ID.TIMESTAMP.BODY` in base64.'),
+      'webhook-id': stringSchema('The same for every attempt to deliver one event.'),
+      'webhook-timestamp': stringSchema('The time of this attempt, in seconds since 1970.'),
+      'webhook-signature': stringSchema('`v1,` and the HMAC-SHA256 of `ID.TIMESTAMP.BODY` in base64.'),
       ...TRACE_HEADERS,
     },
     required: ['webhook-id', 'webhook-timestamp', 'webhook-signature'],

@@ -3,14 +3,14 @@ import { AUDIT_ALERT } from '../audit/audit.ts';
 import { matchesEvent } from './event-names.ts';
 import { EVENT_TYPES, GENERATION_EVENT_TYPES, KEY_EVENT_TYPES, TLS_EVENT_TYPES } from './events.ts';
 
-const OWN_TYPES = [
+const BUILT_IN_TYPES = [
   ...EVENT_TYPES,
   ...GENERATION_EVENT_TYPES,
   ...KEY_EVENT_TYPES,
   ...TLS_EVENT_TYPES,
   AUDIT_ALERT,
 ];
-const OWN_KINDS = [...new Set(OWN_TYPES.map((type) => `${type.split('.')[0]}.*`))].join(', ');
+const BUILT_IN_PATTERNS = [...new Set(BUILT_IN_TYPES.map((type) => `${type.split('.')[0]}.*`))].join(', ');
 
 export const zEventPattern = z
   .string()
@@ -21,6 +21,7 @@ export const zEventPattern = z
   })
   .refine(
     (pattern) =>
-      pattern.includes(':') || OWN_TYPES.some((type) => matchesEvent(pattern, { service: undefined, type })),
-    `Colonnade has no such event; its own events are ${OWN_KINDS}. For a service's events, write SERVICE:TYPE`,
+      pattern.includes(':') ||
+      BUILT_IN_TYPES.some((type) => matchesEvent(pattern, { service: undefined, type })),
+    `Colonnade has no such event; its own events are ${BUILT_IN_PATTERNS}. For a service's events, write SERVICE:TYPE`,
   );

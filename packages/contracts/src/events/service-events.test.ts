@@ -18,10 +18,10 @@ test("a received event can be published again, and gets its new sender's clock a
     clock: '41',
     incarnation: 'earlier',
   };
-  const sent = zCloudEventPublish.parse(received);
+  const republished = zCloudEventPublish.parse(received);
   const { clock, incarnation } = buildServiceEvent(
     { service: 'billing', enrolment: 'host' },
-    { ...sent, ...event },
+    { ...republished, ...event },
   );
   assert.deepEqual([clock, incarnation], ['0', 'host']);
 });

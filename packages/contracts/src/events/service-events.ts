@@ -15,13 +15,16 @@ export const SERVICE_EVENTS_SUBJECTS = subjectOf(AREA, '>');
 export const EVENTS_DEAD_STREAM = 'EVENTS_DEAD';
 export const EVENTS_DEAD_SUBJECTS = subjectOf('events-dead', '>');
 
-const TYPE = /^[A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*$/u;
+const TYPE_PATTERN = /^[A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*$/u;
 
 /** An event type such as `order.placed`, which becomes part of a NATS subject. The prefix `colonnade.` is reserved. */
 export const zServiceEventType = z
   .string()
   .max(128, 'an event type must be at most 128 characters')
-  .regex(TYPE, 'an event type must be words of A–Z a–z 0–9 _ - joined by dots, starting with a letter')
+  .regex(
+    TYPE_PATTERN,
+    'an event type must be words of A–Z a–z 0–9 _ - joined by dots, starting with a letter',
+  )
   .refine((type) => !/^colonnade(?:\.|$)/iu.test(type), 'types that begin with "colonnade" are reserved');
 
 /** `colonnade.events-external.v1.shop.order.placed` */
@@ -51,24 +54,26 @@ export const zServiceEvent = zCloudEvent.catchall(zValue);
  * Builds the stored form of a service's event. Its clock is 0, because it does not come from the estate. A source
  * chosen by the sender is appended to the service's own after `#`, which prevents impersonation and keeps source and ID
  * unique.
- * @param from the service and its host's enrollment
+ * @param sender the service and its host's enrollment
  */
 export function buildServiceEvent(
-  from: { service: string; enrolment: string },
+  sender: { service: string; enrolment: string },
   {
     source,
     ...event
   }: { id: string; type: string; subject: string; time: string; data: Value; source?: string },
 ): z.infer<typeof zServiceEvent> {
-  const own = serviceSource(from.service);
+  const baseSource = serviceSource(sender.service);
   return {
     specversion: '1.0',
     datacontenttype: 'application/json',
     ...event,
     source:
-      source === undefined || source === own ? own : `${own}#${encodeURI(source).replaceAll('#', '%23')}`,
+      source === undefined || source === baseSource
+        ? baseSource
+        : `${baseSource}#${encodeURI(source).replaceAll('#', '%23')}`,
     clock: '0',
-    incarnation: from.enrolment,
+    incarnation: sender.enrolment,
   };
 }
 
@@ -89,12 +94,12 @@ export function readStoredEvent(payload: Uint8Array): ValueObject | undefined {
     const unset = [UNSET_ATTRIBUTE, ...String(stored[UNSET_ATTRIBUTE] ?? '').split(' ')];
     if (!stored.subject) unset.push('subject');
     if ('data_base64' in stored) unset.push('data');
-    const parts = partsOfJson(new TextDecoder().decode(payload));
+    const members = partsOfJson(new TextDecoder().decode(payload));
     for (const name of unset) {
-      parts.delete(name);
+      members.delete(name);
       delete stored[name];
     }
-    return keepJson(stored, jsonOfParts(parts));
+    return keepJson(stored, jsonOfParts(members));
   } catch {
     return undefined;
   }

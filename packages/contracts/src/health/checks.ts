@@ -32,10 +32,10 @@ export type HealthCheck = {
 };
 
 const DAY_MS = 86_400_000;
-const INGRESS_LEFT_MS = 21 * DAY_MS;
+const INGRESS_WARNING_MS = 21 * DAY_MS;
 
 /** A labeled counter does not exist until its first event, which `increase()` alone would miss. */
-const increased = (counter: string) =>
+const buildIncreaseExpr = (counter: string) =>
   `increase(${counter}[15m]) > 0 or (${counter} > 0 unless ${counter} offset 15m)`;
 
 /**
@@ -280,7 +280,7 @@ export const HEALTH_CHECKS = {
     alert: 'HookFails',
     summary: 'A hook of @ failed.',
     rule: {
-      expr: increased('colonnade_hooks_total{status=~"error|killed|unknown"}'),
+      expr: buildIncreaseExpr('colonnade_hooks_total{status=~"error|killed|unknown"}'),
       label: 'event',
       severity: 'warning',
       runbook: 'docs/operate/troubleshooting.md#hook-runner',
@@ -307,7 +307,7 @@ export const HEALTH_CHECKS = {
     alert: 'GenerationFails',
     summary: 'A generation failed.',
     rule: {
-      expr: increased('colonnade_generations_total{status="failed"}'),
+      expr: buildIncreaseExpr('colonnade_generations_total{status="failed"}'),
       severity: 'warning',
       runbook: 'docs/automation/generations.md#failures',
     },
@@ -403,12 +403,12 @@ export const HEALTH_CHECKS = {
   ingress_certificate: {
     kind: 'certificate',
     needs: ['tls-rotator'],
-    limits: { leftMs: INGRESS_LEFT_MS, leftShare: 0.25, urgentMs: 7 * DAY_MS, urgentShare: 0.1 },
+    limits: { leftMs: INGRESS_WARNING_MS, leftShare: 0.25, urgentMs: 7 * DAY_MS, urgentShare: 0.1 },
     when: 'a certificate in the source that tls-rotator last accepted has {leftMs} or {leftShare} of its lifetime left, whichever is less. This is urgent at {urgentMs} or {urgentShare}',
     alert: 'CertificateExpires',
     summary: 'The certificate of @ expires within 21 days.',
     rule: {
-      expr: `colonnade_tls_certificate_expiry_seconds - time() < ${INGRESS_LEFT_MS / 1000} unless colonnade_tls_certificate_warning_seconds > time()`,
+      expr: `colonnade_tls_certificate_expiry_seconds - time() < ${INGRESS_WARNING_MS / 1000} unless colonnade_tls_certificate_warning_seconds > time()`,
       label: 'ingresstls',
       severity: 'warning',
       runbook: 'docs/automation/tls-rotation.md',

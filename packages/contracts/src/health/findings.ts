@@ -27,25 +27,29 @@ export type Finding<Name = HealthCheckName> = {
   repeats?: HealthCheckName;
 };
 
-export const describeFill = (used: number): string => `${Math.floor(100 * used)} % full`;
+export const describeFill = (usedShare: number): string => `${Math.floor(100 * usedShare)} % full`;
 
 /** Builds the finding for a component that did not respond. */
 export function unanswering(
   about: string,
   title: string,
   detail: string,
-  lacks: readonly Evidence[] = [],
+  missingEvidence: readonly Evidence[] = [],
 ): Finding {
-  return { check: 'service', about, problem: { urgency: 'now', title, detail }, lacks };
+  return { check: 'service', about, problem: { urgency: 'now', title, detail }, lacks: missingEvidence };
 }
 
 /**
  * Builds the finding for something that could not be read, when no other problem says so.
  * @param about completes "health cannot read"
  */
-export function unknownState(about: string, detail: string, lacks: readonly Evidence[] = []): Finding {
+export function unknownState(
+  about: string,
+  detail: string,
+  missingEvidence: readonly Evidence[] = [],
+): Finding {
   const problem = { urgency: 'soon', title: `Unknown: health cannot read ${about}`, detail } as const;
-  return { check: 'unknown', part: undefined, about, problem, lacks };
+  return { check: 'unknown', part: undefined, about, problem, lacks: missingEvidence };
 }
 
 /** Turns a released problem into a warning. */
@@ -57,8 +61,8 @@ export function demote({ problem, ...finding }: Finding): Finding {
 export function withUnknowns(findings: Finding<string>[], missing: readonly Evidence[]): Finding<string>[] {
   const explained = new Set(findings.flatMap(({ problem, lacks = [] }) => (problem ? lacks : [])));
   const advice = 'If this continues for more than a few seconds, run "colonnade status".';
-  const unexplained = missing.filter((one) => !explained.has(one));
-  return [...findings, ...unexplained.map((one) => unknownState(EVIDENCE[one], advice, [one]))];
+  const unexplained = missing.filter((source) => !explained.has(source));
+  return [...findings, ...unexplained.map((source) => unknownState(EVIDENCE[source], advice, [source]))];
 }
 
 /** A check that only warns is not in the table. */
@@ -70,7 +74,7 @@ export function listProblems(findings: readonly Finding<string>[]): HealthProble
   const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
     if (problem === undefined) return [];
     const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
-      .filter(([, { needs }]) => needs.some((one) => lacks.includes(one)))
+      .filter(([, { needs }]) => needs.some((source) => lacks.includes(source)))
       .map(([name]) => name);
     return [{ kind: kindOfCheck(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
   });
@@ -94,9 +98,9 @@ export type ExpiryStages = { warnAtMs: number; urgentAtMs: number };
  * renew with a third of the lifetime left, so a smaller share is never reached by a certificate that renews on schedule.
  */
 export function nearsEndAt(
-  endsAtMs: number,
+  expiresAtMs: number,
   lifetimeMs: number | undefined,
   { leftMs, leftShare }: { leftMs: number; leftShare: number },
 ): number {
-  return endsAtMs - Math.min(leftMs, Math.floor(leftShare * (lifetimeMs ?? Number.POSITIVE_INFINITY)));
+  return expiresAtMs - Math.min(leftMs, Math.floor(leftShare * (lifetimeMs ?? Number.POSITIVE_INFINITY)));
 }

@@ -17,9 +17,9 @@ export type MinionFault = (typeof MINION_FAULTS)[number];
 
 /** Callers must not be able to fill the store. */
 const zText = z.string().max(512);
-const minion = { master: z.string(), id: z.string() };
-const request = {
-  ...minion,
+const minionFields = { master: z.string(), id: z.string() };
+const requestFields = {
+  ...minionFields,
   at_ms: int(),
   pillarenv: zText.optional(),
   /** The master has no accepted key for this ID, as when a runner asks about a retired minion. */
@@ -28,8 +28,8 @@ const request = {
 
 /** How a minion's request ended. `generation` is set if the pillar came from one. */
 const zMinionOutcome = z.union([
-  z.object({ ...request, clock: int(), generation: zText.optional() }),
-  z.object({ ...request, fault: z.enum(MINION_FAULTS), code: zText, reason: zText }),
+  z.object({ ...requestFields, clock: int(), generation: zText.optional() }),
+  z.object({ ...requestFields, fault: z.enum(MINION_FAULTS), code: zText, reason: zText }),
 ]);
 export type MinionOutcome = z.infer<typeof zMinionOutcome>;
 
@@ -50,7 +50,7 @@ export const estateNoteOutcomes = defineEndpoint({
 
 /** A generation's result for one minion. */
 const zMinionVerdict = z.object({
-  ...minion,
+  ...minionFields,
   /** The digest of its compiled pillar, and the clock that it was compiled at. Absent if it did not compile. */
   compiled: z.object({ digest: zText, clock: int() }).optional(),
   /** If its master serves generations: the one that it is now served from. */

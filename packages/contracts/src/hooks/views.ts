@@ -15,7 +15,7 @@ export const zHookEventName = z
   .string()
   .regex(/^[a-z]{1,20}(-[a-z]{1,20}){1,5}$/u, 'is not an event that has hooks');
 
-const zPage = { limit: int({ min: 1, max: LIMITS.pageRows }), after: z.string().max(64).optional() };
+const pageFields = { limit: int({ min: 1, max: LIMITS.pageRows }), after: z.string().max(64).optional() };
 
 const zHookView = z.strictObject({
   name: z.string(),
@@ -61,7 +61,7 @@ export const zManualRunRequest = z.strictObject({
         .string()
         .max(LIMITS.hookParameterBytes)
         .refine(
-          (s) => !s.includes('\0') && s.isWellFormed(),
+          (value) => !value.includes('\0') && value.isWellFormed(),
           'has a character that an environment variable cannot hold',
         ),
     )
@@ -141,7 +141,7 @@ export const hooksHistory = defineEndpoint({
     event_ids: z.literal(true).optional(),
     /** Asks only for the event's latest failure that no success has cleared. 0.5.0 and earlier reject this field. */
     unresolved: z.literal(true).optional(),
-    ...zPage,
+    ...pageFields,
   }),
   /** Newest first. */
   response: z.strictObject({ runs: z.array(zReportedRun), next: z.string().optional() }),
@@ -206,7 +206,7 @@ export const hooksGenerations = defineEndpoint({
   subject: subjectOf('hooks', 'generations'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: z.strictObject(zPage),
+  request: z.strictObject(pageFields),
   /** Newest first. */
   response: z.strictObject({ generations: z.array(zGenerationView), next: z.string().optional() }),
 });

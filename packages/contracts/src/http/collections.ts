@@ -11,13 +11,13 @@ import { operation } from './operation.ts';
 export const zCollectionName = z
   .string()
   .min(1, 'collection name is empty')
-  .refine((s) => s.isWellFormed(), 'collection name contains a lone surrogate')
+  .refine((text) => text.isWellFormed(), 'collection name contains a lone surrogate')
   .refine(
-    (s) => Buffer.byteLength(s) <= LIMITS.nameBytes,
+    (text) => Buffer.byteLength(text) <= LIMITS.nameBytes,
     `collection name is longer than ${LIMITS.nameBytes} bytes`,
   )
   .refine(
-    (s) => !/[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u.test(s),
+    (text) => !/[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u.test(text),
     'collection name contains a control character',
   );
 
@@ -71,28 +71,33 @@ export const RULE_FIELDS = [
   ...(['ips', 'agent_type', 'roles'] as const),
 ] as const;
 
-const PROPERTY = /^properties(\.[^.\u0000-\u001f]{1,128}){1,8}$/u;
+const PROPERTY_PATTERN = /^properties(\.[^.\u0000-\u001f]{1,128}){1,8}$/u;
 const zField = z
   .string()
   .refine(
-    (s) => (RULE_FIELDS as readonly string[]).includes(s) || PROPERTY.test(s),
+    (text) => (RULE_FIELDS as readonly string[]).includes(text) || PROPERTY_PATTERN.test(text),
     `must be one of ${RULE_FIELDS.join(', ')}, or properties.<key>`,
   );
 
 const zScalar = documentedAs(zValue, { type: ['string', 'number', 'boolean'] }).refine(
-  (v) =>
-    v !== null &&
-    typeof v !== 'object' &&
-    (typeof v !== 'string' || Buffer.byteLength(v) <= LIMITS.inventoryTextBytes),
+  (value) =>
+    value !== null &&
+    typeof value !== 'object' &&
+    (typeof value !== 'string' || Buffer.byteLength(value) <= LIMITS.inventoryTextBytes),
   'must be a string, a number or a boolean',
 );
-const zText = z.string().refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryTextBytes, 'is too long');
+const zText = z
+  .string()
+  .refine((text) => Buffer.byteLength(text) <= LIMITS.inventoryTextBytes, 'is too long');
 
 const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', 'like', ...COMPARISONS];
 
 export const DOTTED_VERSION = /^\d{1,20}(?:\.\d{1,20}){0,15}$/u;
 const zBound = documentedAs(zValue, { type: ['string', 'number'], pattern: DOTTED_VERSION.source }).refine(
-  (v) => typeof v === 'bigint' || typeof v === 'number' || (typeof v === 'string' && DOTTED_VERSION.test(v)),
+  (value) =>
+    typeof value === 'bigint' ||
+    typeof value === 'number' ||
+    (typeof value === 'string' && DOTTED_VERSION.test(value)),
   'must be a number, or a version of digits and dots such as "22.04"',
 );
 
@@ -110,7 +115,7 @@ const zCondition = z.discriminatedUnion(
     z
       .strictObject({ field: zField, op: z.enum(COMPARISONS), value: zBound })
       // YAML reads an unquoted 3.10 as 3.1.
-      .refine(({ field, value }) => typeof value !== 'number' || PROPERTY.test(field), {
+      .refine(({ field, value }) => typeof value !== 'number' || PROPERTY_PATTERN.test(field), {
         path: ['value'],
         message: 'put a version in quotes, such as "22.04"',
       }),
@@ -119,16 +124,22 @@ const zCondition = z.discriminatedUnion(
 );
 
 /** Builds the schema one level at a time, which enforces the depth limit. */
-function ruleOfDepth(depth: number): z.ZodType {
-  return depth === 1 ? zCondition : z.union([zCondition, ...combinationsOf(ruleOfDepth(depth - 1))]);
+function buildRuleSchema(depth: number): z.ZodType {
+  return depth === 1
+    ? zCondition
+    : z.union([zCondition, ...buildCombinatorSchemas(buildRuleSchema(depth - 1))]);
 }
 
-function combinationsOf(inner: z.ZodType): z.ZodType[] {
-  const parts = z.array(inner).min(1).max(LIMITS.ruleConditions);
-  return [z.strictObject({ all: parts }), z.strictObject({ any: parts }), z.strictObject({ not: inner })];
+function buildCombinatorSchemas(inner: z.ZodType): z.ZodType[] {
+  const subrules = z.array(inner).min(1).max(LIMITS.ruleConditions);
+  return [
+    z.strictObject({ all: subrules }),
+    z.strictObject({ any: subrules }),
+    z.strictObject({ not: inner }),
+  ];
 }
 
-export const zCollectionRule = documentedAs(ruleOfDepth(LIMITS.ruleDepth), schemaRef('Rule')).refine(
+export const zCollectionRule = documentedAs(buildRuleSchema(LIMITS.ruleDepth), schemaRef('Rule')).refine(
   (rule) => conditionsOf(rule as CollectionRule).length <= LIMITS.ruleConditions,
   `a rule can have at most ${LIMITS.ruleConditions} conditions`,
 ) as z.ZodType<CollectionRule>;
@@ -138,7 +149,7 @@ export function ruleSchemas(): Record<string, JsonSchema> {
   return {
     Rule: {
       description: `A membership rule, with at most ${LIMITS.ruleDepth} levels and ${LIMITS.ruleConditions} conditions.`,
-      ...jsonSchemaOf(z.union([...zCondition.options, ...combinationsOf(zCollectionRule)])),
+      ...jsonSchemaOf(z.union([...zCondition.options, ...buildCombinatorSchemas(zCollectionRule)])),
     },
     UnknownRule: { type: 'object', description: 'A membership rule in a form that a later release adds.' },
   };
@@ -150,18 +161,18 @@ export function usesNewerOperators(rule: CollectionRule): boolean {
   return 'not' in rule || ('all' in rule ? rule.all : rule.any).some(usesNewerOperators);
 }
 
-const zSomeMinions = z.strictObject({
+const zMinionSample = z.strictObject({
   count: int(),
   /** The first 100 minions, as `master/id`. */
   minions: z.array(z.string()),
 });
 
 const zRulePreview = z.strictObject({
-  matching: zSomeMinions,
+  matching: zMinionSample,
   /** Minions that match but are not members yet. */
-  joining: zSomeMinions,
+  joining: zMinionSample,
   /** Minions that are members only through the current rule, and would no longer match. */
-  leaving: zSomeMinions,
+  leaving: zMinionSample,
   warnings: zWarnings,
 });
 export type RulePreview = z.infer<typeof zRulePreview>;

@@ -3,15 +3,15 @@ import { test } from 'node:test';
 import { zTimeInput } from './common.ts';
 
 test('accepts RFC 3339 times with or without fractions, in any offset', () => {
-  const at = '2026-11-30T03:45:00.000Z';
+  const time = '2026-11-30T03:45:00.000Z';
   for (const text of [
     '2026-11-30T03:45:00Z',
-    at,
+    time,
     '2026-11-30T03:45:00.0000001Z',
     '2026-11-30T05:15:00+01:30',
     '2026-11-29T23:45:00-04:00',
   ])
-    assert.equal(new Date(Date.parse(zTimeInput.parse(text))).toISOString(), at, text);
+    assert.equal(new Date(Date.parse(zTimeInput.parse(text))).toISOString(), time, text);
   assert.ok(zTimeInput.safeParse('2028-02-29T00:00:00Z').success);
 });
 

@@ -25,9 +25,9 @@ export function secretField<S extends z.ZodType>(
   schema: S,
   isSecret: SecretRule['isSecret'] = () => true,
 ): S {
-  const own = schema.clone() as S;
-  secretFields.add(own, { isSecret });
-  return own;
+  const marked = schema.clone() as S;
+  secretFields.add(marked, { isSecret });
+  return marked;
 }
 
 /** Treats the value in a rejected request as secret, since it may have been meant for an existing secret. */
@@ -83,29 +83,29 @@ function isTime(text: string): boolean {
 
 const RFC_3339 =
   /^\d{4}-\d\d-\d\dT(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,9})?(?:Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)$/u;
-const NO_TIME = 'must be an RFC 3339 time such as 2026-01-31T12:00:00Z';
+const INVALID_TIME_MESSAGE = 'must be an RFC 3339 time such as 2026-01-31T12:00:00Z';
 
 /**
  * A time supplied by a client: RFC 3339 in any offset, with optional fractions. `Date.parse` reads it to the
  * millisecond.
  */
 export const zTimeInput = z
-  .string(NO_TIME)
-  .regex(RFC_3339, { error: NO_TIME, abort: true })
+  .string(INVALID_TIME_MESSAGE)
+  .regex(RFC_3339, { error: INVALID_TIME_MESSAGE, abort: true })
   .refine((text) => isTime(`${text.slice(0, 10)}T00:00:00.000Z`), 'there is no such time')
   .meta({ format: 'date-time' });
 
 /** Where the next page begins; opaque to clients. */
 export const zCursor = z.string().min(1, 'cursor is empty').max(1024, 'cursor is too long');
 
-const limitText = `must be 1–${LIMITS.pageRows}`;
+const limitMessage = `must be 1–${LIMITS.pageRows}`;
 export const zPageLimit = int({ min: 1, max: LIMITS.pageRows });
 /** Like `zPageLimit`, for a query string. */
 export const zPageLimitText = documentedAs(
   z
     .string()
-    .regex(/^[1-9][0-9]{0,3}$/u, { error: limitText, abort: true })
-    .refine((text) => Number(text) <= LIMITS.pageRows, limitText),
+    .regex(/^[1-9][0-9]{0,3}$/u, { error: limitMessage, abort: true })
+    .refine((text) => Number(text) <= LIMITS.pageRows, limitMessage),
   { type: 'integer', minimum: 1, maximum: LIMITS.pageRows },
 );
 

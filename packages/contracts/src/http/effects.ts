@@ -89,7 +89,7 @@ export const zPlanOutcome = z.strictObject({
 export type PlanOutcome = z.output<typeof zPlanOutcome>;
 export type MergeWarning = NonNullable<PlanOutcome['warnings']>[number];
 
-const zWrittenPlace = z.strictObject({
+const zWrittenPillar = z.strictObject({
   name: z.string(),
   tgt_type: zTgtType,
   tgt_id: z.string(),
@@ -103,9 +103,9 @@ const zWrittenPlace = z.strictObject({
 export const zWriteOutcome = z.strictObject({
   verb: z.enum(['created', 'changed', 'deleted', 'moved', 'renamed', 'restored', 'rotated']),
   /** The pillar after the write or, if it was deleted, before. */
-  pillar: zWrittenPlace,
+  pillar: zWrittenPillar,
   /** The pillar before the write. Omitted unless it exists on both sides. */
-  former: zWrittenPlace.optional(),
+  former: zWrittenPillar.optional(),
   /** The first ten differences, as outlines. Empty for a deletion and for a whole secret. */
   changes: z.array(z.strictObject({ path: z.string(), before: zValue.optional(), after: zValue.optional() })),
   changes_more: int(),

@@ -145,11 +145,11 @@ export type Plan = z.output<typeof zPlan>;
 export const zDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
 
 const accepts = [BULK_MEDIA_TYPES.json];
-const NEEDS = 'for the whole estate, or a CI job that the repository trusts';
+const ACCESS_NOTE = 'for the whole estate, or a CI job that the repository trusts';
 
 export const ESTATE_FILE_OPERATIONS = [
   operation('GET /estate-files', {
-    summary: `Returns the records for a repository's files, without secrets. Requires \`estate:read\` ${NEEDS}`,
+    summary: `Returns the records for a repository's files, without secrets. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
     audited: { resource: 'pillars', subresource: 'pull' },
@@ -169,7 +169,7 @@ export const ESTATE_FILE_OPERATIONS = [
     example: {},
   }),
   operation('POST /estate-files/plan', {
-    summary: `Shows what the files' records would change, including the effects on minions. Requires \`estate:read\` ${NEEDS}`,
+    summary: `Shows what the files' records would change, including the effects on minions. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
     floor: false,
@@ -181,7 +181,7 @@ export const ESTATE_FILE_OPERATIONS = [
     example: { text: { type: BULK_MEDIA_TYPES.json, body: '{"kind":"head","records":0,"seen":0}\n' } },
   }),
   operation('POST /estate-files/apply', {
-    summary: `Atomically updates a repository's scopes to match its files. Requires \`pillar:write\` ${NEEDS}`,
+    summary: `Atomically updates a repository's scopes to match its files. Requires \`pillar:write\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
     reviewable: true,

@@ -3,7 +3,7 @@ import { zCollectionId, zMasterId, zMinionId, zTgtType } from '../names.ts';
 import { pageOf, zCursor } from './common.ts';
 import { operation } from './operation.ts';
 
-const zExposed = z.strictObject({
+const zExposedSecret = z.strictObject({
   pid: z.string(),
   tgt_type: zTgtType,
   tgt_id: z.string(),
@@ -17,9 +17,9 @@ const zExposed = z.strictObject({
   /** Set if the secret exists only in this open proposal. The command then closes the proposal. */
   proposal: z.string().optional(),
 });
-export type Exposed = z.infer<typeof zExposed>;
+export type Exposed = z.infer<typeof zExposedSecret>;
 
-const zExposure = pageOf(zExposed).extend({
+const zExposure = pageOf(zExposedSecret).extend({
   /** Sentences that describe what could not be checked for this page. */
   limits: z.array(z.string()),
 });

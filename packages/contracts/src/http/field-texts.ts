@@ -1,7 +1,7 @@
 import type { Operation } from './operation.ts';
 
 /** Descriptions of the fields that several operations share. Each operation describes its other fields in `fields`. */
-const FIELD_TEXTS: Readonly<Record<string, string>> = {
+const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
   tgt_type: 'Type of target.',
   name: "Name of the pillar, which is a top-level key in a minion's merged pillar.",
   value: 'Any JSON value, up to 256 KiB and 32 levels deep.',
@@ -49,7 +49,7 @@ const FIELD_TEXTS: Readonly<Record<string, string>> = {
  * @throws Error if the field has no description
  */
 export function fieldText({ name, fields }: Pick<Operation, 'name' | 'fields'>, field: string): string {
-  const text = fields?.[field] ?? FIELD_TEXTS[field];
+  const text = fields?.[field] ?? FIELD_DESCRIPTIONS[field];
   if (text === undefined) throw new Error(`${name}: describe ${field} in \`fields\``);
   return text;
 }

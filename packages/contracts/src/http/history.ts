@@ -106,7 +106,7 @@ export const zScopeRestore = z.strictObject({
   pillarenv: z
     .string()
     .min(1, 'pillarenv is empty')
-    .refine((s) => Buffer.byteLength(s) <= 1024, 'pillarenv is longer than 1024 bytes'),
+    .refine((text) => Buffer.byteLength(text) <= 1024, 'pillarenv is longer than 1024 bytes'),
   at: zPast,
   dry_run: z.boolean('must be true or false').optional(),
   pids: z

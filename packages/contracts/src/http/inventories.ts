@@ -5,36 +5,36 @@ import { zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
-const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
+const CONTROL_CHARS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
 
 /** Allows only a single line, because the value may be passed to a hook in an environment variable. */
-function line(what: string) {
+function singleLineSchema(label: string) {
   return z
-    .string(`${what} must be text`)
-    .refine((s) => s.isWellFormed(), `${what} contains a lone surrogate`)
-    .refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryTextBytes, `${what} is too long`)
-    .refine((s) => !CONTROL.test(s), `${what} contains a control character`);
+    .string(`${label} must be text`)
+    .refine((text) => text.isWellFormed(), `${label} contains a lone surrogate`)
+    .refine((text) => Buffer.byteLength(text) <= LIMITS.inventoryTextBytes, `${label} is too long`)
+    .refine((text) => !CONTROL_CHARS.test(text), `${label} contains a control character`);
 }
 
 const zAddress = z.union([z.ipv4(), z.ipv6()], 'must be an IPv4 or IPv6 address');
 const zAddresses = z.array(zAddress).max(LIMITS.inventoryItems, 'too many addresses');
 const zRoles = z
-  .array(line('a role').regex(/^[^,]+$/u, 'a role is empty or contains a comma'))
+  .array(singleLineSchema('a role').regex(/^[^,]+$/u, 'a role is empty or contains a comma'))
   .max(LIMITS.inventoryItems, 'too many roles');
 
 /** The facts that a minion reports about itself. */
 export const zInventoryFacts = z.strictObject({
-  hostname: line('hostname').optional(),
+  hostname: singleLineSchema('hostname').optional(),
   os: z
     .strictObject({
-      name: line('os.name').optional(),
-      version: line('os.version').optional(),
-      service_pack: line('os.service_pack').optional(),
-      string: line('os.string').optional(),
+      name: singleLineSchema('os.name').optional(),
+      version: singleLineSchema('os.version').optional(),
+      service_pack: singleLineSchema('os.service_pack').optional(),
+      string: singleLineSchema('os.string').optional(),
     })
     .optional(),
   ips: zAddresses.optional(),
-  agent_type: line('agent_type').optional(),
+  agent_type: singleLineSchema('agent_type').optional(),
   roles: zRoles.optional(),
   properties: zValue.optional(),
 });

@@ -53,11 +53,11 @@ export type MinionStatus = z.infer<typeof zMinionStatus>;
 const zMinionWithStatus = zMinionView.extend(zMinionStatus.partial().shape);
 export const zMinionPage = pageOf(zMinionWithStatus);
 
-const STATE = `(?:${MINION_STATES.join('|')})`;
-const STATE_FIELD = `Only minions in one of these states, separated by commas: ${MINION_STATES.map((one) => `\`${one}\``).join(', ')}. A short or empty page can still have a \`next_cursor\`.`;
+const STATE_PATTERN = `(?:${MINION_STATES.join('|')})`;
+const STATE_DESCRIPTION = `Only minions in one of these states, separated by commas: ${MINION_STATES.map((state) => `\`${state}\``).join(', ')}. A short or empty page can still have a \`next_cursor\`.`;
 
-const FILTER_FIELDS = {
-  state: STATE_FIELD,
+const FILTER_DESCRIPTIONS = {
+  state: STATE_DESCRIPTION,
   gone: '`true` for only the minions whose Salt key is gone, or `false` to leave them out.',
   gone_s: 'Only minions whose Salt key has been gone for at least this many seconds.',
   rekeyed: '`true` for only the minions whose Salt key has changed, or `false` to leave them out.',
@@ -71,7 +71,7 @@ export const zMinionQuery = z.strictObject({
   state: z
     .string()
     .regex(
-      new RegExp(`^${STATE}(?:,${STATE})*$`, 'u'),
+      new RegExp(`^${STATE_PATTERN}(?:,${STATE_PATTERN})*$`, 'u'),
       `must be one or more of ${MINION_STATES.join(', ')}, separated by commas`,
     )
     .optional(),
@@ -103,7 +103,7 @@ export const zMinionMove = z
   });
 
 /** A minion's memberships from a given clock onward. */
-const zMinionState = z.strictObject({
+const zMinionVersion = z.strictObject({
   clock: int(),
   /**
    * `known` marks the oldest retained state. `gap` means that changes before this state are missing from the history.
@@ -116,7 +116,7 @@ const zMinionState = z.strictObject({
   at: zTime.nullable(),
   reason: z.string().optional(),
 });
-export type MinionState = z.infer<typeof zMinionState>;
+export type MinionState = z.infer<typeof zMinionVersion>;
 
 export const MINION_OPERATIONS = [
   operation('PUT /masters/:master/minions/:id', {
@@ -150,7 +150,7 @@ export const MINION_OPERATIONS = [
     fields: {
       search: 'Only minions whose ID contains this string, ignoring ASCII case.',
       master: 'Only minions of this master.',
-      ...FILTER_FIELDS,
+      ...FILTER_DESCRIPTIONS,
     },
     example: { query: { search: 'web' } },
   }),
@@ -160,7 +160,7 @@ export const MINION_OPERATIONS = [
     scope: 'target',
     query: zMinionQuery,
     answer: zMinionPage,
-    fields: FILTER_FIELDS,
+    fields: FILTER_DESCRIPTIONS,
     example: { params: { master: 'salt-west' }, query: { collection: 'web' } },
   }),
   operation('GET /masters/:master/minions/:id', {
@@ -176,7 +176,7 @@ export const MINION_OPERATIONS = [
     scope: 'estate',
     params: zMinionPath,
     query: zPageQuery,
-    answer: pageOf(zMinionState),
+    answer: pageOf(zMinionVersion),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('DELETE /masters/:master/minions/:id', {

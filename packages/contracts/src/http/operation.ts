@@ -46,7 +46,7 @@ export type Example = {
 };
 
 /** Describes an operation. Its schemas validate both requests and responses. */
-type Description<P, Q, B, A> = {
+type OperationSpec<P, Q, B, A> = {
   summary: string;
   /** `anonymous` operations need no token. */
   permission: Permission | 'anonymous';
@@ -109,14 +109,14 @@ export type Operation<
   Q extends z.ZodType = z.ZodType,
   B extends z.ZodType = z.ZodType,
   A extends z.ZodType = z.ZodType,
-> = Description<P, Q, B, A> &
-  Required<Pick<Description<P, Q, B, A>, Defaulted>> & {
+> = OperationSpec<P, Q, B, A> &
+  Required<Pick<OperationSpec<P, Q, B, A>, DefaultedKey>> & {
     name: Name;
     method: Method;
     /** `/services/:id` */
     path: string;
   };
-type Defaulted = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer' | 'status';
+type DefaultedKey = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer' | 'status';
 
 /** The `conditions` for a PUT that either creates or updates a record. */
 export const CREATE_OR_CHANGE = {
@@ -129,7 +129,7 @@ export function requiresIfMatch({ ifMatch, conditions }: Operation): boolean {
   return ifMatch !== undefined && conditions === undefined;
 }
 
-const zSwitch = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
+const zFlag = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
 const zPropose = z.enum(['true', 'false', 'git'], 'must be "true", "false" or "git"').optional();
 
 /**
@@ -138,7 +138,7 @@ const zPropose = z.enum(['true', 'false', 'git'], 'must be "true", "false" or "g
  */
 function withReviewFields(query: z.ZodType | undefined): z.ZodType {
   const shape = query instanceof z.ZodObject ? query.shape : {};
-  return z.strictObject({ ...shape, propose: zPropose, emergency: zSwitch });
+  return z.strictObject({ ...shape, propose: zPropose, emergency: zFlag });
 }
 
 const zAnyParams = z.record(z.string(), z.string());
@@ -155,10 +155,10 @@ export function operation<
   const Tagged extends string = never,
 >(
   name: Name,
-  description: Description<P, Q, B, A> & { ifMatch?: Tagged },
+  spec: OperationSpec<P, Q, B, A> & { ifMatch?: Tagged },
 ): Operation<Name, P, Q, B, A> & { ifMatch?: NoInfer<Tagged> } {
   const [method, path] = name.split(' ') as [Method, string];
-  const { answer, answers, query, reviewable } = description;
+  const { answer, answers, query, reviewable } = spec;
   return {
     floor: method !== 'GET',
     idempotency: 'ignored',
@@ -166,7 +166,7 @@ export function operation<
     query: zNothing as z.ZodType as Q,
     body: zNothing as z.ZodType as B,
     status: answer === undefined && answers === undefined ? 204 : 200,
-    ...description,
+    ...spec,
     ...(reviewable && { query: withReviewFields(query) as Q }),
     answer: answer ?? (zNothing as z.ZodType as A),
     name,

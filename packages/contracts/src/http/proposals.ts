@@ -134,12 +134,12 @@ export const zProposalPlan = z.strictObject({
 });
 export type ProposalPlan = z.output<typeof zProposalPlan>;
 
-const MISSING = { params: { id: 'mjn4k2x81f3a' }, refused: 404 };
+const NOT_FOUND_EXAMPLE = { params: { id: 'mjn4k2x81f3a' }, refused: 404 };
 const SINGLE_PROPOSAL = {
   permission: 'self:read',
   scope: 'none',
   answer: zProposalView,
-  example: MISSING,
+  example: NOT_FOUND_EXAMPLE,
 } as const;
 
 export const PROPOSAL_OPERATIONS = [
@@ -170,7 +170,7 @@ export const PROPOSAL_OPERATIONS = [
       digest:
         'The `digest` of the plan that you reviewed. The request fails with 412 if the plan has changed.',
     },
-    example: { ...MISSING, body: { digest: '5d41402a'.repeat(8) } },
+    example: { ...NOT_FOUND_EXAMPLE, body: { digest: '5d41402a'.repeat(8) } },
   }),
   operation('POST /proposals/:id/apply', {
     ...SINGLE_PROPOSAL,

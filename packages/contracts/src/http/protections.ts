@@ -6,7 +6,7 @@ import { pageOf, zPageQuery } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 
-const listOf = <S extends z.ZodType>(item: S) => z.array(item).max(LIMITS.protectionEntries);
+const boundedList = <S extends z.ZodType>(item: S) => z.array(item).max(LIMITS.protectionEntries);
 
 const ROUTINE_SUFFIX = new RegExp(`:(?:${ROUTINES.join('|')})$`, 'u');
 const zTrusted = z
@@ -18,12 +18,12 @@ const zTrusted = z
 
 const zProtectionUpdate = z.strictObject({
   collection: zCollectionId.nullable(),
-  approvers: listOf(zUserSub).min(1, 'name at least one approver'),
+  approvers: boundedList(zUserSub).min(1, 'name at least one approver'),
   approvals: int({ min: 1, max: LIMITS.protectionEntries }).optional(),
   via: zRepositoryId.nullable().optional(),
-  trusted: listOf(zTrusted).optional(),
-  on_call: listOf(zUserSub).optional(),
-  tokens: listOf(z.string().regex(/^[0-9a-f]{16,32}$/u, 'must be the id of an API token')).optional(),
+  trusted: boundedList(zTrusted).optional(),
+  on_call: boundedList(zUserSub).optional(),
+  tokens: boundedList(z.string().regex(/^[0-9a-f]{16,32}$/u, 'must be the id of an API token')).optional(),
 });
 
 export const zProtectionView = z.strictObject({

@@ -36,14 +36,18 @@ export const WORKLOAD_PERMISSIONS = [
 
 export type Permission = (typeof PERMISSIONS)[number] | (typeof WORKLOAD_PERMISSIONS)[number];
 
-const READ = ['self:read', 'estate:read', 'metrics:read'] as const satisfies readonly Permission[];
+const READ_PERMISSIONS = [
+  'self:read',
+  'estate:read',
+  'metrics:read',
+] as const satisfies readonly Permission[];
 
 /** Anything not listed is denied. A token with several roles has the permissions of all of them. */
 export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
-  viewer: READ,
-  editor: [...READ, 'pillar:write', 'collection:write', 'minion:write', 'inventory:send'],
-  'secret-reader': [...READ, 'secret:reveal'],
-  auditor: [...READ, 'audit:read', 'token:read'],
+  viewer: READ_PERMISSIONS,
+  editor: [...READ_PERMISSIONS, 'pillar:write', 'collection:write', 'minion:write', 'inventory:send'],
+  'secret-reader': [...READ_PERMISSIONS, 'secret:reveal'],
+  auditor: [...READ_PERMISSIONS, 'audit:read', 'token:read'],
   admin: PERMISSIONS,
 };
 
@@ -74,7 +78,7 @@ export function isSaltControlName(name: string): boolean {
 export type ScopeTarget = { tgtType: TgtType; tgtId: string; name?: string };
 
 /**
- * Whether a scoped role covers a target. For a collection, `branch` lists the IDs of the collection and its ancestors.
+ * Whether a scoped role covers a target. For a collection, `ancestry` lists the IDs of the collection and its ancestors.
  * A role limited to name prefixes can read, but not write, a target that has no name, since such a target holds no
  * value.
  */
@@ -86,11 +90,11 @@ export function isInScope(
   },
   permission: Permission,
   target: ScopeTarget,
-  branch: readonly string[],
+  ancestry: readonly string[],
 ): boolean {
   const { tgt_types, collections, name_prefixes } = scope;
   if (tgt_types !== undefined && !tgt_types.includes(target.tgtType)) return false;
-  if (collections !== undefined && !branch.some((id) => collections.includes(id))) return false;
+  if (collections !== undefined && !ancestry.some((id) => collections.includes(id))) return false;
   if (name_prefixes === undefined) return true;
   const { name } = target;
   if (name === undefined) return permission === 'estate:read';

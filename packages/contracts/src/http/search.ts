@@ -12,7 +12,7 @@ import {
 import { operation } from './operation.ts';
 import { zPillarPage } from './pillars.ts';
 
-const zPart = z.string().min(1, 'is empty').max(1024, 'is longer than 1024 characters');
+const zSearchText = z.string().min(1, 'is empty').max(1024, 'is longer than 1024 characters');
 
 /** `POST /pillars/search`. Searches all targets and scopes, and an omitted field matches everything. */
 export const zPillarSearch = z.strictObject({
@@ -20,12 +20,12 @@ export const zPillarSearch = z.strictObject({
   /** Environments, as shown in a pillar's `pillarenv`. */
   scopes: z.array(z.string().min(1).max(1024)).min(1, 'is empty').max(100, 'more than 100 scopes').optional(),
   name: zPillarName.optional(),
-  name_prefix: zPart.optional(),
+  name_prefix: zSearchText.optional(),
   /**
    * A substring of a plain value's canonical JSON (no whitespace, sorted keys, double-quoted strings). It is treated as
    * secret because a user may be searching for a leaked one.
    */
-  value: secretField(zPart).optional(),
+  value: secretField(zSearchText).optional(),
   created_by: zUserSub.optional(),
   updated_by: zUserSub.optional(),
   /** Filters by the time of the last change. `since` is inclusive, and `until` is exclusive. */
@@ -75,7 +75,7 @@ export const zForTargetQuery = z.strictObject({
     .string()
     .min(1, 'pillarenv is empty')
     .max(1024, 'pillarenv is too long')
-    .refine((s) => !s.includes(','), 'pillarenv names more than one environment')
+    .refine((text) => !text.includes(','), 'pillarenv names more than one environment')
     .optional(),
   limit: zPageLimitText.optional(),
   cursor: zCursor.optional(),

@@ -78,15 +78,16 @@ export const zCloudEventPublish = zEventPublish
   })
   .catchall(zValue)
   .superRefine(({ data, data_base64, ...attributes }, context) => {
-    const refuse = (name: string, message: string) =>
+    const addProblem = (name: string, message: string) =>
       context.addIssue({ code: 'custom', path: [name.slice(0, 64)], message });
-    if (data !== undefined && data_base64 !== undefined) refuse('data', 'send data or data_base64, not both');
+    if (data !== undefined && data_base64 !== undefined)
+      addProblem('data', 'send data or data_base64, not both');
     for (const [name, value] of Object.entries(attributes)) {
       if (!/^[a-z0-9]{1,64}$/u.test(name))
-        refuse(name, 'an attribute name must be 1–64 characters from a–z 0–9');
-      if (name === UNSET_ATTRIBUTE) refuse(name, 'Colonnade sets this attribute');
+        addProblem(name, 'an attribute name must be 1–64 characters from a–z 0–9');
+      if (name === UNSET_ATTRIBUTE) addProblem(name, 'Colonnade sets this attribute');
       if (!['string', 'boolean', 'bigint'].includes(typeof value))
-        refuse(name, 'must be text, an integer, true or false');
+        addProblem(name, 'must be text, an integer, true or false');
     }
   });
 export type SentEvent = z.infer<typeof zEventPublish> & { source?: string; data_base64?: string | undefined };

@@ -21,7 +21,7 @@ const zPiecePath = zFilePath.extend({
   index: z.string().regex(/^(?:0|[1-9]\d{0,3})$/u, 'must be a non-negative integer'),
 });
 
-const zOffer = z.strictObject({
+const zFileOffer = z.strictObject({
   source: zMinionId,
   target: zMinionId,
   target_master: zMasterId.optional(),
@@ -31,17 +31,17 @@ const zOffer = z.strictObject({
   signed_at_ms: int({ min: 0 }),
   fingerprint: zMac,
 });
-export type FileOffer = z.infer<typeof zOffer>;
+export type FileOffer = z.infer<typeof zFileOffer>;
 
-const zWanted = z.strictObject({
+const zSharedFileRequest = z.strictObject({
   source: zMinionId,
   source_master: zMasterId.optional(),
   target: zMinionId,
   name: zName,
 });
-export type WantedFile = z.infer<typeof zWanted>;
+export type WantedFile = z.infer<typeof zSharedFileRequest>;
 
-const FOR_MASTERS = {
+const MASTER_OPERATION = {
   permission: 'identity:minions',
   scope: 'none',
   fields: {
@@ -60,7 +60,7 @@ const FOR_MASTERS = {
 } as const;
 
 // An example cannot contain the current time, so each one expects an error.
-const REFUSED = { bearer: '$master_token', refused: 404 };
+const REFUSED_EXAMPLE = { bearer: '$master_token', refused: 404 };
 const FILE = { source: 'ca-1.example', target: 'mail-1.example', name: 'certificate' };
 const PIECE = { id: '3f0c8a52-7d1e-4b69-9a40-5e2b6c1d8f73', index: '0' };
 const MAC = '5e'.repeat(32);
@@ -68,45 +68,49 @@ const MAC = '5e'.repeat(32);
 /** A master calls these on behalf of a minion after verifying the minion's signature. */
 export const SHARED_FILE_OPERATIONS = [
   operation('POST /shared-files', {
-    ...FOR_MASTERS,
+    ...MASTER_OPERATION,
     summary: "Starts uploading a file from one minion to another, and returns the file's key",
     idempotency: 'refused',
-    body: zOffer,
+    body: zFileOffer,
     /** `key` is omitted if the same file has already been uploaded. */
     answer: z.strictObject({ id: z.string(), key: secretField(z.string()).optional(), expires_at: zTime }),
     example: {
-      ...REFUSED,
+      ...REFUSED_EXAMPLE,
       body: { ...FILE, size: 2, ttl_s: 3600, signed_at_ms: 1767225600000, fingerprint: MAC },
     },
   }),
   operation('PUT /shared-files/:id/pieces/:index', {
-    ...FOR_MASTERS,
+    ...MASTER_OPERATION,
     summary: 'Stores one encrypted piece of a shared file',
     params: zPiecePath,
     body: z.strictObject({ source: zMinionId, data: secretField(z.string()) }),
-    example: { ...REFUSED, params: PIECE, body: { source: FILE.source, data: 'q83vEjRWeJCrze8SNFZ4kKvN' } },
+    example: {
+      ...REFUSED_EXAMPLE,
+      params: PIECE,
+      body: { source: FILE.source, data: 'q83vEjRWeJCrze8SNFZ4kKvN' },
+    },
   }),
   operation('POST /shared-files/:id/finish', {
-    ...FOR_MASTERS,
+    ...MASTER_OPERATION,
     summary: 'Finishes an upload. The file replaces any previous file with the same name',
     params: zFilePath,
     body: z.strictObject({ source: zMinionId, mac: zMac }),
-    example: { ...REFUSED, params: { id: PIECE.id }, body: { source: FILE.source, mac: MAC } },
+    example: { ...REFUSED_EXAMPLE, params: { id: PIECE.id }, body: { source: FILE.source, mac: MAC } },
   }),
   operation('POST /shared-files/open', {
-    ...FOR_MASTERS,
+    ...MASTER_OPERATION,
     summary: "Returns a shared file's details and key to the target's master",
     idempotency: 'refused',
-    body: zWanted,
+    body: zSharedFileRequest,
     answer: z.strictObject({ id: z.string(), key: secretField(z.string()), size: int(), mac: zMac }),
-    example: { ...REFUSED, body: FILE },
+    example: { ...REFUSED_EXAMPLE, body: FILE },
   }),
   operation('GET /shared-files/:id/pieces/:index', {
-    ...FOR_MASTERS,
+    ...MASTER_OPERATION,
     summary: 'Returns one encrypted piece of a shared file',
     params: zPiecePath,
-    query: zWanted,
+    query: zSharedFileRequest,
     answer: z.strictObject({ data: secretField(z.string()) }),
-    example: { ...REFUSED, params: PIECE, query: FILE },
+    example: { ...REFUSED_EXAMPLE, params: PIECE, query: FILE },
   }),
 ] as const;

@@ -14,9 +14,9 @@ const zChallenge = z.string().regex(/^[\w-]{43}$/u, 'must be a SHA-256 hash in b
 const zProof = z.string().min(1, 'is empty').max(LIMITS.oidcTokenChars, 'is too long');
 
 /** Builds a check that an object has exactly the fields of one of these forms. */
-function hasOneForm(forms: readonly (readonly string[])[]) {
-  return (given: object) => {
-    const names = Object.keys(given);
+function createFieldSetCheck(forms: readonly (readonly string[])[]) {
+  return (input: object) => {
+    const names = Object.keys(input);
     return forms.some((form) => form.length === names.length && form.every((name) => names.includes(name)));
   };
 }
@@ -28,11 +28,11 @@ const zSignInQuery = z
     code_challenge: zChallenge.optional(),
   })
   .refine(
-    hasOneForm([[], ['redirect_uri', 'state', 'code_challenge']]),
+    createFieldSetCheck([[], ['redirect_uri', 'state', 'code_challenge']]),
     'redirect_uri, state and code_challenge must be given together or not at all',
   );
 
-const zSignInOffer = z.strictObject({
+const zSignInOptions = z.strictObject({
   methods: z.array(z.enum(['browser', 'device', 'ci'])),
   /** The `aud` claim that a platform's token must have. Null without SIGN_IN_FILE. */
   audience: z.string().nullable(),
@@ -58,7 +58,7 @@ const zSignIn = z
     token: secretField(zProof).optional(),
   })
   .refine(
-    hasOneForm([
+    createFieldSetCheck([
       ['callback_url', 'verifier'],
       ['device_code', 'verifier'],
       ['ci', 'token'],
@@ -70,7 +70,7 @@ const zSignIn = z
 const zSignInPending = z.strictObject({ pending: z.enum(['authorization_pending', 'slow_down']) });
 export type SignInPending = z.infer<typeof zSignInPending>;
 
-const CHALLENGE = 'The SHA-256 hash of the PKCE verifier, in base64url.';
+const CHALLENGE_DESCRIPTION = 'The SHA-256 hash of the PKCE verifier, in base64url.';
 
 export const SIGN_IN_OPERATIONS = [
   operation('GET /sign-in', {
@@ -78,12 +78,12 @@ export const SIGN_IN_OPERATIONS = [
     permission: 'anonymous',
     scope: 'none',
     query: zSignInQuery,
-    answer: zSignInOffer,
+    answer: zSignInOptions,
     fields: {
       redirect_uri:
         'Where the issuer sends the browser back: `URL/console/` or `http://127.0.0.1:PORT/callback`.',
       state: 'A random string. The client must check that it is returned unchanged.',
-      code_challenge: CHALLENGE,
+      code_challenge: CHALLENGE_DESCRIPTION,
     },
   }),
   operation('POST /sign-in/device', {
@@ -93,7 +93,7 @@ export const SIGN_IN_OPERATIONS = [
     idempotency: 'refused',
     body: z.strictObject({ code_challenge: zChallenge }),
     answer: zDeviceCode,
-    fields: { code_challenge: CHALLENGE },
+    fields: { code_challenge: CHALLENGE_DESCRIPTION },
     example: { body: { code_challenge: 'E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM' }, refused: 409 },
   }),
   operation('POST /sign-in', {

@@ -43,11 +43,11 @@ const zReceipt = z
   .string()
   .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is not a receipt from POST /events/next');
 
-const ofAdmin = { permission: 'service:write', scope: 'estate' } as const;
-const ofSubscriber = { permission: 'event:receive', scope: 'none', floor: false } as const;
+const adminAccess = { permission: 'service:write', scope: 'estate' } as const;
+const subscriberAccess = { permission: 'event:receive', scope: 'none', floor: false } as const;
 const params = { id: 'shop' };
-const onLetters = {
-  ...ofAdmin,
+const deadLetterOperation = {
+  ...adminAccess,
   body: z.strictObject({ number: int({ min: 1 }).optional() }).optional(),
   answer: z.strictObject({ count: int() }),
   fields: { number: 'The number of a single dead letter. Default: all dead letters.' },
@@ -57,7 +57,7 @@ const onLetters = {
 export const SUBSCRIPTION_OPERATIONS = [
   operation('PUT /services/:id/subscription', {
     summary: 'Sets which events a service receives, and resumes its webhook if it is paused',
-    ...ofAdmin,
+    ...adminAccess,
     body: zSubscription,
     answer: zSubscriptionState.extend({ warnings: zWarnings }),
     fields: {
@@ -77,36 +77,36 @@ export const SUBSCRIPTION_OPERATIONS = [
   }),
   operation('DELETE /services/:id/subscription', {
     summary: 'Ends a subscription, and deletes its waiting events and dead letters',
-    ...ofAdmin,
+    ...adminAccess,
     ifMatch: '/services/:id',
     example: { params },
   }),
   operation('POST /services/:id/webhook-secret', {
     summary: "Shows the secret that signs the requests to a service's webhook",
-    ...ofAdmin,
+    ...adminAccess,
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()) }),
     example: { params },
   }),
   operation('GET /services/:id/dead-letters', {
     summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',
-    ...ofAdmin,
+    ...adminAccess,
     query: zPageQuery,
     answer: pageOf(zDeadEvent),
     example: { params },
   }),
   operation('POST /services/:id/dead-letters/replay', {
     summary: 'Redelivers dead letters to their subscriber',
-    ...onLetters,
+    ...deadLetterOperation,
   }),
   operation('POST /services/:id/dead-letters/discard', {
     summary: "Deletes a subscriber's dead letters",
-    ...onLetters,
+    ...deadLetterOperation,
     audited: { verb: 'delete' },
   }),
   operation('GET /events', {
     summary: 'Lists stored events, oldest first. An empty page can still have a `next_cursor`',
-    ...ofAdmin,
+    ...adminAccess,
     query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeInput.optional() }),
     answer: pageOf(zStoredEvent),
     fields: {
@@ -117,7 +117,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   }),
   operation('POST /events/next', {
     summary: "Fetches the calling service's next events. They are redelivered unless they are acknowledged",
-    ...ofSubscriber,
+    ...subscriberAccess,
     body: z
       .strictObject({
         limit: int({ min: 1, max: LIMITS.eventsPerRequest }).optional(),
@@ -135,7 +135,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   }),
   operation('POST /events/ack', {
     summary: 'Acknowledges events so that they are not redelivered',
-    ...ofSubscriber,
+    ...subscriberAccess,
     body: z.strictObject({ receipts: z.array(zReceipt).max(LIMITS.eventsPerRequest) }),
     fields: { receipts: 'The receipts that came with the events.' },
     example: { bearer: '$service_token', body: { receipts: ['1.1.1.1769860800000000000.0'] } },

@@ -61,12 +61,15 @@ const zNamedValue = z.strictObject({
 });
 export type NamedValue = z.infer<typeof zNamedValue>;
 
-const tooMany = `more than ${LIMITS.pillarsPerTask} pillars`;
-export const zPillarNames = z.array(zPillarName).max(LIMITS.pillarsPerTask, tooMany);
+const tooManyMessage = `more than ${LIMITS.pillarsPerTask} pillars`;
+export const zPillarNames = z.array(zPillarName).max(LIMITS.pillarsPerTask, tooManyMessage);
 export const zNamedValues = z
   .array(zNamedValue)
-  .max(LIMITS.pillarsPerTask, tooMany)
-  .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name is listed twice');
+  .max(LIMITS.pillarsPerTask, tooManyMessage)
+  .refine(
+    (values) => new Set(values.map(({ name }) => name)).size === values.length,
+    'a name is listed twice',
+  );
 
 /** `PUT /tasks/template/{tpl_id}/defaults`. Defaults that appear in neither list are left unchanged. */
 export const zDefaultsPut = z.strictObject({

@@ -15,11 +15,11 @@ export const SCOPED_ROLES = [
   'secret-reader',
 ] as const satisfies readonly (typeof ROLES)[number][];
 
-function scopeList<S extends z.ZodType>(item: S, what: string) {
+function scopeList<S extends z.ZodType>(item: S, label: string) {
   return z
     .array(item)
-    .min(1, `${what} is empty, so the role would apply to nothing: leave it out`)
-    .max(LIMITS.scopeEntries, `${what} has more than ${LIMITS.scopeEntries} entries`)
+    .min(1, `${label} is empty, so the role would apply to nothing: leave it out`)
+    .max(LIMITS.scopeEntries, `${label} has more than ${LIMITS.scopeEntries} entries`)
     .optional();
 }
 
@@ -73,13 +73,13 @@ export function identityNotes(caller: {
   identity?: SignInIdentity | undefined;
   madeBy?: SignInIdentity | undefined;
 }): Record<string, string> {
-  const who = caller.identity ?? caller.madeBy;
-  if (who === undefined) return {};
+  const identity = caller.identity ?? caller.madeBy;
+  if (identity === undefined) return {};
   const prefix = caller.identity === undefined ? 'colonnade/made-by' : 'colonnade/identity';
   return {
-    [`${prefix}-kind`]: who.kind,
-    [`${prefix}-issuer`]: who.issuer,
-    [`${prefix}-subject`]: who.subject,
+    [`${prefix}-kind`]: identity.kind,
+    [`${prefix}-issuer`]: identity.issuer,
+    [`${prefix}-subject`]: identity.subject,
   };
 }
 

@@ -15,12 +15,12 @@ export const ISSUER_ADVICE =
 
 /** Lists each distinct fault after the processes that see it. */
 export function describeIssuerFaults(failing: readonly IssuerState[]): string {
-  const described = Array.from(
+  const descriptions = Array.from(
     Map.groupBy(failing, ({ fault }) => fault),
-    ([fault, states]) => {
+    ([failure, states]) => {
       const processes = new Set(states.map(({ service, host }) => `${service} on ${host}`));
-      return `${[...processes].sort().join(', ')}: ${fault}`;
+      return `${[...processes].sort().join(', ')}: ${failure}`;
     },
   );
-  return described.sort().join('; ');
+  return descriptions.sort().join('; ');
 }

@@ -19,34 +19,38 @@ export function isSafeUrl(text: string): boolean {
   return protocol === 'https:' || (protocol === 'http:' && isLoopback);
 }
 
-const SAFE_URL = 'must be an https URL, or an http URL of localhost';
+const UNSAFE_URL_MESSAGE = 'must be an https URL, or an http URL of localhost';
 const zText = z.string().min(1, 'is empty');
 /**
  * The minimum lifetime outlasts an ID token, so crypto-kms remembers a used token for as long as it could be replayed.
  */
-const zLife = wholeNumber(900, 86_400);
+const zLifetimeSeconds = wholeNumber(900, 86_400);
 
-const zRoleLine = z.strictObject({ role: zRole, ...zScope.shape });
+const zRoleAssignment = z.strictObject({ role: zRole, ...zScope.shape });
 /** A role, for the whole estate or in a scope. */
-export type RoleLine = z.infer<typeof zRoleLine>;
+export type RoleLine = z.infer<typeof zRoleAssignment>;
 
 export function isForWholeEstate({ tgt_types, collections, name_prefixes }: RoleLine): boolean {
   return tgt_types === undefined && collections === undefined && name_prefixes === undefined;
 }
 
-const hasFittingScope = (line: RoleLine) =>
-  isForWholeEstate(line) || !['admin', 'auditor'].includes(line.role);
-const NO_SCOPE = 'admin and auditor roles cannot have a scope: they always apply to the whole estate';
+const hasValidScope = (assignment: RoleLine) =>
+  isForWholeEstate(assignment) || !['admin', 'auditor'].includes(assignment.role);
+const NO_SCOPE_MESSAGE = 'admin and auditor roles cannot have a scope: they always apply to the whole estate';
 
 /** Each line gives a role to the members of a group. */
 export const zGroupRoles = z
-  .array(zRoleLine.extend({ group: zText.max(LIMITS.oidcGroupChars) }).refine(hasFittingScope, NO_SCOPE))
+  .array(
+    zRoleAssignment
+      .extend({ group: zText.max(LIMITS.oidcGroupChars) })
+      .refine(hasValidScope, NO_SCOPE_MESSAGE),
+  )
   .min(1)
   .max(LIMITS.oidcGroupRoles);
 export type GroupRole = z.infer<typeof zGroupRoles>[number];
 
 const zPeople = z.strictObject({
-  issuer: z.string().refine(isSafeUrl, SAFE_URL),
+  issuer: z.string().refine(isSafeUrl, UNSAFE_URL_MESSAGE),
   client_id: zText,
   scopes: z
     .array(zText)
@@ -56,7 +60,7 @@ const zPeople = z.strictObject({
   name_claim: zText.default('sub'),
   groups_claim: zText.default('groups'),
   device: zFlag.default(false),
-  life_s: zLife.default(8 * 3600),
+  life_s: zLifetimeSeconds.default(8 * 3600),
   roles: zGroupRoles,
 });
 export type PeopleSettings = z.infer<typeof zPeople>;
@@ -79,17 +83,17 @@ const zCiRule = z
         (claims) => Object.keys(claims).some((name) => name === 'sub' || name.endsWith('_id')),
         'must include sub or a claim that ends in _id, or other projects on the platform could sign in',
       ),
-    life_s: zLife.default(900),
+    life_s: zLifetimeSeconds.default(900),
     roles: z
       .array(
-        zRoleLine
-          .refine(hasFittingScope, NO_SCOPE)
+        zRoleAssignment
+          .refine(hasValidScope, NO_SCOPE_MESSAGE)
           .refine(({ role }) => role !== 'admin', 'a job cannot be an admin'),
       )
       .max(LIMITS.scopedRoles),
   })
   .refine(({ issuer, jwks }) => jwks !== undefined || isSafeUrl(issuer), {
-    error: `${SAFE_URL}, unless jwks has its keys`,
+    error: `${UNSAFE_URL_MESSAGE}, unless jwks has its keys`,
     path: ['issuer'],
   });
 export type CiRule = z.infer<typeof zCiRule>;
@@ -118,8 +122,8 @@ export const zSignInBlock = z.strictObject({
 export const zSignInSettings = zSignInBlock
   .extend({
     url: z
-      .string(SAFE_URL)
-      .refine(isSafeUrl, SAFE_URL)
+      .string(UNSAFE_URL_MESSAGE)
+      .refine(isSafeUrl, UNSAFE_URL_MESSAGE)
       .transform((url) => url.replace(/\/+$/u, '')),
     root_public_key: z
       .string()
@@ -127,7 +131,7 @@ export const zSignInSettings = zSignInBlock
       .optional(),
   })
   .refine(
-    (all) => !all.retire_bootstrap_token || (all.people && all.root_public_key),
+    (settings) => !settings.retire_bootstrap_token || (settings.people && settings.root_public_key),
     'retire_bootstrap_token needs "people" and "root_public_key", or nobody could get in',
   );
 export type SignInSettings = z.infer<typeof zSignInSettings>;

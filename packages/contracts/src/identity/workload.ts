@@ -108,9 +108,12 @@ export function ownScopes(
   switch (workload.kind) {
     case 'task': {
       const { task, template, owner } = workload;
-      const own = { tgtType: 'task', tgtId: task, pillarenv: taskEnv(task) } as const;
-      if (owner === undefined) return [own];
-      return [{ tgtType: 'task_tpl', tgtId: template, pillarenv: taskTemplateEnv(template, owner) }, own];
+      const taskScope = { tgtType: 'task', tgtId: task, pillarenv: taskEnv(task) } as const;
+      if (owner === undefined) return [taskScope];
+      return [
+        { tgtType: 'task_tpl', tgtId: template, pillarenv: taskTemplateEnv(template, owner) },
+        taskScope,
+      ];
     }
     case 'minion': {
       const { master, minion } = workload;
@@ -130,23 +133,25 @@ export function isOwnScope(
   workload: Workload,
   context: { tgt_type: string; tgt_id: string; pillarenv: string },
 ): boolean {
-  if (ownScopes(workload).some((one) => isSame(one, context))) return true;
+  if (ownScopes(workload).some((scope) => isSameScope(scope, context))) return true;
   if (workload.kind !== 'master' || context.tgt_type !== 'minion') return false;
   const env: ParsedEnv = parseEnv(context.pillarenv);
   return env.kind === 'minion' && env.master === workload.master && env.minionId === context.tgt_id;
 }
 
-function isSame(
-  one: { tgtType: string; tgtId: string; pillarenv: string },
+function isSameScope(
+  scope: { tgtType: string; tgtId: string; pillarenv: string },
   context: { tgt_type: string; tgt_id: string; pillarenv: string },
 ): boolean {
   return (
-    one.tgtType === context.tgt_type && one.tgtId === context.tgt_id && one.pillarenv === context.pillarenv
+    scope.tgtType === context.tgt_type &&
+    scope.tgtId === context.tgt_id &&
+    scope.pillarenv === context.pillarenv
   );
 }
 
 export const zWorkloadToken = z.string().min(1).max(8192);
-const zIssued = z.strictObject({
+const zIssuedToken = z.strictObject({
   token: z.string(),
   jti: z.string(),
   /** Milliseconds since the epoch. */
@@ -161,7 +166,7 @@ export const kmsIssueTask = defineGranted({
   callers: ['pillar-api'],
   grant: 'task.issue',
   request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId }),
-  response: zIssued,
+  response: zIssuedToken,
 });
 
 /** An audience chosen by the operator. Colonnade's own audiences are not allowed. */
@@ -188,14 +193,14 @@ export const kmsRenewWorkload = defineEndpoint({
     type: zWorkloadTokenType.optional(),
     minion: zMinionId.optional(),
   }),
-  response: zIssued,
+  response: zIssuedToken,
 });
 
-const tokenForm = { audience: zAudience.optional(), algorithm: zWorkloadAlgorithm.optional() };
+const tokenOptionFields = { audience: zAudience.optional(), algorithm: zWorkloadAlgorithm.optional() };
 
 /** A task's `identity` block. With `file`, its minions get its token as a file. */
 export const zIdentityBlock = z
-  .strictObject({ file: z.boolean('must be true or false'), ...tokenForm })
+  .strictObject({ file: z.boolean('must be true or false'), ...tokenOptionFields })
   .refine(({ algorithm, audience }) => algorithm === undefined || audience !== undefined, {
     path: ['audience'],
     error: 'is required when algorithm is set',
@@ -206,7 +211,10 @@ export type IdentityBlock = z.output<typeof zIdentityBlock>;
  * Describes the token that a task's minions get. `permit` proves that the task's creator allowed it, but is not a
  * credential by itself.
  */
-export const zTaskDelivery = z.strictObject({ ...tokenForm, permit: z.string().regex(/^[0-9a-f]{64}$/u) });
+export const zTaskDelivery = z.strictObject({
+  ...tokenOptionFields,
+  permit: z.string().regex(/^[0-9a-f]{64}$/u),
+});
 export type TaskDelivery = z.output<typeof zTaskDelivery>;
 
 /** Allows masters to fetch a task's tokens for its minions. Requires a grant from the task's creator. */
@@ -215,7 +223,7 @@ export const kmsPermitDelivery = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'task.issue',
-  request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId, ...tokenForm }),
+  request: z.strictObject({ grant: zGrant, task: zTaskId, template: zTemplateId, ...tokenOptionFields }),
   response: zTaskDelivery,
 });
 
@@ -226,7 +234,7 @@ export const kmsDeliverTask = defineEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: zTaskDelivery.extend({ token: zWorkloadToken, task: zTaskId, template: zTemplateId }),
-  response: zIssued,
+  response: zIssuedToken,
 });
 
 export const ENROLMENT_TOKEN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$/u;
@@ -267,7 +275,7 @@ export const kmsEnrol = defineEndpoint({
     token: z.string().regex(ENROLMENT_TOKEN, 'is not a one-time token'),
     secret: zHostSecret.optional(),
   }),
-  response: zIssued.extend({ workload: zWorkload }),
+  response: zIssuedToken.extend({ workload: zWorkload }),
 });
 
 /** Exchanges a host's long-lived key for a token. */
@@ -277,7 +285,7 @@ export const kmsUseHostKey = defineEndpoint({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is not a host key') }),
-  response: zIssued.extend({ workload: zWorkload }),
+  response: zIssuedToken.extend({ workload: zWorkload }),
 });
 
 /**

@@ -4,21 +4,26 @@ import { minionEnv } from '../pillars/pillarenv.ts';
 import { allowedNames } from './authority-names.ts';
 
 const ca = { name: 'internal', hosts: ['east/*.example', 'lab/*'], names: ['*.svc.example', '10.0.*.1'] };
-const at = (master: string, id: string) => ({ pillarenv: minionEnv(id, master) });
+const minionContext = (master: string, id: string) => ({ pillarenv: minionEnv(id, master) });
 
 test("a certificate may carry its own minion's ID and names that the CA allows", () => {
-  assert.deepEqual(allowedNames(ca, undefined, at('east', 'web.example')), ['web.example']);
+  assert.deepEqual(allowedNames(ca, undefined, minionContext('east', 'web.example')), ['web.example']);
   const names = ['DB.svc.example', '10.0.7.1'];
   assert.deepEqual(allowedNames(ca, names, { pillarenv: 'base' }), names);
 });
 
-for (const [what, names, place, message] of [
-  ['the id of another minion', ['db.example'], at('east', 'web.example'), /does not allow/u],
-  ['an id under another master', undefined, at('west', 'web.example'), /does not allow/u],
+for (const [label, names, context, message] of [
+  ['the id of another minion', ['db.example'], minionContext('east', 'web.example'), /does not allow/u],
+  ['an id under another master', undefined, minionContext('west', 'web.example'), /does not allow/u],
   ['an id in a shared place', ['web.example'], { pillarenv: 'base' }, /does not allow/u],
-  ['a name that only contains an allowed one', ['a.svc.example.org'], at('lab', 'a'), /does not allow/u],
-  ['an id that only `names` allows', undefined, at('west', 'shop.svc.example'), /does not allow/u],
-  ['an id that is a wildcard', undefined, at('lab', '*.example'), /wildcard/u],
+  [
+    'a name that only contains an allowed one',
+    ['a.svc.example.org'],
+    minionContext('lab', 'a'),
+    /does not allow/u,
+  ],
+  ['an id that only `names` allows', undefined, minionContext('west', 'shop.svc.example'), /does not allow/u],
+  ['an id that is a wildcard', undefined, minionContext('lab', '*.example'), /wildcard/u],
   ['no name', undefined, { pillarenv: 'base' }, /needs names/u],
 ] as const)
-  test(`rejects ${what}`, () => assert.throws(() => allowedNames(ca, names, place), message));
+  test(`rejects ${label}`, () => assert.throws(() => allowedNames(ca, names, context), message));

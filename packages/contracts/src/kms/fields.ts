@@ -7,7 +7,7 @@ import { zRecipe } from '../pillars/recipes.ts';
 import { zOpenContext } from './kms.ts';
 
 const zFieldId = z.string().regex(FIELD_ID);
-const zKept = z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) });
+const zKeptFields = z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) });
 
 /**
  * Changes the secret fields of outlines. Each item gets a new `$enc` for the same location, containing the fields from
@@ -22,9 +22,9 @@ export const kmsFields = defineEndpoint({
       z.strictObject({
         context: zOpenContext,
         /** The stored `$enc`, and the IDs of the fields to keep. */
-        keep: zKept.optional(),
+        keep: zKeptFields.optional(),
         /** Fields to keep from a second `$enc` for the same location. Releases before 0.4.0 reject this. */
-        also: zKept.optional(),
+        also: zKeptFields.optional(),
         set: z.array(z.strictObject({ id: zFieldId, value: zValue })),
         generate: z.array(zRecipe),
       }),

@@ -52,8 +52,10 @@ export function grantResource<Req extends z.ZodType>(
   message: Ungranted<Req>,
 ): string {
   // The schema requires a grant, and any value will do.
-  const asked = { ...message, grant: '-' } as z.output<Req>;
-  const digest = createHash('sha256').update(`${endpoint.subject}\n`).update(encode(endpoint.request, asked));
+  const request = { ...message, grant: '-' } as z.output<Req>;
+  const digest = createHash('sha256')
+    .update(`${endpoint.subject}\n`)
+    .update(encode(endpoint.request, request));
   return `sha256:${digest.digest('hex')}`;
 }
 

@@ -53,7 +53,7 @@ export const kmsRotateKey = defineGranted({
   response: z.strictObject({ version: zKeyVersion }),
 });
 
-const zOneVersion = z.strictObject({
+const zKeyVersionRequest = z.strictObject({
   grant: zGrant,
   name: z.string().min(1).max(48),
   version: int({ min: 1, max: 999_999 }),
@@ -65,7 +65,7 @@ export const kmsSetMinVersion = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.min-version',
-  request: zOneVersion,
+  request: zKeyVersionRequest,
   response: z.strictObject({}),
 });
 
@@ -75,7 +75,7 @@ export const kmsDestroyKey = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.destroy',
-  request: zOneVersion,
+  request: zKeyVersionRequest,
   response: z.strictObject({ version: zKeyVersion }),
 });
 
@@ -85,6 +85,6 @@ export const kmsUndestroyKey = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.undestroy',
-  request: zOneVersion,
+  request: zKeyVersionRequest,
   response: z.strictObject({ version: zKeyVersion }),
 });

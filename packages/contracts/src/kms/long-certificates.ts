@@ -7,7 +7,7 @@ const APPLE_LIMIT_MS = durationMs('825d');
 
 /** Warns about the certificate recipes that a change gives too long a lifetime. They are still accepted. */
 export function warnOfLongCertificates(name: string, before: Value = null, after: Value = null): string[] {
-  const warningsOf = (outline: Value) =>
+  const listWarnings = (outline: Value) =>
     markersIn(outline).flatMap(({ tag, marker, path }) => {
       const recipe = contentOf(marker);
       const valid = tag === '!generate' && isMapping(recipe) ? recipe.valid : undefined;
@@ -15,6 +15,6 @@ export function warnOfLongCertificates(name: string, before: Value = null, after
         ? `the certificate at ${showPath(path, name)} has valid: ${valid}, but macOS and iOS reject server certificates of 825 days or more. Colonnade renews certificates automatically, so use a shorter time`
         : [];
     });
-  const known = warningsOf(before);
-  return warningsOf(after).filter((warning) => !known.includes(warning));
+  const previousWarnings = listWarnings(before);
+  return listWarnings(after).filter((warning) => !previousWarnings.includes(warning));
 }

@@ -39,27 +39,30 @@ const result = fc.oneof(
 describe('the handwritten codec for decryption requests', () => {
   test('writes and reads exactly as the schema does', () => {
     fc.assert(
-      fc.property(anyRequest, fc.array(result, { maxLength: 5 }), (asked, items) => {
-        const bytes = Buffer.from(encode(kmsOpenForMerger.request, asked));
+      fc.property(anyRequest, fc.array(result, { maxLength: 5 }), (message, items) => {
+        const bytes = Buffer.from(encode(kmsOpenForMerger.request, message));
         for (const _ of ['first', 'with its texts at hand']) {
-          assert.deepEqual(Buffer.from(wire.writeRequest(asked)), bytes);
+          assert.deepEqual(Buffer.from(wire.writeRequest(message)), bytes);
         }
-        const read = wire.readRequest(bytes) as Value | undefined;
-        assert.ok(read !== undefined && valuesEqual(read, decode(kmsOpenForMerger.request, bytes) as Value));
-        const answer = Buffer.from(encode(kmsOpenForMerger.response, { items }));
-        assert.deepEqual(Buffer.from(wire.writeResponse({ items })), answer);
-        const opened = wire.readResponse(answer) as Value | undefined;
+        const decodedRequest = wire.readRequest(bytes) as Value | undefined;
+        assert.ok(
+          decodedRequest !== undefined &&
+            valuesEqual(decodedRequest, decode(kmsOpenForMerger.request, bytes) as Value),
+        );
+        const reply = Buffer.from(encode(kmsOpenForMerger.response, { items }));
+        assert.deepEqual(Buffer.from(wire.writeResponse({ items })), reply);
+        const decodedReply = wire.readResponse(reply) as Value | undefined;
         assert.equal(
-          opened !== undefined,
+          decodedReply !== undefined,
           items.every(({ ok }) => ok),
         );
-        if (opened !== undefined)
-          assert.ok(valuesEqual(opened, decode(kmsOpenForMerger.response, answer) as Value));
+        if (decodedReply !== undefined)
+          assert.ok(valuesEqual(decodedReply, decode(kmsOpenForMerger.response, reply) as Value));
       }),
     );
   });
 
-  const wrong: [what: string, change: object][] = [
+  const invalidCases: [what: string, change: object][] = [
     ['an unknown field', { more: 1 }],
     ['no token', { token: undefined }],
     ['an empty token', { token: '' }],
@@ -79,24 +82,24 @@ describe('the handwritten codec for decryption requests', () => {
     ['a scope too long', { items: [{ context: { ...context, pillarenv: 'x'.repeat(1025) }, enc: 1 }] }],
     ['no name', { items: [{ context: { ...context, name: '' }, enc: 1 }] }],
   ];
-  for (const [what, change] of wrong) {
-    test(`leaves a request with ${what} to the schema, which rejects it`, () => {
+  for (const [label, change] of invalidCases) {
+    test(`leaves a request with ${label} to the schema, which rejects it`, () => {
       const bytes = Buffer.from(JSON.stringify({ ...request, items: [{ context, enc: 1 }], ...change }));
       assert.equal(wire.readRequest(bytes), undefined);
       assert.throws(() => decode(kmsOpenForMerger.request, bytes), { code: 'bad_request' });
     });
   }
 
-  for (const answer of [
+  for (const reply of [
     '{}',
     '[]',
     '{"items":{}}',
     '{"items":[{"ok":true}]}',
     '{"items":[{"ok":1,"result":1}]}',
   ]) {
-    test(`leaves the response ${answer} to the schema, which rejects it`, () => {
-      assert.equal(wire.readResponse(Buffer.from(answer)), undefined);
-      assert.throws(() => decode(kmsOpenForMerger.response, answer), { code: 'bad_request' });
+    test(`leaves the response ${reply} to the schema, which rejects it`, () => {
+      assert.equal(wire.readResponse(Buffer.from(reply)), undefined);
+      assert.throws(() => decode(kmsOpenForMerger.response, reply), { code: 'bad_request' });
     });
   }
 });

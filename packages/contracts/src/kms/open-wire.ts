@@ -22,7 +22,7 @@ const TARGETS: ReadonlySet<unknown> = new Set(TGT_TYPES);
 export const openForMergerWire: WireForm<Request, Response> = {
   writeRequest: ({ items, master, minion_id, token }) =>
     Buffer.from(
-      `{"items":[${items.map(itemText).join(',')}],"master":${canonicalText(master)},` +
+      `{"items":[${items.map(serializeItem).join(',')}],"master":${canonicalText(master)},` +
         `"minion_id":${canonicalText(minion_id)},"token":${canonicalText(token)}}`,
     ),
   readRequest(bytes) {
@@ -37,19 +37,19 @@ export const openForMergerWire: WireForm<Request, Response> = {
   },
   readResponse(bytes) {
     const tree = parseMessage(bytes);
-    const isGood = hasKeys(tree, 1) && Array.isArray(tree.items) && tree.items.every(isOpened);
-    return isGood ? (tree as unknown as Response) : undefined;
+    const isValid = hasKeys(tree, 1) && Array.isArray(tree.items) && tree.items.every(isSuccessItem);
+    return isValid ? (tree as unknown as Response) : undefined;
   },
 };
 
 /** Caches serialized items, because a merger sends the same immutable objects over and over. */
-const texts = new WeakMap<Item, string>();
+const serializedItems = new WeakMap<Item, string>();
 
-function itemText(item: Item): string {
-  const known = texts.get(item);
-  if (known !== undefined) return known;
+function serializeItem(item: Item): string {
+  const cached = serializedItems.get(item);
+  if (cached !== undefined) return cached;
   const text = canonicalText(item as Value);
-  texts.set(item, text);
+  serializedItems.set(item, text);
   return text;
 }
 
@@ -78,6 +78,6 @@ function isItem(item: Value): boolean {
   );
 }
 
-function isOpened(item: Value): boolean {
+function isSuccessItem(item: Value): boolean {
   return hasKeys(item, 2) && item.ok === true && item.result !== undefined;
 }

@@ -5,7 +5,7 @@ import { LIMITS } from '../limits.ts';
 import { defineGranted, zGrant } from './grant.ts';
 
 /** The fields that describe a new sign-in's API token to crypto-kms. */
-const NEW_TOKEN = {
+const NEW_TOKEN_FIELDS = {
   token_id: z.string().regex(/^[0-9a-f]{32}$/u),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
 };
@@ -22,7 +22,7 @@ export const kmsSignIn = defineEndpoint({
     proof: z.string().min(1).max(LIMITS.oidcTokenChars),
     /** The CI rule that the proof must match, or null if the proof is a person's ID token. */
     rule: zCiRuleName.nullable(),
-    ...NEW_TOKEN,
+    ...NEW_TOKEN_FIELDS,
     /** For the issuer's UserInfo endpoint. Since 0.4.0, and sent only if the ID token lacks a claim. */
     access_token: z.string().min(1).max(LIMITS.oidcTokenChars).optional(),
   }),
@@ -38,6 +38,6 @@ export const kmsTradeToken = defineGranted({
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'sign-in.trade',
-  request: z.strictObject({ grant: zGrant, ...NEW_TOKEN }),
+  request: z.strictObject({ grant: zGrant, ...NEW_TOKEN_FIELDS }),
   response: z.strictObject({}),
 });

@@ -50,7 +50,7 @@ export const zMinionGeneration = z.strictObject({
 });
 
 /** A directive of a policy rule. It is expected to report a result unless it was discarded. */
-const zExpected = z.strictObject({
+const zExpectedDirective = z.strictObject({
   /** `RULE/DIRECTIVE` */
   id: z.string(),
   policy: z.string(),
@@ -59,11 +59,11 @@ const zExpected = z.strictObject({
   /** Why the directive does not run. */
   discarded: z.string().optional(),
 });
-export type Expected = z.infer<typeof zExpected>;
+export type Expected = z.infer<typeof zExpectedDirective>;
 
 export const zMinionPolicies = z.strictObject({
   generation: zMinionGeneration,
-  expected: z.array(zExpected),
+  expected: z.array(zExpectedDirective),
 });
 
 /**

@@ -5,7 +5,7 @@ import { decode, encode, encodeOrdered } from '../bus/codec.ts';
 import { compileWire } from './compile-wire.ts';
 import { mergerCompile } from './merger.ts';
 
-const answer = {
+const reply = {
   clock: 7,
   items: [
     { ok: true, result: { pillar: fromPlain({ b: 1, a: ['é😀', null], '"': {} }), secrets: ['b'] } },
@@ -14,18 +14,18 @@ const answer = {
 } satisfies Parameters<typeof compileWire.writeResponse>[0];
 
 test('writes and reads a response exactly as the schema does', () => {
-  const bytes = compileWire.writeResponse(answer);
-  assert.deepEqual(Buffer.from(bytes), Buffer.from(encodeOrdered(mergerCompile.response, answer)));
-  const read = compileWire.readResponse(bytes);
-  assert.ok(read !== undefined);
+  const bytes = compileWire.writeResponse(reply);
+  assert.deepEqual(Buffer.from(bytes), Buffer.from(encodeOrdered(mergerCompile.response, reply)));
+  const decoded = compileWire.readResponse(bytes);
+  assert.ok(decoded !== undefined);
   assert.deepEqual(
-    encode(mergerCompile.response, read),
+    encode(mergerCompile.response, decoded),
     encode(mergerCompile.response, decode(mergerCompile.response, bytes)),
   );
 });
 
 test('leaves anything that is not clearly valid to the schema', () => {
-  const good = Buffer.from(compileWire.writeResponse(answer)).toString();
+  const validJson = Buffer.from(compileWire.writeResponse(reply)).toString();
   for (const [from, to] of [
     ['"clock":7', '"clock":7.0'],
     ['"clock":7', '"clock":9007199254740993'],
@@ -37,8 +37,8 @@ test('leaves anything that is not clearly valid to the schema', () => {
     ['"message":"x"', '"message":1'],
     ['"pillar":', '"pillars":'],
   ] as const) {
-    assert.ok(good.includes(from));
-    const bytes = Buffer.from(good.replace(from, to));
+    assert.ok(validJson.includes(from));
+    const bytes = Buffer.from(validJson.replace(from, to));
     assert.equal(compileWire.readResponse(bytes), undefined, to);
     assert.throws(() => decode(mergerCompile.response, bytes), { code: 'bad_request' }, to);
   }

@@ -31,11 +31,11 @@ function isItem(item: Value): boolean {
   if (!hasKeys(item, 2)) return false;
   const { ok, result, error } = item;
   if (ok === true) {
-    return hasKeys(result, 2) && result.pillar !== undefined && isTexts(result.secrets);
+    return hasKeys(result, 2) && result.pillar !== undefined && isStringArray(result.secrets);
   }
   return ok === false && hasKeys(error, 2) && isErrorCode(error.code) && isText(error.message, 0, 2048);
 }
 
-function isTexts(value: Value | undefined): boolean {
-  return Array.isArray(value) && value.every((one) => typeof one === 'string');
+function isStringArray(value: Value | undefined): boolean {
+  return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }

@@ -28,18 +28,18 @@ export const DEFAULT_MERGE_KEY = '*';
  * @throws ColonnadeError `value_invalid`
  */
 export function readMergeOptions(values: readonly Value[]): (name: string) => MergeStrategy | undefined {
-  const named = new Map<string, MergeStrategy>();
+  const strategies = new Map<string, MergeStrategy>();
   let fallback: MergeStrategy | undefined;
   for (const value of values) {
-    if (!isMapping(value)) throw invalidOptions();
-    const own = defaultStrategyIn(value);
-    fallback = own ?? fallback;
+    if (!isMapping(value)) throw buildInvalidOptionsError();
+    const scopeDefault = defaultStrategyIn(value);
+    fallback = scopeDefault ?? fallback;
     for (const [name, entry] of Object.entries(value)) {
-      if (isStrategy(entry)) named.set(name, entry);
-      else if (name !== DEFAULT_MERGE_KEY || own === undefined) throw invalidOptions();
+      if (isStrategy(entry)) strategies.set(name, entry);
+      else if (name !== DEFAULT_MERGE_KEY || scopeDefault === undefined) throw buildInvalidOptionsError();
     }
   }
-  return (name) => named.get(name) ?? fallback;
+  return (name) => strategies.get(name) ?? fallback;
 }
 
 /** Returns the default that one value of MERGE_OPTIONS sets, which releases up to 0.4.0 cannot read. */
@@ -56,10 +56,10 @@ export function warnAboutMergeOptions({ name, value }: { name: string; value: Va
   return [`'*' in ${MERGE_OPTIONS} is not a wildcard. To set a default, write '*': {default: ${entry}}`];
 }
 
-function invalidOptions(): ColonnadeError {
-  const why = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
+function buildInvalidOptionsError(): ColonnadeError {
+  const reason = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
   const advice = `To set a default, write '*': {default: deep}`;
-  return new ColonnadeError('value_invalid', `value: ${why}. ${advice}`, { field: 'value' });
+  return new ColonnadeError('value_invalid', `value: ${reason}. ${advice}`, { field: 'value' });
 }
 
 function isStrategy(value: Value | undefined): value is MergeStrategy {

@@ -15,10 +15,10 @@ export const zPillarenvRequest = z
   .string()
   .min(1, 'pillarenv is empty')
   .refine(
-    (s) => Buffer.byteLength(s) <= LIMITS.pillarenvBytes,
+    (text) => Buffer.byteLength(text) <= LIMITS.pillarenvBytes,
     `pillarenv is longer than ${LIMITS.pillarenvBytes} bytes`,
   )
-  .refine((s) => !/[\u0000-\u001f\u007f]/u.test(s), 'pillarenv contains a control character');
+  .refine((text) => !/[\u0000-\u001f\u007f]/u.test(text), 'pillarenv contains a control character');
 
 export const zOrigin = z.strictObject({
   /** Null if a previewed change would create the pillar. */
@@ -35,7 +35,7 @@ export type Origin = z.infer<typeof zOrigin>;
  * Whether the value comes from an unsaved change. Such a value could turn out to be a secret, so it is treated as one,
  * just as in the preview request.
  */
-function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
+function isFromUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
   const origins = [winner, merge === undefined ? [] : overrode].flat();
   return origins.some((origin) => (origin as { change?: unknown } | undefined)?.change !== undefined);
 }
@@ -44,7 +44,7 @@ export const zExplainedKey = z.strictObject({
   name: z.string(),
   is_secret: z.boolean(),
   /** The plain value or SECRET_MASK. Null if values are omitted, or if the merger was not given this value. */
-  value: secretField(zValue, isOfUnsavedChange),
+  value: secretField(zValue, isFromUnsavedChange),
   winner: zOrigin,
   /** The origins that the winner overrode, nearest first. */
   overrode: z.array(zOrigin),
@@ -91,7 +91,7 @@ export const zPastScope = z.strictObject({
 export type PastScope = z.infer<typeof zPastScope>;
 
 /** A minion's past memberships, used instead of its current record. The minion may since have been deleted. */
-const zFormerPlace = z.strictObject({
+const zPastMemberships = z.strictObject({
   collections: z.array(z.string()),
   by_rule: z.array(z.string()).optional(),
   /** These collections and all their ancestors. */
@@ -99,7 +99,7 @@ const zFormerPlace = z.strictObject({
   /** The master's plain environments. Defaults to the current ones. */
   envs: z.array(z.string()).optional(),
 });
-export type FormerPlace = z.infer<typeof zFormerPlace>;
+export type FormerPlace = z.infer<typeof zPastMemberships>;
 
 /** Hypothetical memberships that replace a minion's own, in merge order. */
 export const zPreviewCollections = z
@@ -123,7 +123,7 @@ export const mergerExplain = defineEndpoint({
      * `unavailable` and should be retried.
      */
     past: z.array(zPastScope).optional(),
-    former: zFormerPlace.optional(),
+    former: zPastMemberships.optional(),
   }),
   response: zExplanation,
 });

@@ -5,23 +5,23 @@ import { z } from 'zod';
 /** One side of a `moved` entry. `scope` is written as `nameScope` does, and `target` is missing for a collection. */
 export type MovedSide = { scope: string; target: Reference | undefined };
 
-const SIDE = /^(base|(?:env|collection) \S+|minion \S+\/\S+)(?: (.+))?$/u;
-const MOST_ENTRIES = 1000;
+const ADDRESS_PATTERN = /^(base|(?:env|collection) \S+|minion \S+\/\S+)(?: (.+))?$/u;
+const MAX_ENTRIES = 1000;
 
 /** Parses text such as `collection db postgres:password`, or returns undefined if it is malformed. */
 export function parseMovedSide(text: string): MovedSide | undefined {
-  const [, scope, path] = SIDE.exec(text) ?? [];
+  const [, scope, path] = ADDRESS_PATTERN.exec(text) ?? [];
   if (scope === undefined) return undefined;
   if (path === undefined) return scope.startsWith('collection ') ? { scope, target: undefined } : undefined;
   try {
     return { scope, target: parseReference(path) };
-  } catch (thrown) {
-    if (thrown instanceof ValueError) return undefined;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ValueError) return undefined;
+    throw error;
   }
 }
 
-const zSide = z
+const zMovedAddress = z
   .string()
   .refine(
     (text) => parseMovedSide(text) !== undefined,
@@ -32,10 +32,10 @@ const zSide = z
 export const zMoved = z
   .array(
     z
-      .strictObject({ from: zSide, to: zSide })
+      .strictObject({ from: zMovedAddress, to: zMovedAddress })
       .refine(
         ({ from, to }) => !parseMovedSide(from)?.target === !parseMovedSide(to)?.target,
         'from and to must both be collections, or both have a path',
       ),
   )
-  .max(MOST_ENTRIES);
+  .max(MAX_ENTRIES);

@@ -38,7 +38,7 @@ test('parses every canonical environment, and mistakes nothing else for one', ()
   assert.deepEqual(parseEnv('task:t1'), { kind: 'task', taskId: 't1' });
   assert.deepEqual(parseEnv('minion_id:a;master:b'), { kind: 'minion', minionId: 'a', master: 'b' });
   assert.deepEqual(parseEnv('task_tpl:t;user:a'), { kind: 'task_tpl', templateId: 't', userSub: 'a' });
-  const others = [
+  const nonCanonical = [
     'task_tpl:t',
     'task_tpl:t;user:a;b',
     '',
@@ -52,5 +52,5 @@ test('parses every canonical environment, and mistakes nothing else for one', ()
     'a;b',
     'collection:a;user:b;c',
   ];
-  for (const odd of others) assert.deepEqual(parseEnv(odd), { kind: 'other' }, odd);
+  for (const env of nonCanonical) assert.deepEqual(parseEnv(env), { kind: 'other' }, env);
 });

@@ -5,7 +5,7 @@ import { int } from '../bus/codec.ts';
 export const zInstances = z.enum(['one', 'merged', 'many']);
 
 /** A directive as applied by one rule. */
-const zUse = z.strictObject({
+const zDirectiveUse = z.strictObject({
   rule: z.string(),
   rule_name: z.string(),
   directive: z.string(),
@@ -23,9 +23,9 @@ export const zExplainedPolicies = z.strictObject({
       error: z.string().optional(),
       technique: z.string().optional(),
       instances: zInstances.optional(),
-      directives: z.array(zUse),
+      directives: z.array(zDirectiveUse),
       /** The directives that were discarded in favor of this policy. */
-      discarded: z.array(zUse.extend({ reason: z.string() })),
+      discarded: z.array(zDirectiveUse.extend({ reason: z.string() })),
     }),
   ),
   /**

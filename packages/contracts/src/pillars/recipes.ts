@@ -17,7 +17,7 @@ export function durationMs(duration: string): number {
 /** The lifetime of a certificate whose recipe has no `valid`. */
 export const DEFAULT_VALID = '30d';
 
-const COMMON = {
+const COMMON_FIELDS = {
   /** Each minion gets its own value. */
   per: z.literal('minion').optional(),
   /** The minion gets `{current, previous}`. */
@@ -29,15 +29,19 @@ const COMMON = {
 export const zRecipe = z.discriminatedUnion(
   'type',
   [
-    z.strictObject({ type: z.literal('password'), length: int({ min: 16, max: 128 }).optional(), ...COMMON }),
-    z.strictObject({ type: z.literal('ssh-key'), ...COMMON }),
+    z.strictObject({
+      type: z.literal('password'),
+      length: int({ min: 16, max: 128 }).optional(),
+      ...COMMON_FIELDS,
+    }),
+    z.strictObject({ type: z.literal('ssh-key'), ...COMMON_FIELDS }),
     z.strictObject({
       type: z.literal('certificate'),
       ca: z.string().min(1).max(128),
       /** Names can contain facts, such as `${colonnade:host}`. Defaults to the minion's ID. */
       names: z.array(z.string().min(1).max(253)).min(1).max(64).optional(),
       valid: zDuration.optional(),
-      ...COMMON,
+      ...COMMON_FIELDS,
     }),
   ],
   'must be password, ssh-key or certificate',

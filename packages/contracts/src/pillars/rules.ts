@@ -25,8 +25,8 @@ const SUBNET = /^(?:[\d*]+(?:\.[\d*]+){3}|[\da-f]*:[\da-f:]*)\/\d{1,3}$/iu;
 
 /** Warns of patterns that are valid, but were probably meant as subnets. */
 export function warnAboutRule(rule: CollectionRule): string[] {
-  const fields = conditionsOf(rule).flatMap((one) =>
-    'pattern' in one && SUBNET.test(one.pattern) ? one.field : [],
+  const fields = conditionsOf(rule).flatMap((condition) =>
+    'pattern' in condition && SUBNET.test(condition.pattern) ? condition.field : [],
   );
   return [...new Set(fields)].map(
     (field) =>

@@ -37,20 +37,20 @@ export function joinOrder(value: Value, order: unknown): Value {
 /** Attaches the plaintext's key order to a newly encrypted value, unless the keys are already sorted. */
 export function keepOrder(sealed: Value, plain: Value): Value {
   if (valuesIdentical(plain, parseValue(canonicalText(plain)))) return sealed;
-  const positions = positionsIn(plain).map((position) => position.toString(36));
-  return joinOrder(sealed, `${nonceOf(sealed)} ${positions.join(',')}`);
+  const positions = listKeyPositions(plain).map((position) => position.toString(36));
+  return joinOrder(sealed, `${getNonce(sealed)} ${positions.join(',')}`);
 }
 
 /** Copies the key order to a value that was encrypted again. */
 export function carryOrder(resealed: Value, before: Value): Value {
-  const positions = storedPositions(before);
-  return joinOrder(resealed, positions && `${nonceOf(resealed)} ${positions}`);
+  const positions = getStoredPositions(before);
+  return joinOrder(resealed, positions && `${getNonce(resealed)} ${positions}`);
 }
 
 /** Restores the key order of a decrypted secret. If the order is missing or invalid, the keys stay sorted. */
-export function restoreOrder(opened: Value, stored: Value): Value {
-  const positions = storedPositions(stored)?.split(',').values();
-  if (positions === undefined) return opened;
+export function restoreOrder(decrypted: Value, stored: Value): Value {
+  const positions = getStoredPositions(stored)?.split(',').values();
+  if (positions === undefined) return decrypted;
   const arrange = (value: Value): Value => {
     if (typeof value !== 'object' || value === null) return value;
     if (Array.isArray(value)) return value.map(arrange);
@@ -58,18 +58,18 @@ export function restoreOrder(opened: Value, stored: Value): Value {
     const keys = sorted.flatMap(() => sorted[Number.parseInt(positions.next().value ?? '', 36)] ?? []);
     return objectOf(keys.map((key) => [key, arrange(value[key] as Value)]));
   };
-  const arranged = arrange(opened);
-  return positions.next().done && valuesEqual(arranged, opened) ? arranged : opened;
+  const arranged = arrange(decrypted);
+  return positions.next().done && valuesEqual(arranged, decrypted) ? arranged : decrypted;
 }
 
-function positionsIn(value: Value): number[] {
+function listKeyPositions(value: Value): number[] {
   if (typeof value !== 'object' || value === null) return [];
-  if (Array.isArray(value)) return value.flatMap(positionsIn);
+  if (Array.isArray(value)) return value.flatMap(listKeyPositions);
   const keys = keysOf(value);
   const sorted = new Map(keys.toSorted().map((key, position) => [key, position]));
   return [
     ...keys.map((key) => sorted.get(key) ?? 0),
-    ...keys.flatMap((key) => positionsIn(value[key] as Value)),
+    ...keys.flatMap((key) => listKeyPositions(value[key] as Value)),
   ];
 }
 
@@ -77,11 +77,11 @@ function positionsIn(value: Value): number[] {
  * Returns the stored key positions, unless they are stale. Earlier releases leave the old order behind when they
  * replace a value, which shows up as a nonce mismatch.
  */
-function storedPositions(stored: Value): string | undefined {
+function getStoredPositions(stored: Value): string | undefined {
   const [nonce, positions] = splitOrder(stored).order?.split(' ') ?? [];
-  return positions !== undefined && nonce === nonceOf(stored) ? positions : undefined;
+  return positions !== undefined && nonce === getNonce(stored) ? positions : undefined;
 }
 
-function nonceOf(sealed: Value): Value | undefined {
+function getNonce(sealed: Value): Value | undefined {
   return ((sealed as ValueObject)[ENC_MARKER] as ValueObject | null)?.nonce_b64;
 }

@@ -89,7 +89,7 @@ export function sealedPart(stored: Value): Value {
 }
 
 /** Stored values are immutable, so each is parsed only once. */
-const known = new WeakMap<object, StoredOutline>();
+const outlineCache = new WeakMap<object, StoredOutline>();
 
 /**
  * Returns the outline of a stored value, or undefined for a plain value or a whole secret.
@@ -98,8 +98,8 @@ const known = new WeakMap<object, StoredOutline>();
 export function readOutline(stored: Value): StoredOutline | undefined {
   if (!hasOutline(stored)) return undefined;
   const object = stored as ValueObject;
-  const outline = known.get(object) ?? parseOutline(String(object[OUTLINE_MEMBER]));
-  known.set(object, outline);
+  const outline = outlineCache.get(object) ?? parseOutline(String(object[OUTLINE_MEMBER]));
+  outlineCache.set(object, outline);
   return outline;
 }
 

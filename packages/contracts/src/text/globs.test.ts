@@ -15,9 +15,9 @@ test('matches shell globs without catastrophic backtracking', () => {
     ['', [''], ['a']],
     ['a.b', ['a.b'], ['axb']],
   ];
-  for (const [glob, fits, not] of cases) {
-    for (const text of fits) assert.ok(matchesGlob(glob, text), `${glob} ${text}`);
-    for (const text of not) assert.ok(!matchesGlob(glob, text), `${glob} ${text}`);
+  for (const [glob, matching, nonMatching] of cases) {
+    for (const text of matching) assert.ok(matchesGlob(glob, text), `${glob} ${text}`);
+    for (const text of nonMatching) assert.ok(!matchesGlob(glob, text), `${glob} ${text}`);
   }
   assert.ok(!matchesGlob(`${'*a'.repeat(100)}b`, 'a'.repeat(250)));
 });

@@ -3,75 +3,75 @@
  * only to the last `*`, so the time is at most the product of the two lengths for any pattern.
  */
 export function matchesGlob(glob: string, text: string): boolean {
-  const [wanted, given] = [recallParts(glob), [...text]];
-  let [at, from] = [0, 0];
+  const [tokens, characters] = [parseGlobCached(glob), [...text]];
+  let [tokenIndex, textIndex] = [0, 0];
   let star = -1;
   let resume = 0;
-  while (from < given.length) {
-    if (wanted[at] === '*') {
-      star = at;
-      resume = from;
-      at += 1;
-    } else if (fits(wanted[at], given[from] as string)) {
-      at += 1;
-      from += 1;
+  while (textIndex < characters.length) {
+    if (tokens[tokenIndex] === '*') {
+      star = tokenIndex;
+      resume = textIndex;
+      tokenIndex += 1;
+    } else if (matchesToken(tokens[tokenIndex], characters[textIndex] as string)) {
+      tokenIndex += 1;
+      textIndex += 1;
     } else if (star >= 0) {
-      at = star + 1;
+      tokenIndex = star + 1;
       resume += 1;
-      from = resume;
+      textIndex = resume;
     } else return false;
   }
-  return wanted.slice(at).every((one) => one === '*');
+  return tokens.slice(tokenIndex).every((token) => token === '*');
 }
 
 /** One character of a glob, or a set. */
-type Part = string | ((character: string) => boolean);
+type GlobToken = string | ((character: string) => boolean);
 
-function fits(part: Part | undefined, character: string): boolean {
-  return typeof part === 'function' ? part(character) : part === '?' || part === character;
+function matchesToken(token: GlobToken | undefined, character: string): boolean {
+  return typeof token === 'function' ? token(character) : token === '?' || token === character;
 }
 
 /** A rule matches the same few globs against every minion. */
-const parsed = new Map<string, readonly Part[]>();
-const MOST_PARSED = 2000;
+const globCache = new Map<string, readonly GlobToken[]>();
+const MAX_CACHED_GLOBS = 2000;
 
-function recallParts(glob: string): readonly Part[] {
-  let parts = parsed.get(glob);
-  if (parts === undefined) {
-    if (parsed.size === MOST_PARSED) parsed.clear();
-    parts = partsOf(glob);
-    parsed.set(glob, parts);
+function parseGlobCached(glob: string): readonly GlobToken[] {
+  let tokens = globCache.get(glob);
+  if (tokens === undefined) {
+    if (globCache.size === MAX_CACHED_GLOBS) globCache.clear();
+    tokens = parseGlob(glob);
+    globCache.set(glob, tokens);
   }
-  return parts;
+  return tokens;
 }
 
-function partsOf(glob: string): Part[] {
+function parseGlob(glob: string): GlobToken[] {
   const characters = [...glob];
-  const parts: Part[] = [];
-  for (let at = 0; at < characters.length; at++) {
-    const character = characters[at] as string;
-    const end = character === '[' ? endOfSet(characters, at) : -1;
-    parts.push(end > 0 ? setOf(characters.slice(at + 1, end)) : character);
-    at = Math.max(at, end);
+  const tokens: GlobToken[] = [];
+  for (let index = 0; index < characters.length; index++) {
+    const character = characters[index] as string;
+    const end = character === '[' ? findSetEnd(characters, index) : -1;
+    tokens.push(end > 0 ? createSetMatcher(characters.slice(index + 1, end)) : character);
+    index = Math.max(index, end);
   }
-  return parts;
+  return tokens;
 }
 
 /** Finds the `]` that closes a set, skipping one that is the set's first member. Returns -1 if the `[` is a literal. */
-function endOfSet(characters: readonly string[], start: number): number {
+function findSetEnd(characters: readonly string[], start: number): number {
   const from = characters[start + 1] === '!' ? start + 3 : start + 2;
   return characters.indexOf(']', from);
 }
 
-function setOf(given: readonly string[]): (character: string) => boolean {
-  const negated = given[0] === '!';
-  const set = negated ? given.slice(1) : given;
+function createSetMatcher(members: readonly string[]): (character: string) => boolean {
+  const negated = members[0] === '!';
+  const set = negated ? members.slice(1) : members;
   const has = (character: string) => {
-    for (let at = 0; at < set.length; at++) {
-      const [from, dash, to] = set.slice(at, at + 3);
+    for (let index = 0; index < set.length; index++) {
+      const [from, dash, to] = set.slice(index, index + 3);
       if (dash === '-' && to !== undefined) {
         if (character >= (from as string) && character <= to) return true;
-        at += 2;
+        index += 2;
       } else if (character === from) return true;
     }
     return false;

@@ -29,22 +29,22 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
   await noteMissingHosts(site);
-  await using source = site.description.kubernetes ? await reachCluster(site) : reachHosts(site);
-  const facts = { created_at: await save(site, source, dir), streams: await streamsIn(dir) };
+  await using source = site.description.kubernetes ? await reachCluster(site) : createHostsSource(site);
+  const metadata = { created_at: await saveSnapshot(site, source, dir), streams: await streamsIn(dir) };
   saveRootKeys(site, dir);
-  const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...facts });
+  const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...metadata });
   await source.remember(manifest.created_at);
   // The backup is complete even if NATS does not answer now.
   await source
     .noteBackup(manifest.created_at)
-    .catch((failed) => site.say(`could not record this backup for "colonnade health": ${messageOf(failed)}`));
+    .catch((error) => site.say(`could not record this backup for "colonnade health": ${messageOf(error)}`));
   site.say('resuming audit-sink, hook-runner and pillar-api');
   await source.untilReady(PAUSED);
   return manifest;
 }
 
 /** @returns the backup's timestamp */
-async function save(site: Installation, source: Source, dir: string): Promise<string> {
+async function saveSnapshot(site: Installation, source: Source, dir: string): Promise<string> {
   // Check first, so that nothing is paused for a backup that cannot succeed.
   await source.check();
   const folders = foldersToSave(site, await source.findLeader());
@@ -57,7 +57,7 @@ async function save(site: Installation, source: Source, dir: string): Promise<st
   site.say('pausing audit-sink, hook-runner and pillar-api');
   await using _readers = await source.pause(FOLDERS);
   await using api = await source.pause(['pillar-api']);
-  const moment = new Date().toISOString();
+  const timestamp = new Date().toISOString();
   site.say('copying the estate and the streams');
   await source.saveServers(dir);
   await api.disposeAsync();
@@ -65,7 +65,7 @@ async function save(site: Installation, source: Source, dir: string): Promise<st
     site.say(`${folder.host}: copying the folder of ${folder.part}`);
     await source.saveFolder(folder, path.join(dir, folder.file));
   }
-  return moment;
+  return timestamp;
 }
 
 async function findLeader(site: Installation): Promise<string | undefined> {
@@ -82,15 +82,15 @@ async function findLeader(site: Installation): Promise<string | undefined> {
 async function requireAllPaused(site: Installation): Promise<void> {
   if (site.missing.size === 0) return;
   const running = (await listRunningProcesses(site)).map(({ name }) => name);
-  const awake = PAUSED.filter((part) => running.includes(part));
-  if (awake.length === 0) return;
+  const stillRunning = PAUSED.filter((part) => running.includes(part));
+  if (stillRunning.length === 0) return;
   throw new ColonnadeError(
     'unavailable',
-    `${awake.join(', ')} kept running on ${[...site.missing.keys()].join(' or ')}, so the backup is inconsistent. Make that host reachable or shut it down, and back up into a new folder`,
+    `${stillRunning.join(', ')} kept running on ${[...site.missing.keys()].join(' or ')}, so the backup is inconsistent. Make that host reachable or shut it down, and back up into a new folder`,
   );
 }
 
-function reachHosts(site: Installation): Source {
+function createHostsSource(site: Installation): Source {
   return {
     check: () => listAllStreams(site),
     findLeader: () => findLeader(site),
@@ -101,8 +101,8 @@ function reachHosts(site: Installation): Source {
       await requireAllPaused(site);
     },
     saveFolder: ({ host, pack }, file) => downloadFrom(site, host, pack, file),
-    remember: async (moment) => site.secrets.put(LAST_BACKUP, moment),
-    noteBackup: (moment) => noteBackup(site, moment),
+    remember: async (timestamp) => site.secrets.put(LAST_BACKUP, timestamp),
+    noteBackup: (timestamp) => noteBackup(site, timestamp),
     async untilReady(parts) {
       for (const instance of reachable(site, instancesOf(site, parts)))
         await untilReady(

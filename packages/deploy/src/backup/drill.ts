@@ -26,14 +26,14 @@ export async function proveOrRetract(site: Installation, dir: string, manifest: 
   try {
     await verifyFiles(dir, manifest);
     return await proveBackup(site, dir, manifest);
-  } catch (thrown) {
-    const isDamaged = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
+  } catch (error) {
+    const isDamaged = error instanceof ColonnadeError && error.code === 'unprocessable';
     // Report the damage even if the cluster is unreachable.
     if (isDamaged && site.secrets.find(LAST_PROVEN) === manifest.created_at)
-      await tellDoctor(site, '').catch((failed) =>
-        site.say(`could not record the result for doctor: ${messageOf(failed)}`),
+      await writeLastProven(site, '').catch((error) =>
+        site.say(`could not record the result for doctor: ${messageOf(error)}`),
       );
-    throw thrown;
+    throw error;
   }
 }
 
@@ -42,14 +42,14 @@ export async function proveOrRetract(site: Installation, dir: string, manifest: 
  * @throws ColonnadeError `misconfigured` or `unavailable`, from Kubernetes
  */
 export async function rememberProven(site: Installation, { created_at }: Manifest): Promise<void> {
-  const last = site.secrets.find(LAST_PROVEN) ?? '';
-  await tellDoctor(site, last < created_at ? created_at : last);
+  const lastProvenAt = site.secrets.find(LAST_PROVEN) ?? '';
+  await writeLastProven(site, lastProvenAt < created_at ? created_at : lastProvenAt);
 }
 
-async function tellDoctor(site: Installation, moment: string): Promise<void> {
-  site.secrets.put(LAST_PROVEN, moment);
+async function writeLastProven(site: Installation, timestamp: string): Promise<void> {
+  site.secrets.put(LAST_PROVEN, timestamp);
   if (!site.description.kubernetes) return;
   site.say('recording the result for the doctor CronJob');
   await requireOwnCluster(site);
-  await recordTimestamp(site, LAST_PROVEN, moment);
+  await recordTimestamp(site, LAST_PROVEN, timestamp);
 }

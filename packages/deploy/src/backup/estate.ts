@@ -11,12 +11,12 @@ import { damage } from './damage.ts';
 import { ESTATE } from './manifest.ts';
 
 /** Records the number of rows in each table. A backup may lack this file. */
-const ROWS = 'estate-rows.json';
+const ROW_COUNTS_FILE = 'estate-rows.json';
 
-const sqlite = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE) }) as const;
+const toSqliteLocation = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE) }) as const;
 
 /** Skips the `answers` table, because its rows expire. */
-const rowsOf = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
+const getRowCounts = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
   Object.fromEntries(Object.entries(tables).map(([table, { rows }]) => [table, rows]));
 
 /**
@@ -25,8 +25,8 @@ const rowsOf = ({ tables: { answers: _, ...tables } }: CopyReport): Record<strin
 export async function saveEstate(site: Installation, dir: string): Promise<void> {
   const report = await (usesSqlite(site)
     ? copyFromHost(site, dir)
-    : copyStore(mongodbEstate(site), sqlite(dir)));
-  await writeFile(path.join(dir, ROWS), JSON.stringify(rowsOf(report)), { mode: 0o600 });
+    : copyStore(mongodbEstate(site), toSqliteLocation(dir)));
+  await writeFile(path.join(dir, ROW_COUNTS_FILE), JSON.stringify(getRowCounts(report)), { mode: 0o600 });
 }
 
 async function copyFromHost(site: Installation, dir: string): Promise<CopyReport> {
@@ -40,7 +40,7 @@ async function copyFromHost(site: Installation, dir: string): Promise<CopyReport
       path.join(copy.dir, name),
     );
   }
-  return await copyStore(sqlite(copy.dir), sqlite(dir));
+  return await copyStore(toSqliteLocation(copy.dir), toSqliteLocation(dir));
 }
 
 /** Copies the estate of a backup into the empty store. */
@@ -48,7 +48,12 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
   if (usesSqlite(site)) {
     const state = stateDir(site, 'pillar-api');
     const script = `umask 077; mkdir -p ${state}; cat >${state}/${ESTATE}`;
-    return void (await runOn(site, String(site.hosts[0]), script, createReadStream(sqlite(dir).path)));
+    return void (await runOn(
+      site,
+      String(site.hosts[0]),
+      script,
+      createReadStream(toSqliteLocation(dir).path),
+    ));
   }
   await copyFromBackup(dir, mongodbEstate(site));
 }
@@ -59,42 +64,42 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
  * @throws ColonnadeError `unprocessable` if the estate is missing or its row counts differ from the recorded ones; any
  * store error
  */
-export async function rehearseEstate(dir: string, into: string): Promise<number> {
+export async function rehearseEstate(dir: string, targetDir: string): Promise<number> {
   // SQLite would treat an empty file as a new database.
-  if (!statSync(sqlite(dir).path, { throwIfNoEntry: false })?.size)
+  if (!statSync(toSqliteLocation(dir).path, { throwIfNoEntry: false })?.size)
     throw damage(`${ESTATE} is missing or empty`);
-  const found = rowsOf(await copyFromBackup(dir, sqlite(into)));
-  const file = path.join(dir, ROWS);
-  const recorded = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};
-  for (const [table, rows] of Object.entries(found)) {
-    if (rows !== (recorded[table] ?? rows))
+  const actualCounts = getRowCounts(await copyFromBackup(dir, toSqliteLocation(targetDir)));
+  const file = path.join(dir, ROW_COUNTS_FILE);
+  const expectedCounts = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};
+  for (const [table, rows] of Object.entries(actualCounts)) {
+    if (rows !== (expectedCounts[table] ?? rows))
       throw damage(
-        `the table ${table} has ${quantity(rows, 'row')}, and the backup recorded ${recorded[table]}`,
+        `the table ${table} has ${quantity(rows, 'row')}, and the backup recorded ${expectedCounts[table]}`,
       );
   }
-  return Object.values(found).reduce((sum, rows) => sum + rows);
+  return Object.values(actualCounts).reduce((sum, rows) => sum + rows);
 }
 
 export async function mastersIn(dir: string): Promise<{ id: string; tokenIds: readonly string[] }[]> {
-  await using copy = await writableCopy(dir);
-  await using source = await openSqliteSource(sqlite(copy.dir).path);
+  await using copy = await createWritableCopy(dir);
+  await using source = await openSqliteSource(toSqliteLocation(copy.dir).path);
   return (await Array.fromAsync(source.readRows('masters'))).flat();
 }
 
-async function copyFromBackup(dir: string, to: EstatePlace): Promise<CopyReport> {
-  await using copy = await writableCopy(dir);
-  return await copyStore(sqlite(copy.dir), to);
+async function copyFromBackup(dir: string, target: EstatePlace): Promise<CopyReport> {
+  await using copy = await createWritableCopy(dir);
+  return await copyStore(toSqliteLocation(copy.dir), target);
 }
 
 /**
  * Copies the estate first, because the backup may be read-only and SQLite creates files next to any database that it
  * opens.
  */
-async function writableCopy(dir: string): ReturnType<typeof scratch> {
-  await using made = new AsyncDisposableStack();
-  const copy = made.use(await scratch());
-  await copyFile(sqlite(dir).path, sqlite(copy.dir).path);
-  await chmod(sqlite(copy.dir).path, 0o600);
-  made.move();
+async function createWritableCopy(dir: string): ReturnType<typeof scratch> {
+  await using stack = new AsyncDisposableStack();
+  const copy = stack.use(await scratch());
+  await copyFile(toSqliteLocation(dir).path, toSqliteLocation(copy.dir).path);
+  await chmod(toSqliteLocation(copy.dir).path, 0o600);
+  stack.move();
   return copy;
 }

@@ -5,14 +5,14 @@ import type { Manifest } from './manifest.ts';
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
 /** Matches the metrics of the hook-runner that leads. */
 export const LEADS = /^colonnade_hook_runner_leads\S* 1$/mu;
-const FIRST_LOG = 'audit-sink.tar.gz';
-const COPY_LOG = 'audit-sink-copy.tar.gz';
+const PRIMARY_LOG_ARCHIVE = 'audit-sink.tar.gz';
+const COPY_LOG_ARCHIVE = 'audit-sink-copy.tar.gz';
 
 /** A state folder, its file in a backup, and the scripts that pack and unpack it. */
 export type Folder = Instance & { file: string; pack: string; unpack: string };
 
-function folderOf(site: Installation, instance: Instance, file: string, below = ''): Folder {
-  const dir = stateDir(site, instance.part) + below;
+function buildStateFolder(site: Installation, instance: Instance, file: string, subpath = ''): Folder {
+  const dir = stateDir(site, instance.part) + subpath;
   return {
     ...instance,
     file,
@@ -27,10 +27,15 @@ function folderOf(site: Installation, instance: Instance, file: string, below = 
  */
 export function foldersToSave(site: Installation, leader?: string): Folder[] {
   const logs = hostsOf(site, 'audit-sink').map((host, index) =>
-    folderOf(site, { part: 'audit-sink', host }, index === 0 ? FIRST_LOG : COPY_LOG),
+    buildStateFolder(
+      site,
+      { part: 'audit-sink', host },
+      index === 0 ? PRIMARY_LOG_ARCHIVE : COPY_LOG_ARCHIVE,
+    ),
   );
   const host = leader ?? reachable(site, hostsOf(site, 'hook-runner'))[0];
-  const runner = host === undefined ? [] : [folderOf(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE)];
+  const runner =
+    host === undefined ? [] : [buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE)];
   return [...reachable(site, logs), ...runner];
 }
 
@@ -40,24 +45,28 @@ export function foldersToSave(site: Installation, leader?: string): Folder[] {
  * lease.
  */
 export function foldersToRestore(site: Installation, { files }: Pick<Manifest, 'files'>): Folder[] {
-  const [first = '', second] = hostsOf(site, 'audit-sink');
-  const log = (host: string, file: string, below?: string) =>
-    folderOf(site, { part: 'audit-sink', host }, file, below);
+  const [primaryHost = '', copyHost] = hostsOf(site, 'audit-sink');
+  const buildLogFolder = (host: string, file: string, subpath?: string) =>
+    buildStateFolder(site, { part: 'audit-sink', host }, file, subpath);
   const [host = ''] = hostsOf(site, 'hook-runner');
   return [
-    log(first, FIRST_LOG),
-    ...(second === undefined ? [] : [log(second, COPY_LOG in files ? COPY_LOG : FIRST_LOG)]),
+    buildLogFolder(primaryHost, PRIMARY_LOG_ARCHIVE),
+    ...(copyHost === undefined
+      ? []
+      : [buildLogFolder(copyHost, COPY_LOG_ARCHIVE in files ? COPY_LOG_ARCHIVE : PRIMARY_LOG_ARCHIVE)]),
     // The second log cannot replace a missing first log, because it does not match the anchors. Keep its records in
     // `earlier` instead.
-    ...(second === undefined && !(FIRST_LOG in files) ? [log(first, COPY_LOG, '/earlier')] : []),
-    folderOf(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE),
+    ...(copyHost === undefined && !(PRIMARY_LOG_ARCHIVE in files)
+      ? [buildLogFolder(primaryHost, COPY_LOG_ARCHIVE, '/earlier')]
+      : []),
+    buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE),
   ].filter(({ file }) => file in files);
 }
 
 /** Returns warnings about what a backup lacks because a host was unreachable. */
 export function describeGaps(site: Installation, folders: readonly Folder[]): string[] {
-  const lacks = (file: string) => !folders.some((folder) => folder.file === file);
-  const earlier = site.isCluster ? '' : ` in ${stateDir(site, 'audit-sink')}/earlier`;
+  const isMissing = (file: string) => !folders.some((folder) => folder.file === file);
+  const locationHint = site.isCluster ? '' : ` in ${stateDir(site, 'audit-sink')}/earlier`;
   const [, copyHost = ''] = hostsOf(site, 'audit-sink');
   return [
     ...(site.missing.has(copyHost)
@@ -65,12 +74,12 @@ export function describeGaps(site: Installation, folders: readonly Folder[]): st
           'warning: the backup lacks the copy of the audit log. If the first log was ever moved or its host replaced, keep an earlier backup for the records before that',
         ]
       : []),
-    ...(lacks(FIRST_LOG)
+    ...(isMissing(PRIMARY_LOG_ARCHIVE)
       ? [
-          `warning: the backup lacks the first audit log, because its host was unreachable. The records are in the copy${earlier}`,
+          `warning: the backup lacks the first audit log, because its host was unreachable. The records are in the copy${locationHint}`,
         ]
       : []),
-    ...(lacks(HOOKS_ARCHIVE)
+    ...(isMissing(HOOKS_ARCHIVE)
       ? [
           "warning: the backup lacks hook-runner's folder, with its hooks and generations. Keep your own hooks.d; the history of hooks is in the backup",
         ]

@@ -15,7 +15,7 @@ import { loadEstate, saveEstate } from './estate.ts';
 import { SILENCE_S } from './manifest.ts';
 import { loadStreams, saveStreams } from './streams.ts';
 
-const open = () =>
+const openSite = () =>
   openInstallation(SITE_FILE, {
     version: '',
     signal: new AbortController().signal,
@@ -27,47 +27,54 @@ const open = () =>
  * Waits until the CLI stops sending heartbeats, then restarts the workloads that it may have paused.
  * @param scales a list of `KIND/NAME=REPLICAS`
  */
-async function guard(...scales: string[]): Promise<void> {
+async function runWatchdog(...scales: string[]): Promise<void> {
   appendFileSync(BEAT_FILE, '');
-  const readBeat = (): number => statSync(BEAT_FILE).mtimeMs;
-  let beat = readBeat();
-  while (await poll({ limitMs: SILENCE_S * 1000, pause: 1000 }, () => readBeat() !== beat)) beat = readBeat();
+  const readHeartbeat = (): number => statSync(BEAT_FILE).mtimeMs;
+  let lastHeartbeat = readHeartbeat();
+  while (await poll({ limitMs: SILENCE_S * 1000, pause: 1000 }, () => readHeartbeat() !== lastHeartbeat))
+    lastHeartbeat = readHeartbeat();
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = process.env;
-  const read = (name: string) => readFileSync(`${ACCOUNT_DIR}/${name}`, 'utf8').trim();
-  for (const [workload, replicas] of scales.map((one) => one.split('='))) {
+  const readAccountFile = (name: string) => readFileSync(`${ACCOUNT_DIR}/${name}`, 'utf8').trim();
+  for (const [workload, replicas] of scales.map((scale) => scale.split('='))) {
     const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
-    const answer = await fetch(`${server}/apis/apps/v1/namespaces/${read('namespace')}/${workload}/scale`, {
-      method: 'PATCH',
-      headers: { authorization: `Bearer ${read('token')}`, 'content-type': 'application/merge-patch+json' },
-      body: JSON.stringify({ spec: { replicas: Number(replicas) } }),
-    });
-    if (!answer.ok) throw new Error(`cannot start ${workload}: ${await answer.text()}`);
+    const response = await fetch(
+      `${server}/apis/apps/v1/namespaces/${readAccountFile('namespace')}/${workload}/scale`,
+      {
+        method: 'PATCH',
+        headers: {
+          authorization: `Bearer ${readAccountFile('token')}`,
+          'content-type': 'application/merge-patch+json',
+        },
+        body: JSON.stringify({ spec: { replicas: Number(replicas) } }),
+      },
+    );
+    if (!response.ok) throw new Error(`cannot start ${workload}: ${await response.text()}`);
   }
 }
 
 async function save(dir: string): Promise<void> {
-  const site = open();
+  const site = openSite();
   mkdirSync(dir, { mode: 0o700 });
   await saveEstate(site, dir);
   await saveStreams(site, dir);
 }
 
 async function load(dir: string, verify?: string): Promise<void> {
-  const site = open();
+  const site = openSite();
   await provisionReplicaSet(site);
   await retry(site, 'MongoDB', () => requireEmptyDatabase(site));
-  for (const one of instancesOf(site, ['nats', 'exchange']))
-    await retry(site, one.host, () => probe(site, one));
+  for (const instance of instancesOf(site, ['nats', 'exchange']))
+    await retry(site, instance.host, () => probe(site, instance));
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify === 'true');
   await retry(site, 'the streams', () => provisionStreams(site, false));
 }
 
 const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
-  guard,
-  check: () => listAllStreams(open()),
+  guard: runWatchdog,
+  check: () => listAllStreams(openSite()),
   save,
-  note: (moment) => noteBackup(open(), moment),
+  note: (timestamp) => noteBackup(openSite(), timestamp),
   load,
   provision: keepProvisioned,
   'can-provision': () => Promise.resolve(),
@@ -80,7 +87,7 @@ async function main([step = '', ...args]: string[]): Promise<void> {
   await run(...args);
 }
 
-main(process.argv.slice(2)).catch((thrown: unknown) => {
-  console.error(messageOf(thrown));
+main(process.argv.slice(2)).catch((error: unknown) => {
+  console.error(messageOf(error));
   process.exitCode = 1;
 });

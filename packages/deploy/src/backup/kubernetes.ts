@@ -24,9 +24,9 @@ import { kubectl, livePodsOf, type Pod, startPod, withoutSignal } from './pods.t
 import type { Source } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
-const STAGE = `${SCRATCH_DIR}/backup`;
+const STAGING_DIR = `${SCRATCH_DIR}/backup`;
 /** Prints a page or the error, because a runner that is down must not stop a backup. */
-const PRINT_PAGE =
+const PRINT_PAGE_SCRIPT =
   'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
@@ -34,59 +34,59 @@ export async function reachCluster(site: Installation): Promise<Source> {
   const keySecret = await requireOwnCluster(site);
   const replicas = new Map<Workload, number>();
   for (const part of workloadsOf(site, PAUSED))
-    replicas.set(part, (await replicasOf(site, part)) || hostsOf(site, partOf(part)).length);
+    replicas.set(part, (await fetchReplicaCount(site, part)) || hostsOf(site, partOf(part)).length);
   const scales = [...replicas].map(([part, count]) => `${workloadOf(part)}=${count}`);
   const pod = await startPod(site, 'backup', serversPod(site, scales));
   const paused = new Set<Workload>();
   const resume = async (part: Workload) => {
-    const found = await replicasOf(withoutSignal(site), part);
-    if (found === 0) await scale(withoutSignal(site), part, replicas.get(part) ?? 1);
+    const currentReplicas = await fetchReplicaCount(withoutSignal(site), part);
+    if (currentReplicas === 0) await scale(withoutSignal(site), part, replicas.get(part) ?? 1);
     paused.delete(part);
-    if (found > 0)
+    if (currentReplicas > 0)
       throw new ColonnadeError('unavailable', `${part} was started during the backup: run the backup again`);
   };
   return {
     async check() {
       await readOutput(pod.start(`node ${IN_POD} check`));
       // This comes second, because after files from a wrong folder, it is the real key that looks unused.
-      await warnOfUnusedKeys(site, keySecret);
+      await warnAboutUnusedKeys(site, keySecret);
     },
     findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
-      await using stopped = new AsyncDisposableStack();
+      await using stack = new AsyncDisposableStack();
       for (const part of workloadsOf(site, parts)) {
         paused.add(part);
-        stopped.defer(() => resume(part));
+        stack.defer(() => resume(part));
         await scale(site, part, 0);
       }
-      for (const part of workloadsOf(site, parts)) await untilStopped(site, part);
-      return stopped.move();
+      for (const part of workloadsOf(site, parts)) await waitUntilStopped(site, part);
+      return stack.move();
     },
     saveServers: (dir) =>
       pipe(
-        pod.start(`node ${IN_POD} save ${STAGE} >&2; tar -czf - -C ${STAGE} .`),
+        pod.start(`node ${IN_POD} save ${STAGING_DIR} >&2; tar -czf - -C ${STAGING_DIR} .`),
         startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
       ),
     async saveFolder(folder, file) {
-      await using volume = await reachVolume(site, folder);
+      await using volume = await startVolumePod(site, folder);
       await saveOutput(volume.start(folder.pack), file);
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    remember: (moment) => recordTimestamp(site, LAST_BACKUP, moment),
-    noteBackup: (moment) => readOutput(pod.start(`node ${IN_POD} note ${moment}`)),
-    untilReady: (parts) => untilReady(site, parts),
+    remember: (timestamp) => recordTimestamp(site, LAST_BACKUP, timestamp),
+    noteBackup: (timestamp) => readOutput(pod.start(`node ${IN_POD} note ${timestamp}`)),
+    untilReady: (parts) => waitUntilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
   };
 }
 
 /** Asks every runner, including those that kubectl has added. */
-async function findLeader(site: Installation, pod: Pod, runners: number): Promise<string | undefined> {
-  if (runners < 2) return undefined;
-  for (let number = 0; number < runners; number += 1) {
-    const host = `hook-runner-${number}.hook-runner.${site.description.kubernetes}.svc`;
+async function findLeader(site: Installation, pod: Pod, runnerCount: number): Promise<string | undefined> {
+  if (runnerCount < 2) return undefined;
+  for (let index = 0; index < runnerCount; index += 1) {
+    const host = `hook-runner-${index}.hook-runner.${site.description.kubernetes}.svc`;
     const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
-    if (LEADS.test(await readOutput(pod.start(`node -e '${PRINT_PAGE}' ${url}`)))) return host;
+    if (LEADS.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`)))) return host;
   }
   return undefined;
 }
@@ -119,20 +119,20 @@ export async function restoreInCluster(
   // Hold back the provisioning pod, which would create empty streams.
   const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
   site.say('starting the servers');
-  await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
+  await apply(groups.flatMap(([group, items]) => (isEarly(group) ? items : [])));
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadServers(site, dir, manifest, verify);
   for (const folder of foldersToRestore(site, manifest)) {
     await apply([claimOf(site, folder)]);
-    await using volume = await reachVolume(site, folder);
+    await using volume = await startVolumePod(site, folder);
     // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
     const unpack = `${folder.unpack}; echo ${rootKeyIdOf(site)} >${OWNER_FILE}`;
     await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
   }
   await recordTimestamp(site, LAST_BACKUP, manifest.created_at);
   site.say('starting the services');
-  await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
-  await untilReady(site, SERVICES);
+  await apply(groups.flatMap(([group, items]) => (isEarly(group) ? [] : items)));
+  await waitUntilReady(site, SERVICES);
   deletePlainKeys(site);
   if (site.description.tls_rotator)
     site.say('to move tls-rotator here, run "colonnade deploy files out && kubectl apply -k out"');
@@ -148,7 +148,9 @@ async function loadServers(
   const files = [ESTATE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
   await pipe(
     startTar(site, '-czf', '-', '-C', dir, ...files),
-    pod.start(`mkdir ${STAGE}; tar -xzf - -C ${STAGE}; node ${IN_POD} load ${STAGE} ${verify}`),
+    pod.start(
+      `mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD} load ${STAGING_DIR} ${verify}`,
+    ),
   );
 }
 
@@ -158,8 +160,8 @@ async function loadServers(
  * @throws ColonnadeError `misconfigured`, `unavailable`
  */
 export async function requireOwnCluster(site: Installation): Promise<string> {
-  const inUse = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
-  const name = await kubectl(site, ['get', workloadOf('crypto-kms'), inUse]);
+  const outputFlag = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
+  const name = await kubectl(site, ['get', workloadOf('crypto-kms'), outputFlag]);
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', name, '--output=json']));
   const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
   if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site)) return name;
@@ -169,22 +171,22 @@ export async function requireOwnCluster(site: Installation): Promise<string> {
   );
 }
 
-async function warnOfUnusedKeys(site: Installation, inUse: string): Promise<void> {
+async function warnAboutUnusedKeys(site: Installation, activeSecret: string): Promise<void> {
   try {
     const names = await kubectl(site, ['get', 'secrets', '--output=name']);
     const unused =
-      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== inUse) ?? [];
+      names.match(/(?<=\/)crypto-kms(?:-[0-9a-f]{12})?$/gmu)?.filter((name) => name !== activeSecret) ?? [];
     if (unused.length > 0)
       site.say(
         `warning: unused Secrets still hold root keys. Once crypto-kms has rolled out, delete them: kubectl -n ${site.description.kubernetes} delete secret ${unused.join(' ')}`,
       );
-  } catch (thrown) {
+  } catch (error) {
     // A backup does not need the right to list Secrets.
-    site.say(`warning: cannot look for unused root keys: ${messageOf(thrown)}`);
+    site.say(`warning: cannot look for unused root keys: ${messageOf(error)}`);
   }
 }
 
-function reachVolume(site: Installation, folder: Folder) {
+function startVolumePod(site: Installation, folder: Folder) {
   const { name } = claimOf(site, folder).metadata;
   return startPod(site, `backup-${name}`, volumePod(site, name));
 }
@@ -193,47 +195,49 @@ function reachVolume(site: Installation, folder: Folder) {
  * Pipes one program's output into another.
  * @throws ColonnadeError `unavailable` with the errors of both
  */
-async function pipe(from: Program, to: Program): Promise<void> {
-  from.input.end();
-  const fed = readOutput(to, from.output).finally(() => from.output.destroy());
-  const faults = (await Promise.allSettled([from.ended, fed])).filter((one) => one.status === 'rejected');
-  if (faults.length > 0)
-    throw new ColonnadeError('unavailable', faults.map(({ reason }) => messageOf(reason)).join('; '));
+async function pipe(producer: Program, consumer: Program): Promise<void> {
+  producer.input.end();
+  const consumerDone = readOutput(consumer, producer.output).finally(() => producer.output.destroy());
+  const failures = (await Promise.allSettled([producer.ended, consumerDone])).filter(
+    (result) => result.status === 'rejected',
+  );
+  if (failures.length > 0)
+    throw new ColonnadeError('unavailable', failures.map(({ reason }) => messageOf(reason)).join('; '));
 }
 
 /**
  * Writes a timestamp into the Secret of the `doctor` CronJob. A later `kubectl apply` keeps keys that it did not write.
  */
-export const recordTimestamp = (site: Installation, key: string, moment: string): Promise<string> =>
+export const recordTimestamp = (site: Installation, key: string, timestamp: string): Promise<string> =>
   kubectl(site, [
     'patch',
     'secret',
     'operator',
-    `--patch=${JSON.stringify({ stringData: { [key]: moment } })}`,
+    `--patch=${JSON.stringify({ stringData: { [key]: timestamp } })}`,
   ]);
 
-const replicasOf = async (site: Installation, part: Workload) =>
+const fetchReplicaCount = async (site: Installation, part: Workload) =>
   Number(await kubectl(site, ['get', workloadOf(part), '--output=jsonpath={.spec.replicas}']));
 
 /** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
 const scale = (site: Installation, part: Workload, count: number) =>
   kubectl(site, ['scale', workloadOf(part), `--replicas=${count}`]);
 
-const untilStopped = (site: Installation, part: Workload) =>
+const waitUntilStopped = (site: Installation, part: Workload) =>
   retry(site, `${part} to stop`, async () => {
     const pods = await kubectl(site, ['get', 'pods', ...livePodsOf(part), '--output=name']);
     if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
   });
 
-async function untilReady(site: Installation, parts: readonly Part[]): Promise<void> {
+async function waitUntilReady(site: Installation, parts: readonly Part[]): Promise<void> {
   for (const part of workloadsOf(site, parts)) {
     await retry(site, part, async () => {
       const { spec, status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
       const ready = status.readyReplicas ?? 0;
       // kubectl may have scaled the service below its count in colonnade.yaml.
-      const wanted = Math.min(spec.replicas || 1, hostsOf(site, partOf(part)).length);
-      if (ready < wanted)
-        throw new Error(`${ready} of ${wanted} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
+      const expected = Math.min(spec.replicas || 1, hostsOf(site, partOf(part)).length);
+      if (ready < expected)
+        throw new Error(`${ready} of ${expected} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
     });
   }
 }

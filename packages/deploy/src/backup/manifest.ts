@@ -6,7 +6,7 @@ import { hashFile } from '../hash-file.ts';
 import { writePrivate } from '../secrets.ts';
 import { messageOf } from '../text.ts';
 
-const MANIFEST = 'backup.json';
+const MANIFEST_FILE = 'backup.json';
 export const ESTATE = 'estate.db';
 /** The file in `secrets` that records the time of the last backup. */
 export const LAST_BACKUP = 'last-backup';
@@ -20,7 +20,7 @@ export const PAUSED = ['pillar-api', ...FOLDERS] as const;
 export const SILENCE_S = 120;
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);
-const zManifest = z.object({
+const zBackupManifest = z.object({
   format: z.literal(1),
   version: z.string(),
   created_at: z.string(),
@@ -31,31 +31,31 @@ const zManifest = z.object({
   files: z.record(zName, z.string()),
 });
 
-export type Manifest = z.infer<typeof zManifest>;
+export type Manifest = z.infer<typeof zBackupManifest>;
 
 /** Syncs the files of a backup to the disk, and then writes the file that marks it as complete. */
 export async function writeManifest(
   dir: string,
-  facts: Omit<Manifest, 'format' | 'files'>,
+  metadata: Omit<Manifest, 'format' | 'files'>,
 ): Promise<Manifest> {
-  const manifest: Manifest = { format: 1, ...facts, files: {} };
+  const manifest: Manifest = { format: 1, ...metadata, files: {} };
   for (const name of await readdir(dir)) {
     await using file = await open(path.join(dir, name), 'r+');
     await file.sync();
     manifest.files[name] = await hashFile(path.join(dir, name));
   }
-  writePrivate(path.join(dir, MANIFEST), `${JSON.stringify(manifest, null, 2)}\n`);
+  writePrivate(path.join(dir, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`);
   return manifest;
 }
 
 /** @throws ColonnadeError `misconfigured` if the folder is not a complete backup */
 export async function readManifest(dir: string): Promise<Manifest> {
-  return await readFile(path.join(dir, MANIFEST), 'utf8')
-    .then((text) => zManifest.parse(JSON.parse(text)))
+  return await readFile(path.join(dir, MANIFEST_FILE), 'utf8')
+    .then((text) => zBackupManifest.parse(JSON.parse(text)))
     .catch(() => {
       throw new ColonnadeError(
         'misconfigured',
-        `${dir} is not a complete backup: its ${MANIFEST} is missing or unreadable`,
+        `${dir} is not a complete backup: its ${MANIFEST_FILE} is missing or unreadable`,
       );
     });
 }
@@ -76,14 +76,14 @@ export async function verifyBackup(dir: string): Promise<Manifest> {
 export async function verifyFiles(dir: string, manifest: Manifest): Promise<void> {
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {
-    const found = await hashFile(path.join(dir, name)).catch((thrown: NodeJS.ErrnoException) => {
-      if (['ENOENT', 'EISDIR', 'ENOTDIR'].includes(thrown.code ?? '')) return undefined;
+    const actualHash = await hashFile(path.join(dir, name)).catch((error: NodeJS.ErrnoException) => {
+      if (['ENOENT', 'EISDIR', 'ENOTDIR'].includes(error.code ?? '')) return undefined;
       throw new ColonnadeError(
         'unavailable',
-        `this machine could not read ${name} of ${dir}: ${messageOf(thrown)}`,
+        `this machine could not read ${name} of ${dir}: ${messageOf(error)}`,
       );
     });
-    if (found !== hash) damaged.push(name);
+    if (actualHash !== hash) damaged.push(name);
   }
   if (damaged.length > 0)
     throw new ColonnadeError(

@@ -16,7 +16,7 @@ import { HOOKS_ARCHIVE } from './folders.ts';
 export async function prepareOwnFiles(site: Installation, dir: string): Promise<void> {
   // tar treats a relative path that contains a colon as a remote host.
   const archive = path.resolve(dir, HOOKS_ARCHIVE);
-  if (existsSync(archive)) await takeHooksOf(site, archive);
+  if (existsSync(archive)) await restoreHooks(site, archive);
   if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))
     site.say(
       `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless Colonnade is registered with the issuer as a public client, people cannot sign in until you add the file and apply`,
@@ -29,36 +29,36 @@ export async function prepareOwnFiles(site: Installation, dir: string): Promise<
  * @param archive hook-runner's state folder
  * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
  */
-async function takeHooksOf(site: Installation, archive: string): Promise<void> {
-  const lost = (await readDeployedHooks(site, archive))
+async function restoreHooks(site: Installation, archive: string): Promise<void> {
+  const missingHooks = (await readDeployedHooks(site, archive))
     .map((hook) => ({ ...hook, name: `${HOOKS}/${hook.name}` }))
     .filter(({ name }) => !existsSync(path.join(site.dir, name)));
-  if (lost.length === 0) return;
-  const names = lost.map(({ name }) => name).join(', ');
+  if (missingHooks.length === 0) return;
+  const names = missingHooks.map(({ name }) => name).join(', ');
   if (existsSync(path.join(site.dir, HOOKS))) {
     site.say(
       `warning: these hooks are in the backup but not in your folder, so the restore leaves them out: ${names}`,
     );
     return;
   }
-  writeOwnFiles(site, lost);
+  writeOwnFiles(site, missingHooks);
   site.say(`took from the backup: ${names}`);
 }
 
 async function readDeployedHooks(site: Installation, archive: string): Promise<OwnFile[]> {
-  const wanted = [`./${DEPLOYED_HOOKS}`, `./${HOOKS}/`];
+  const requiredMembers = [`./${DEPLOYED_HOOKS}`, `./${HOOKS}/`];
   const members = (await readOutput(startTar(site, '-tzf', archive))).split('\n');
-  if (!wanted.every((member) => members.includes(member))) return [];
+  if (!requiredMembers.every((member) => members.includes(member))) return [];
   await using copy = await scratch();
-  await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', copy.dir, ...wanted));
+  await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', copy.dir, ...requiredMembers));
   const root = realpathSync(copy.dir);
   const deployed = readFileSync(path.join(root, DEPLOYED_HOOKS), 'utf8').split('\n');
   // Hooks can write to that folder, so ignore symlinks, which could copy a file from this machine to a host.
-  const isPlain = (file: string) => existsSync(file) && realpathSync(file) === file;
+  const isRealPath = (file: string) => existsSync(file) && realpathSync(file) === file;
   return readTexts(
     path.join(root, HOOKS),
     (name) =>
       deployed.includes(`${stateDir(site, 'hook-runner')}/${HOOKS}/${name}`) &&
-      isPlain(path.join(root, HOOKS, name)),
+      isRealPath(path.join(root, HOOKS, name)),
   );
 }

@@ -9,7 +9,7 @@ import { messageOf } from '../text.ts';
 import { SILENCE_S } from './manifest.ts';
 
 const LABEL = 'colonnade/backup';
-const BEAT_MS = 20_000;
+const HEARTBEAT_INTERVAL_MS = 20_000;
 
 export type Pod = AsyncDisposable & {
   /** Starts a shell script in the pod. */
@@ -18,12 +18,12 @@ export type Pod = AsyncDisposable & {
   leave(): void;
 };
 
-const startKubectl = ({ description, signal }: Installation, args: readonly string[], who = 'kubectl') =>
+const startKubectl = ({ description, signal }: Installation, args: readonly string[], label = 'kubectl') =>
   startProgram(
     'kubectl',
     ['--namespace', String(description.kubernetes), ...args],
     { signal },
-    (why) => `${who}: ${why}`,
+    (reason) => `${label}: ${reason}`,
   );
 
 /** Runs kubectl in the namespace of the installation, and returns its output. @throws ColonnadeError `unavailable` */
@@ -48,33 +48,35 @@ export const livePodsOf = (part: string): string[] => [
  */
 export async function startPod(site: Installation, name: string, spec: PodSpec): Promise<Pod> {
   // Remove pods left behind by a run that crashed.
-  const ended = '--field-selector=status.phase!=Pending,status.phase!=Running';
-  await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, ended]);
+  const finishedSelector = '--field-selector=status.phase!=Pending,status.phase!=Running';
+  await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, finishedSelector]);
   const metadata = { name, labels: { ...selectorOf('operator').matchLabels, [LABEL]: 'true' } };
   const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', ...podTemplate(site, metadata, spec) });
-  await kubectl(site, ['create', '--filename=-'], manifest).catch((thrown) => {
-    if (!messageOf(thrown).includes('AlreadyExists')) throw thrown;
+  await kubectl(site, ['create', '--filename=-'], manifest).catch((error) => {
+    if (!messageOf(error).includes('AlreadyExists')) throw error;
     throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);
   });
   const start = (script: string) =>
     startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
-  const beat = () => readOutput(start(`touch ${BEAT_FILE}`));
-  let isLeft = false;
-  const warn = (thrown: unknown) => {
-    if (!isLeft) site.say(`${messageOf(thrown)}. The pod gives up after ${SILENCE_S} s without contact`);
+  const sendHeartbeat = () => readOutput(start(`touch ${BEAT_FILE}`));
+  let isDetached = false;
+  const warn = (error: unknown) => {
+    if (!isDetached) site.say(`${messageOf(error)}. The pod gives up after ${SILENCE_S} s without contact`);
   };
-  const beats = setInterval(() => beat().catch(warn), BEAT_MS);
-  const leave = () => {
-    isLeft = true;
-    clearInterval(beats);
+  const heartbeatTimer = setInterval(() => sendHeartbeat().catch(warn), HEARTBEAT_INTERVAL_MS);
+  const detach = () => {
+    isDetached = true;
+    clearInterval(heartbeatTimer);
   };
   const remove = async () => {
-    leave();
+    detach();
     await kubectl(withoutSignal(site), ['delete', 'pod', name, '--ignore-not-found', '--timeout=60s']);
   };
-  await retry(site, `the pod ${name} (see "kubectl describe pod ${name}")`, beat).catch(async (thrown) => {
-    await remove();
-    throw thrown;
-  });
-  return { start, leave, [Symbol.asyncDispose]: remove };
+  await retry(site, `the pod ${name} (see "kubectl describe pod ${name}")`, sendHeartbeat).catch(
+    async (error) => {
+      await remove();
+      throw error;
+    },
+  );
+  return { start, leave: detach, [Symbol.asyncDispose]: remove };
 }

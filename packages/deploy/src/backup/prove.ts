@@ -41,7 +41,7 @@ export type Proof = {
 
 /** Effectively unlimited, because streams reserve their full size but only use what they contain. */
 const MAX_FILE_BYTES = 2 ** 50;
-const NAMED_SECRETS = 5;
+const MAX_LISTED_SECRETS = 5;
 
 /**
  * Restores the estate, streams and audit logs into a temporary folder, and checks that they are intact.
@@ -50,33 +50,33 @@ const NAMED_SECRETS = 5;
  */
 export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
   const { key, oldKey } = openRootKeys(site);
-  await using work = await scratch();
-  await using server = await startOwnNats(work.dir);
-  const check = <T>(what: string, look: () => Promise<T>) => {
+  await using workspace = await scratch();
+  await using server = await startLocalNats(workspace.dir);
+  const check = <T>(label: string, runCheck: () => Promise<T>) => {
     site.signal.throwIfAborted();
-    site.say(`checking ${what}`);
-    return look().catch((thrown) => {
+    site.say(`checking ${label}`);
+    return runCheck().catch((error) => {
       site.signal.throwIfAborted();
-      const why = messageOf(thrown);
-      if (isDamage(thrown)) throw damage(`${dir} failed the check of ${what}: ${why}`);
-      throw new ColonnadeError('unavailable', `this machine could not check ${what} of ${dir}: ${why}`);
+      const reason = messageOf(error);
+      if (isDamage(error)) throw damage(`${dir} failed the check of ${label}: ${reason}`);
+      throw new ColonnadeError('unavailable', `this machine could not check ${label} of ${dir}: ${reason}`);
     });
   };
-  const rows = await check('the estate', () => rehearseEstate(dir, work.dir));
+  const rows = await check('the estate', () => rehearseEstate(dir, workspace.dir));
   let messages = 0;
   for (const name of manifest.streams)
     messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
   const decrypt = await check('the keys', async () => {
     if (!manifest.streams.includes(KMS_STATE_STREAM))
       throw damage(`the stream ${KMS_STATE_STREAM} is missing`);
-    return await openRestoredKeys(server.bus, work.dir, key, oldKey).catch(rethrowAsDamage);
+    return await openRestoredKeys(server.bus, workspace.dir, key, oldKey).catch(rethrowAsDamage);
   });
-  const decrypted = await check('the secrets', () => decryptAll(path.join(work.dir, ESTATE), decrypt));
+  const decrypted = await check('the secrets', () => decryptAll(path.join(workspace.dir, ESTATE), decrypt));
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
-    lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), work.dir));
+    lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), workspace.dir));
   // This check comes last, because the services write to the restored copy.
-  if (hasPackage()) await check('the sign-in', () => proveSignIn(site, work.dir, server));
+  if (hasPackage()) await check('the sign-in', () => proveSignIn(site, workspace.dir, server));
   const signIn = hasPackage()
     ? 'works with the root key alone'
     : 'not tried: that needs the whole npm package';
@@ -84,13 +84,13 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
 }
 
 /** The root key is known to be correct, so any keys that it cannot decrypt must be missing or damaged. */
-function rethrowAsDamage(thrown: unknown): never {
-  const isRefused = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
-  throw isRefused && !isSystemError(thrown) ? damage(thrown.message) : thrown;
+function rethrowAsDamage(error: unknown): never {
+  const isRefused = error instanceof ColonnadeError && error.code === 'misconfigured';
+  throw isRefused && !isSystemError(error) ? damage(error.message) : error;
 }
 
 /** Starts a nats-server on the loopback address that accepts only this process and its services. */
-async function startOwnNats(dir: string) {
+async function startLocalNats(dir: string) {
   const [binary] = findOnPath('nats-server', process.env);
   if (binary === undefined)
     throw new ColonnadeError(
@@ -101,21 +101,21 @@ async function startOwnNats(dir: string) {
   const configText = `max_payload: ${LIMITS.natsPayloadBytes}
 jetstream { max_file_store: ${MAX_FILE_BYTES} }
 authorization { users: [{ nkey: ${publicKey} }] }\n`;
-  await using started = new AsyncDisposableStack();
-  const { url: servers } = started.use(await startNats({ binary, configText, dir, stopSignal: 'SIGKILL' }));
+  await using stack = new AsyncDisposableStack();
+  const { url: servers } = stack.use(await startNats({ binary, configText, dir, stopSignal: 'SIGKILL' }));
   const nats = await connect({ servers, authenticator: nkeyAuthenticator(Buffer.from(seed)) });
-  started.defer(() => nats.close());
-  const bus = started.use(
+  stack.defer(() => nats.close());
+  const bus = stack.use(
     await connectBus({ servers, user: 'crypto-kms', nkeySeed: seed, name: 'drill', logger: QUIET }),
   );
-  const kept = started.move();
-  return { url: servers, seed, nats, bus, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  const resources = stack.move();
+  return { url: servers, seed, nats, bus, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** @returns the number of secrets, including their earlier versions */
-export async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
-  await using source = await openSqliteSource(estate);
-  const faults = new Set<string>();
+export async function decryptAll(estateFile: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
+  await using source = await openSqliteSource(estateFile);
+  const failures = new Set<string>();
   let count = 0;
   for (const table of ['pillars', 'versions'] as const) {
     for await (const rows of source.readRows(table)) {
@@ -124,29 +124,31 @@ export async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typ
         try {
           decrypt(pillarAad(row), sealedPart(row.value));
           count += 1;
-        } catch (thrown) {
-          faults.add(`${row.name} (pid ${row.pid}): ${messageOf(thrown)}`);
+        } catch (error) {
+          failures.add(`${row.name} (pid ${row.pid}): ${messageOf(error)}`);
         }
       }
     }
   }
-  if (faults.size === 0) return count;
-  throw damage(`${faults.size} cannot be decrypted: ${[...faults].slice(0, NAMED_SECRETS).join('; ')}`);
+  if (failures.size === 0) return count;
+  throw damage(
+    `${failures.size} cannot be decrypted: ${[...failures].slice(0, MAX_LISTED_SECRETS).join('; ')}`,
+  );
 }
 
 /**
  * Reads an archive to the end, and verifies the hash chain if it is an audit log.
  * @returns the number of log lines
  */
-async function checkFolder(site: Installation, bus: Bus, archive: string, work: string) {
+async function checkFolder(site: Installation, bus: Bus, archive: string, workDir: string) {
   const name = path.basename(archive, '.tar.gz');
   if (!name.startsWith('audit-sink')) return await readOutput(startTar(site, '-tzf', archive)).then(() => 0);
-  const dir = path.join(work, name);
+  const dir = path.join(workDir, name);
   await mkdir(dir);
   await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', dir));
   // The second log has no anchors.
-  const stored = name === 'audit-sink' ? await bus.readEntries(AUDIT_ANCHOR_STREAM, 0) : [];
-  const anchors = stored.map(({ payload }) => decode(zAuditAnchor, payload));
+  const entries = name === 'audit-sink' ? await bus.readEntries(AUDIT_ANCHOR_STREAM, 0) : [];
+  const anchors = entries.map(({ payload }) => decode(zAuditAnchor, payload));
   const { lines, fault } = await verifyLog(path.join(dir, 'audit.log'), anchors);
   if (fault === undefined) return lines;
   throw damage(

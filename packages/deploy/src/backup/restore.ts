@@ -26,7 +26,7 @@ import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
 import { forgetProtector, isUnprotecting, writePlainKeys } from './unprotect.ts';
 
-type Options = {
+type RestoreOptions = {
   /**
    * Whether existing data on the hosts may be moved aside. In Kubernetes, a restore never replaces existing volumes.
    */
@@ -43,35 +43,35 @@ type Options = {
  * @throws ColonnadeError `misconfigured` or `unprocessable` before anything is changed; `unavailable`
  */
 export async function restoreBackup(
-  described: Installation,
+  originalSite: Installation,
   dir: string,
-  options: Options,
+  options: RestoreOptions,
 ): Promise<{ restored: string } & Partial<Proof>> {
   const manifest = await readManifest(dir);
   // Without a protected root key, the bootstrap token cannot stay retired.
-  const unprotects = isUnprotecting(described, manifest);
-  if (!unprotects) checkStaysRetired(described);
-  const ifUnprotected = unprotects
+  const unprotects = isUnprotecting(originalSite, manifest);
+  if (!unprotects) checkStaysRetired(originalSite);
+  const unprotectedHint = unprotects
     ? '. If only the lost protector needed them, remove its "settings" instead'
     : '';
-  const ifGone = described.description.root_key === undefined ? ifUnprotected : `. ${IF_GONE}`;
-  requireNamedFiles(described, `Backups do not include "files", so use your own copy${ifGone}`);
-  await requireRootKey(described, dir, manifest);
-  if (manifest.streams.some(isInbox) && !described.description.exchange)
+  const hint = originalSite.description.root_key === undefined ? unprotectedHint : `. ${IF_GONE}`;
+  requireNamedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
+  await requireRootKey(originalSite, dir, manifest);
+  if (manifest.streams.some(isInbox) && !originalSite.description.exchange)
     throw new ColonnadeError(
       'misconfigured',
       'the backup has inboxes of subscribers: add "exchange: true" to colonnade.yaml',
     );
   if (!options.verify) await verifyFiles(dir, manifest);
-  const proof = options.verify && (await proveOrRetract(described, dir, manifest));
-  const site = unprotects ? await writePlainKeys(described, options.confirm) : described;
+  const proof = options.verify && (await proveOrRetract(originalSite, dir, manifest));
+  const site = unprotects ? await writePlainKeys(originalSite, options.confirm) : originalSite;
   await (site.description.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
   if (unprotects) forgetProtector(site);
   for (const gap of describeGaps(site, foldersToRestore(site, manifest))) site.say(gap);
   if (proof) await rememberProven(site, manifest);
-  for (const news of forgetAdminToken(site)) site.say(news);
+  for (const notice of forgetAdminToken(site)) site.say(notice);
   if (isRetiring(site))
     site.say('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
   for (const step of listMastersToRenew(site, await mastersIn(dir))) site.say(step);
@@ -83,7 +83,7 @@ async function restoreOnHosts(
   site: Installation,
   dir: string,
   manifest: Manifest,
-  { replace, verify, unprotects }: Options & { unprotects: boolean },
+  { replace, verify, unprotects }: RestoreOptions & { unprotects: boolean },
 ) {
   const release = await checkHosts(site, true);
   await requireEmptyDatabase(site);
@@ -113,7 +113,7 @@ async function restoreOnHosts(
   if ((site.secrets.find(LAST_BACKUP) ?? '') < manifest.created_at)
     site.secrets.put(LAST_BACKUP, manifest.created_at);
   await startServices(site, rollout);
-  for (const news of await finishRootKeys(site)) site.say(news);
+  for (const notice of await finishRootKeys(site)) site.say(notice);
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {
@@ -126,12 +126,12 @@ async function requireEmpty(site: Installation, host: string): Promise<void> {
 }
 
 async function moveAside(site: Installation, host: string): Promise<void> {
-  const aside = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
-  const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${aside}`);
-  site.say(`${host}: stopping everything, and moving its data to ${aside}`);
+  const asideDir = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
+  const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${asideDir}`);
+  site.say(`${host}: stopping everything, and moving its data to ${asideDir}`);
   await runOn(
     site,
     host,
-    [stopEverything(site, host), `mkdir -p ${aside}`, ...moves, `rm -rf ${STARTED}`].join('\n'),
+    [stopEverything(site, host), `mkdir -p ${asideDir}`, ...moves, `rm -rf ${STARTED}`].join('\n'),
   );
 }

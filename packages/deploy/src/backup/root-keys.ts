@@ -19,20 +19,20 @@ export function saveRootKeys({ secrets }: Installation, dir: string): void {
  * @throws ColonnadeError `misconfigured` if none of them is the backup's root key; any error from `verifyFiles`
  */
 export async function requireRootKey(site: Installation, dir: string, manifest: Manifest): Promise<void> {
-  if (!ROOT_KEYS.some((name) => hasRootKey(site, name))) await openOwnKeys(site, dir, manifest);
+  if (!ROOT_KEYS.some((name) => hasRootKey(site, name))) await decryptBackupKeys(site, dir, manifest);
   for (const name of ROOT_KEYS) openRootKey(site, name);
   const ids = keyIdsOf(site);
   if (ids.includes(manifest.root_key)) return;
-  const fault = ids.length === 0 ? 'is missing' : 'is not the root key of this backup';
-  const other =
+  const problem = ids.length === 0 ? 'is missing' : 'is not the root key of this backup';
+  const recoveryHint =
     'root-key.age' in manifest.files ? ', or pass --recovery-key FILE in a folder without secrets' : '';
   throw new ColonnadeError(
     'misconfigured',
-    `${site.secrets.path('root-key')} ${fault}: use the secrets of the installation that made the backup${other}`,
+    `${site.secrets.path('root-key')} ${problem}: use the secrets of the installation that made the backup${recoveryHint}`,
   );
 }
 
-async function openOwnKeys(
+async function decryptBackupKeys(
   { recoveryKey, openedKeys }: Installation,
   dir: string,
   manifest: Manifest,

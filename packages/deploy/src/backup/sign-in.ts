@@ -10,43 +10,43 @@ import { openSecrets } from '../secrets.ts';
 import { callApi } from '../servers/http.ts';
 import { ESTATE } from './manifest.ts';
 
-const LIMIT_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** pillar-api rate-limits requests that have no valid token. */
-const PAUSE_MS = 1000;
+const RETRY_DELAY_MS = 1000;
 
 /**
  * Signs in to a restored copy the way an operator with only the root key would: with a new admin token, or with the key
  * itself if the bootstrap token is retired. Starts crypto-kms and pillar-api on the loopback address and without an
  * exchange, so that no event leaves the machine.
- * @param work the folder with the restored estate
+ * @param workDir the folder with the restored estate
  * @throws Error if a service does not start or rejects the token
  */
 export async function proveSignIn(
   site: Installation,
-  work: string,
+  workDir: string,
   nats: { url: string; seed: string },
 ): Promise<void> {
-  const secrets = openSecrets(path.join(work, 'secrets'), true);
+  const secrets = openSecrets(path.join(workDir, 'secrets'), true);
   secrets.put('nats.nk', nats.seed);
   const { key, oldKey } = openRootKeys(site);
   const root_public_key = publicKeyOf(Buffer.from(key, 'base64'));
   secrets.put('sign-in', JSON.stringify({ url: site.url, ...site.description.sign_in, root_public_key }));
   const bootstrapToken = isRetiring(site) ? undefined : secrets.adminToken();
-  const common = {
+  const commonEnv = {
     NATS_URL: nats.url,
     NATS_NKEY_SEED_FILE: secrets.path('nats.nk'),
     ...(bootstrapToken === undefined
       ? { SIGN_IN_FILE: secrets.path('sign-in') }
       : { BOOTSTRAP_TOKEN_FILE: secrets.path('admin-token') }),
   };
-  const kmsState = path.join(work, 'crypto-kms');
+  const kmsState = path.join(workDir, 'crypto-kms');
   await mkdir(kmsState, { mode: 0o700 });
   await using _kms = await startService({
     name: 'crypto-kms',
     portVariable: 'OPS_PORT',
-    logFile: path.join(work, 'crypto-kms.log'),
+    logFile: path.join(workDir, 'crypto-kms.log'),
     env: {
-      ...common,
+      ...commonEnv,
       KMS_STATE: 'stream',
       KMS_STATE_DIR: kmsState,
       // Pass the keys in the environment, so that they are not written to disk next to the estate.
@@ -57,13 +57,13 @@ export async function proveSignIn(
   await using api = await startService({
     name: 'pillar-api',
     portVariable: 'HTTP_PORT',
-    logFile: path.join(work, 'pillar-api.log'),
-    env: { ...common, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(work, ESTATE) },
+    logFile: path.join(workDir, 'pillar-api.log'),
+    env: { ...commonEnv, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(workDir, ESTATE) },
   });
   const useToken = async (): Promise<void> => {
     const token = bootstrapToken ?? (await signInWithRootKey(site, api.url)).token;
     await callApi({ ...site, apiToken: token }, `${api.url}/tokens`);
   };
-  const fault = await tryFor(site, LIMIT_MS, useToken, PAUSE_MS);
-  if (fault !== undefined) throw new Error(`pillar-api refuses a new admin token: ${fault}`);
+  const failure = await tryFor(site, TIMEOUT_MS, useToken, RETRY_DELAY_MS);
+  if (failure !== undefined) throw new Error(`pillar-api refuses a new admin token: ${failure}`);
 }

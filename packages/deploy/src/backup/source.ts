@@ -13,8 +13,8 @@ export type Source = AsyncDisposable & {
   saveServers(dir: string): Promise<void>;
   saveFolder(folder: Folder, file: string): Promise<void>;
   /** Records the time of the last backup for `doctor`. */
-  remember(moment: string): Promise<unknown>;
+  remember(timestamp: string): Promise<unknown>;
   /** Records the time of the last backup for `colonnade health`. */
-  noteBackup(moment: string): Promise<unknown>;
+  noteBackup(timestamp: string): Promise<unknown>;
   untilReady(parts: readonly Part[]): Promise<void>;
 };

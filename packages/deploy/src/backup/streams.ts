@@ -10,15 +10,15 @@ import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/tra
 import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
 
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 /** How long a subscription may take to propagate through a cluster. */
-const SPREAD_MS = 5000;
+const PROPAGATION_TIMEOUT_MS = 5000;
 /** The server answers the last chunk only after unpacking the whole stream. */
-const UNPACK_MS = 30 * 60_000;
+const UNPACK_TIMEOUT_MS = 30 * 60_000;
 
 /** Whether a stream is a subscriber's inbox, which lives on the exchange. */
 export const isInbox = (stream: string): boolean => stream.startsWith(INBOX_PREFIX);
-const userFor = (stream: string) => (isInbox(stream) ? 'exchange' : 'backup');
+const getNatsUser = (stream: string) => (isInbox(stream) ? 'exchange' : 'backup');
 
 export const streamsIn = async (dir: string): Promise<string[]> =>
   (await readdir(dir)).flatMap((file) => /^(\w.*)\.snapshot$/u.exec(file)?.[1] ?? []);
@@ -26,7 +26,7 @@ export const streamsIn = async (dir: string): Promise<string[]> =>
 /** Writes every stream of NATS and of the exchange into a folder. @throws ColonnadeError `unavailable` */
 export async function saveStreams(site: Installation, dir: string): Promise<void> {
   for (const { config, created } of await listAllStreams(site))
-    await withNats(site, userFor(config.name), (nats) => saveStream(nats, config.name, created, dir));
+    await withNats(site, getNatsUser(config.name), (nats) => saveStream(nats, config.name, created, dir));
 }
 
 /**
@@ -35,17 +35,17 @@ export async function saveStreams(site: Installation, dir: string): Promise<void
  */
 export async function loadStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
   const names = await streamsIn(dir);
-  const taken = (await listAllStreams(site))
+  const conflictingNames = (await listAllStreams(site))
     .map(({ config }) => config.name)
     .filter((name) => names.includes(name));
-  if (taken.length > 0) {
+  if (conflictingNames.length > 0) {
     throw new ColonnadeError(
       'conflict',
-      `no stream was restored, because NATS already has ${taken.join(', ')}: restore to servers without these streams`,
+      `no stream was restored, because NATS already has ${conflictingNames.join(', ')}: restore to servers without these streams`,
     );
   }
   for (const name of names)
-    await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir, verify));
+    await withNats(site, getNatsUser(name), (nats) => loadStream(nats, name, dir, verify));
 }
 
 /**
@@ -58,16 +58,21 @@ async function send(
   body: string | Uint8Array,
   timeout: number,
 ): Promise<Msg> {
-  const terms = { limitMs: SPREAD_MS, pause: 50, isTransient: isNoResponders };
-  return await retry(terms, () => nats.request(subject, body, { timeout }));
+  const retryOptions = { limitMs: PROPAGATION_TIMEOUT_MS, pause: 50, isTransient: isNoResponders };
+  return await retry(retryOptions, () => nats.request(subject, body, { timeout }));
 }
 
-async function ask(nats: NatsConnection, subject: string, body: string | Uint8Array, timeout = SILENCE_MS) {
+async function callJetStream(
+  nats: NatsConnection,
+  subject: string,
+  body: string | Uint8Array,
+  timeout = IDLE_TIMEOUT_MS,
+) {
   const text = (await send(nats, subject, body, timeout)).string();
-  const answer = text.startsWith('-ERR') ? { error: { description: text } } : JSON.parse(text || '{}');
-  if (answer.error)
-    throw new ColonnadeError('unavailable', `NATS refuses ${subject}: ${answer.error.description}`);
-  return answer;
+  const reply = text.startsWith('-ERR') ? { error: { description: text } } : JSON.parse(text || '{}');
+  if (reply.error)
+    throw new ColonnadeError('unavailable', `NATS refuses ${subject}: ${reply.error.description}`);
+  return reply;
 }
 
 /**
@@ -77,17 +82,17 @@ async function ask(nats: NatsConnection, subject: string, body: string | Uint8Ar
 async function saveStream(nats: NatsConnection, name: string, created: string, dir: string): Promise<void> {
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
-  const { config, state } = await ask(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
+  const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
   config.metadata = { [FIRST_CREATED]: created, ...config.metadata };
   await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
   await using file = await open(path.join(dir, `${name}.snapshot`), 'wx', 0o600);
-  using silence = setTimeout(() => chunks.unsubscribe(), SILENCE_MS);
+  using idleTimer = setTimeout(() => chunks.unsubscribe(), IDLE_TIMEOUT_MS);
   for await (const chunk of chunks) {
     if ((chunk.headers?.code ?? 0) >= 300) break;
     if (chunk.data.length === 0) return;
     await file.appendFile(chunk.data);
     chunk.respond();
-    silence.refresh();
+    idleTimer.refresh();
   }
   throw new ColonnadeError('unavailable', `NATS aborted the snapshot of ${name}`);
 }
@@ -106,12 +111,15 @@ export async function loadStream(
 ): Promise<number> {
   const { config, state } = JSON.parse(await readFile(path.join(dir, `${name}.json`), 'utf8'));
   const request = JSON.stringify({ config: { ...config, num_replicas: 1 }, state });
-  const { deliver_subject: subject } = await ask(nats, `$JS.API.STREAM.RESTORE.${name}`, request);
+  const { deliver_subject: subject } = await callJetStream(nats, `$JS.API.STREAM.RESTORE.${name}`, request);
   for await (const chunk of createReadStream(path.join(dir, `${name}.snapshot`)))
-    await ask(nats, subject, chunk);
-  const { messages, last_seq }: StreamInfo['state'] = (await ask(nats, subject, '', UNPACK_MS)).state;
-  const isWhole = last_seq >= state.last_seq && (messages >= state.messages || mayShrink({ config, state }));
-  if (isWhole || !verify) return messages;
+    await callJetStream(nats, subject, chunk);
+  const { messages, last_seq }: StreamInfo['state'] = (
+    await callJetStream(nats, subject, '', UNPACK_TIMEOUT_MS)
+  ).state;
+  const isComplete =
+    last_seq >= state.last_seq && (messages >= state.messages || canShrink({ config, state }));
+  if (isComplete || !verify) return messages;
   throw new ColonnadeError(
     'unprocessable',
     `the restored ${name} has ${quantity(messages, 'message')} up to number ${last_seq}, and the backup recorded ${state.messages} up to ${state.last_seq}`,
@@ -122,7 +130,7 @@ export async function loadStream(
  * Whether the restored stream may legitimately have fewer messages, because some expired after the backup or were
  * consumed, replaced or trimmed during it.
  */
-function mayShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
+function canShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
   const hasExpired = config.max_age > 0 && Date.parse(state.first_ts) + millis(config.max_age) < Date.now();
   const isEmptied = isInbox(config.name) || config.name === SERVICE_EVENTS_STREAM;
   return hasExpired || isEmptied || config.max_msgs_per_subject > 0;

@@ -21,9 +21,9 @@ export async function writePlainKeys(
   site: Installation,
   confirm: (effect: string) => Promise<void>,
 ): Promise<Installation> {
-  const token = site.secrets.has('admin-token') ? '' : ', and create a new bootstrap token';
+  const tokenNote = site.secrets.has('admin-token') ? '' : ', and create a new bootstrap token';
   await confirm(
-    `colonnade.yaml has no "root_key". The restore will store the root key unprotected in ${site.secrets.path('root-key')} and on the hosts${token}`,
+    `colonnade.yaml has no "root_key". The restore will store the root key unprotected in ${site.secrets.path('root-key')} and on the hosts${tokenNote}`,
   );
   for (const name of ROOT_KEYS) {
     const key = openRootKey(site, name);
@@ -35,7 +35,8 @@ export async function writePlainKeys(
 /** Deletes the files of the lost protector. Call this last, so that an interrupted restore can be repeated. */
 export function forgetProtector(site: Installation): void {
   for (const name of ROOT_KEYS)
-    for (const ending of [...EXTENSIONS, 'recipients', 'proved']) site.secrets.remove(`${name}.${ending}`);
+    for (const extension of [...EXTENSIONS, 'recipients', 'proved'])
+      site.secrets.remove(`${name}.${extension}`);
   site.say(
     `The root key is now a plain file, ${site.secrets.path('root-key')}, and new backups need that file instead of the recovery key. To protect it again, see docs/security/root-key.md.`,
   );

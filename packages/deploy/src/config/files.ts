@@ -11,7 +11,7 @@ import { proxyFiles } from './proxy.ts';
 import { redisFiles, sentinelFiles } from './redis.ts';
 import { serviceFiles } from './services.ts';
 
-const OTHERS = {
+const SERVER_FILE_BUILDERS = {
   nats: natsFiles,
   exchange: exchangeFiles,
   mongodb: mongodbFiles,
@@ -34,8 +34,8 @@ const POD_SCRIPTS: Partial<Record<Part, (site: Installation, host: string) => Fi
  */
 export function filesOf(site: Installation, { part, host }: Instance): Files {
   if (isService(part)) return serviceFiles(site, part, host);
-  const ofRuntime = site.description.kubernetes
+  const runtimeFiles = site.description.kubernetes
     ? POD_SCRIPTS[part]?.(site, host)
     : hostNames(site, part, host);
-  return { ...OTHERS[part](site, host), ...ofRuntime };
+  return { ...SERVER_FILE_BUILDERS[part](site, host), ...runtimeFiles };
 }

@@ -10,9 +10,9 @@ import { BRIDGE } from './redis.ts';
 export const GATEWAY = 'gateway';
 export const GATEWAY_DIR = '/secret';
 
-const SERVER_OF = { bridge: 'redis', exchange: 'exchange' } as const;
+const SERVER_BY_ENDPOINT = { bridge: 'redis', exchange: 'exchange' } as const;
 
-const READ_PASSWORD = `# The Secret may be applied later than the manifests. Meanwhile, the previous pods keep serving.
+const READ_PASSWORD_SCRIPT = `# The Secret may be applied later than the manifests. Meanwhile, the previous pods keep serving.
 until sha256sum ${GATEWAY_DIR}/redis-password | grep -qFf ${GATEWAY_DIR}/redis-password.sha256; do
   echo "Waiting for the Secret that was written with this pod's manifest." >&2
   sleep 5
@@ -22,15 +22,17 @@ export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"
 
 /** An entry under `outside` in colonnade.yaml, with the server behind it. */
 export type Entrance = NonNullable<NonNullable<Description['outside']>['bridge']> & {
-  name: keyof typeof SERVER_OF;
+  name: keyof typeof SERVER_BY_ENDPOINT;
   part: 'redis' | 'exchange';
   port: number;
 };
 
 export function entrancesOf({ description, ports }: Installation): Entrance[] {
   return (['bridge', 'exchange'] as const).flatMap((name) => {
-    const [given, part] = [description.outside?.[name], SERVER_OF[name]];
-    return given ? [{ ...given, name, part, port: given.port ?? ports[part] }] : [];
+    const [endpointConfig, part] = [description.outside?.[name], SERVER_BY_ENDPOINT[name]];
+    return endpointConfig
+      ? [{ ...endpointConfig, name, part, port: endpointConfig.port ?? ports[part] }]
+      : [];
   });
 }
 
@@ -42,7 +44,9 @@ export function gatewayFiles(site: Installation): Files {
   const hasBridge = site.description.outside?.bridge !== undefined;
   const password = hasBridge && site.secrets.get('redis-gateway');
   const sections = entrancesOf(site).map(
-    (entrance) => frontend(site, entrance) + (entrance.name === 'bridge' ? bridge : exchange)(site, entrance),
+    (endpoint) =>
+      renderFrontend(site, endpoint) +
+      (endpoint.name === 'bridge' ? renderBridgeBackends : renderExchangeBackend)(site, endpoint),
   );
   return {
     'ca.crt': authority(site.secrets),
@@ -71,7 +75,7 @@ frontend probes
   bind :${site.ports.proxy}
 ${hasBridge ? '  http-request return status 503 if { path /started } { nbsrv(primary) eq 0 }\n' : ''}  http-request return status 200
 ${sections.join('')}`,
-    start: `${hasBridge ? READ_PASSWORD : ''}# HAProxy resolves names only once, and the Services may not exist yet.
+    start: `${hasBridge ? READ_PASSWORD_SCRIPT : ''}# HAProxy resolves names only once, and the Services may not exist yet.
 until haproxy -c -f ${GATEWAY_DIR}/haproxy.cfg; do sleep 2; done
 exec haproxy -W -db -f ${GATEWAY_DIR}/haproxy.cfg
 `,
@@ -79,39 +83,39 @@ exec haproxy -W -db -f ${GATEWAY_DIR}/haproxy.cfg
 }
 
 /** The ranges are checked here too, because not every cluster enforces network policies. */
-function frontend({ ports }: Installation, { name, part, allow }: Entrance): string {
+function renderFrontend({ ports }: Installation, { name, part, allow }: Entrance): string {
   return `frontend ${name}
   bind :${ports[part]}
 ${allow.map((range) => `  acl allowed src ${range}\n`).join('')}  tcp-request connection reject unless allowed
 `;
 }
 
-function bridge(site: Installation, entrance: Entrance): string {
-  const backend = (name: string, interval: string, expected: string): string => `backend ${name}
+function renderBridgeBackends(site: Installation, endpoint: Entrance): string {
+  const renderBackend = (name: string, interval: string, expected: string): string => `backend ${name}
   timeout connect ${interval}
   option tcp-check
   tcp-check send "AUTH colonnade-gateway \${REDIS_PASSWORD}\\r\\nEXISTS ${BRIDGE_ALIVE_KEY}\\r\\nROLE\\r\\nQUIT\\r\\n"
   tcp-check expect rstring ${expected}[[:space:]]+.3[[:space:]]+.6[[:space:]]+master
   default-server check check-ssl verify required ca-file ${GATEWAY_DIR}/ca.crt verifyhost ${BRIDGE} inter ${interval} rise 1 fall 2
-${servers(site, entrance)}`;
+${renderServerLines(site, endpoint)}`;
   return `  # A load balancer's health check sends nothing, and Redis would log it as a TLS error.
   tcp-request inspect-delay 5s
   tcp-request content reject unless { req.ssl_hello_type 1 }
   # A primary that was cut off may not know that it has been replaced, so prefer the one that the mergers use.
   use_backend primary_with_mergers if { nbsrv(primary_with_mergers) gt 0 }
   default_backend primary
-${backend('primary_with_mergers', site.isCluster ? '500ms' : '2s', ':1')}${backend('primary', '2s', ':[01]')}`;
+${renderBackend('primary_with_mergers', site.isCluster ? '500ms' : '2s', ':1')}${renderBackend('primary', '2s', ':[01]')}`;
 }
 
 /** Any server will do, and one that is stopping refuses connections, so these need no checks. */
-function exchange(site: Installation, entrance: Entrance): string {
+function renderExchangeBackend(site: Installation, endpoint: Entrance): string {
   return `  default_backend exchange_servers
 backend exchange_servers
   balance roundrobin
-${servers(site, entrance)}`;
+${renderServerLines(site, endpoint)}`;
 }
 
-const servers = (site: Installation, entrance: Entrance): string =>
-  podsBehind(site, entrance)
-    .map((pod) => `  server ${pod} ${pod}.${site.description.kubernetes}.svc:${site.ports[entrance.part]}\n`)
+const renderServerLines = (site: Installation, endpoint: Entrance): string =>
+  podsBehind(site, endpoint)
+    .map((pod) => `  server ${pod} ${pod}.${site.description.kubernetes}.svc:${site.ports[endpoint.part]}\n`)
     .join('');

@@ -16,8 +16,8 @@ export function hostNames(site: Installation, part: Part, host: string): Files {
   // Don't pin addresses for MongoDB. A new member waits for the others to contact it, and they would never find a
   // replaced host at its old address.
   if (part === 'mongodb') return {};
-  const needed = part === 'proxy' ? site.hosts : site.hosts.slice(0, 3);
-  const lines = needed.flatMap((name) => (addresses?.has(name) ? `${addresses.get(name)} ${name}\n` : []));
+  const peerHosts = part === 'proxy' ? site.hosts : site.hosts.slice(0, 3);
+  const lines = peerHosts.flatMap((name) => (addresses?.has(name) ? `${addresses.get(name)} ${name}\n` : []));
   return lines.length === 0 ? {} : { [HOSTS_FILE]: `127.0.0.1 localhost\n${lines.join('')}` };
 }
 
@@ -33,7 +33,7 @@ export function keepKnownAddresses(
     const facts = site.facts.get(host);
     if (facts === undefined || part !== 'proxy') continue;
     const lines = (files[HOSTS_FILE] ?? '').trim().split('\n');
-    const known = lines.map((line) => line.split(' ').reverse() as [name: string, address: string]);
-    site.facts.set(host, { ...facts, addresses: new Map([...known, ...facts.addresses]) });
+    const knownAddresses = lines.map((line) => line.split(' ').reverse() as [name: string, address: string]);
+    site.facts.set(host, { ...facts, addresses: new Map([...knownAddresses, ...facts.addresses]) });
   }
 }

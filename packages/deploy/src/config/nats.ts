@@ -12,7 +12,7 @@ const SPARE_MIB = 4096;
 export const DEFAULT_EVENTS_MIB = 1024;
 
 /** The `backup` user snapshots whole streams and restores them into an empty NATS. */
-const BACKUP_RIGHTS = {
+const BACKUP_PERMISSIONS = {
   publish: [
     '$JS.API.STREAM.NAMES',
     '$JS.API.STREAM.INFO.*',
@@ -26,7 +26,7 @@ const BACKUP_RIGHTS = {
 /** The only user in the NATS system account. All it can do is remove a replaced host from the cluster. */
 export const PEERS_USER = 'peers';
 export const REMOVE_PEER = '$JS.API.SERVER.REMOVE';
-const PEERS_RIGHTS = { publish: [REMOVE_PEER], subscribe: [`_INBOX.${PEERS_USER}.>`] };
+const PEERS_PERMISSIONS = { publish: [REMOVE_PEER], subscribe: [`_INBOX.${PEERS_USER}.>`] };
 
 /** The value of NATS_URL or EXCHANGE_URL. */
 export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
@@ -43,8 +43,8 @@ export function natsSpaceMib({ description }: Installation): number {
     shared_files_mib = 0,
   } = description.streams;
   // The default size of EVENTS_EXTERNAL fits in the spare space, so existing volumes need not grow for it.
-  const ofServices = Math.max(events_mib, description.streams.service_events_mib ?? 0);
-  return 2 * audit_mib + events_mib + ofServices + hook_history_mib + shared_files_mib + SPARE_MIB;
+  const serviceEventsMib = Math.max(events_mib, description.streams.service_events_mib ?? 0);
+  return 2 * audit_mib + events_mib + serviceEventsMib + hook_history_mib + shared_files_mib + SPARE_MIB;
 }
 
 /** The files of one nats-server for Colonnade's services. */
@@ -57,14 +57,18 @@ export function natsFiles(site: Installation, host: string): Files {
     port: site.ports.nats,
     storeDir: stateDir(site, 'nats'),
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
-    moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_RIGHTS }],
+    moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_PERMISSIONS }],
     ...(site.hosts.length > 1 && {
-      systemUser: { name: PEERS_USER, publicKey: secrets.nkey(PEERS_USER).publicKey, rights: PEERS_RIGHTS },
+      systemUser: {
+        name: PEERS_USER,
+        publicKey: secrets.nkey(PEERS_USER).publicKey,
+        rights: PEERS_PERMISSIONS,
+      },
     }),
     syncAlways: true,
     maxFileBytes: natsSpaceMib(site) * 2 ** 20,
   });
-  return serverFiles(site, 'nats', host, config);
+  return buildServerFiles(site, 'nats', host, config);
 }
 
 /** The files of one nats-server for outside services. */
@@ -73,11 +77,11 @@ export function exchangeFiles(site: Installation, host: string): Files {
 port: ${site.ports.exchange}
 jetstream { store_dir: "${stateDir(site, 'exchange')}", sync_interval: always }
 ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
-  return serverFiles(site, 'exchange', host, config);
+  return buildServerFiles(site, 'exchange', host, config);
 }
 
 /** Adds TLS and routes. Routes require a certificate from their own CA, plus the cluster's password. */
-function serverFiles(site: Installation, part: NatsPart, host: string, config: string): Files {
+function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): Files {
   const { secrets, description } = site;
   const dir = configDir(part);
   // At an IP address, nats.js expects "localhost" in the certificate. Our releases up to 0.4.0 need that name during an
@@ -85,15 +89,15 @@ function serverFiles(site: Installation, part: NatsPart, host: string, config: s
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),
-    ...(description.kubernetes ? namesInKubernetes(site, part) : []),
+    ...(description.kubernetes ? listKubernetesNames(site, part) : []),
     ...(part === 'exchange' ? [publicNameOf(site)] : []),
   ];
   const files = {
     ...certificate(secrets, `${part}-${host}`, names),
     start: `${pathLineOf(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
-    'nats.conf': `${config}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
+    'nats.conf': `${serverConfig}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
 http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
-${site.isCluster ? clusterConfig(site, part, host) : ''}`,
+${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,
   };
   if (!site.isCluster) return files;
   const route =
@@ -108,7 +112,7 @@ ${site.isCluster ? clusterConfig(site, part, host) : ''}`,
   };
 }
 
-function namesInKubernetes({ description, secrets }: Installation, part: NatsPart): string[] {
+function listKubernetesNames({ description, secrets }: Installation, part: NatsPart): string[] {
   const service = `${part}.${description.kubernetes}.svc`;
   const outside = part === 'exchange' ? description.outside?.exchange : undefined;
   // Certificates that the operator provides don't need the optional names. `kubectl port-forward` uses localhost.
@@ -117,10 +121,10 @@ function namesInKubernetes({ description, secrets }: Installation, part: NatsPar
   return [service, ...(outside ? [outside.address] : []), ...(isProvided ? [] : optional)];
 }
 
-function clusterConfig(site: Installation, part: NatsPart, host: string): string {
+function renderClusterConfig(site: Installation, part: NatsPart, host: string): string {
   const [dir, port] = [configDir(part), site.ports[`${part}Routes`]];
   const password = site.secrets.get(`${part}-routes`);
-  const others = hostsOf(site, part).filter((other) => other !== host);
+  const peers = hostsOf(site, part).filter((other) => other !== host);
   // Otherwise servers advertise each other's IP addresses, which are not in the certificates.
   const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
   const clientPings = part === 'nats' ? SERVER_PINGS : EXCHANGE_PINGS;
@@ -133,7 +137,7 @@ function clusterConfig(site: Installation, part: NatsPart, host: string): string
 ${advertise}  no_advertise: true
 ${routePings}  authorization { user: "route", password: "${password}", timeout: 10 }
   tls { cert_file: "${dir}/route.crt", key_file: "${dir}/route.key", ca_file: "${dir}/routes-ca.crt", timeout: 10 }
-  routes: ${JSON.stringify(others.map((other) => `nats-route://route:${password}@${other}:${port}`))}
+  routes: ${JSON.stringify(peers.map((other) => `nats-route://route:${password}@${other}:${port}`))}
 }
 `;
 }

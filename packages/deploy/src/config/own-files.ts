@@ -17,7 +17,7 @@ export const REFRESH_HOOKS = ['finished', 'failed'].map(
   (outcome) => `policy-generation-${outcome}/50-salt-refresh-pillar`,
 );
 /** This path is relative to the release folder, where every runtime starts its services. */
-const SHIPPED_HOOKS = 'services/hook-runner/hooks.d';
+const SHIPPED_HOOKS_DIR = 'services/hook-runner/hooks.d';
 
 /** `mode` is in `chmod` syntax. */
 export type OwnFile = { name: string; text: string; mode: string };
@@ -31,11 +31,11 @@ export const settingOf = (file: string): string => `${file.toUpperCase().replace
 /** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
 export function ownFiles(site: Installation, service: Service): Files {
   const files = readTexts(path.join(site.dir, 'files', service));
-  const odd = files.find(({ name }) => !/^[\w.-]+$/u.test(name));
-  if (odd)
+  const invalidFile = files.find(({ name }) => !/^[\w.-]+$/u.test(name));
+  if (invalidFile)
     throw new ColonnadeError(
       'misconfigured',
-      `files/${service}/${odd.name}: use no folders, and only A-Z a-z 0-9 . _ - in names`,
+      `files/${service}/${invalidFile.name}: use no folders, and only A-Z a-z 0-9 . _ - in names`,
     );
   return Object.fromEntries(files.map(({ name, text }) => [name, text]));
 }
@@ -46,10 +46,10 @@ export function ownFiles(site: Installation, service: Service): Files {
  */
 export function ownHooks(site: Installation): { files: Files; script: string } {
   const hooks = readTexts(path.join(site.dir, HOOKS));
-  const list = `${stateDir(site, 'hook-runner')}/${DEPLOYED_HOOKS}`;
+  const listFile = `${stateDir(site, 'hook-runner')}/${DEPLOYED_HOOKS}`;
   const installs = hooks.map(({ name, mode }, index) => {
     const target = `"$HOOKS_DIR"/${quote(name)}`;
-    return `echo ${target} >>${list}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
+    return `echo ${target} >>${listFile}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
   });
   // Install the refresh hook ourselves. hook-runner adds it only to folders that it creates, and `install` would create
   // the folder first.
@@ -57,24 +57,24 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
     .filter((event) => hooks.some(({ name }) => name.startsWith(`${event}/`)))
     .map(
       (event) =>
-        `[ -d "$HOOKS_DIR"/${event} ] || { mkdir -p "$HOOKS_DIR"; cp -R ${SHIPPED_HOOKS}/${event} "$HOOKS_DIR"; }\n`,
+        `[ -d "$HOOKS_DIR"/${event} ] || { mkdir -p "$HOOKS_DIR"; cp -R ${SHIPPED_HOOKS_DIR}/${event} "$HOOKS_DIR"; }\n`,
     );
   return {
     files: Object.fromEntries(hooks.map(({ text }, index) => [`hook-${index}`, text])),
-    script: `touch ${list}; xargs -r -d '\\n' rm -f <${list}; : >${list}\n${[...refreshes, ...installs].join('')}`,
+    script: `touch ${listFile}; xargs -r -d '\\n' rm -f <${listFile}; : >${listFile}\n${[...refreshes, ...installs].join('')}`,
   };
 }
 
-const INSTALLS_HOOK = /install -D -m (\d+) \S+\/(hook-\d+) "\$HOOKS_DIR"\/'((?:[^']|'\\'')*)'$/gmu;
+const HOOK_INSTALL_PATTERN = /install -D -m (\d+) \S+\/(hook-\d+) "\$HOOKS_DIR"\/'((?:[^']|'\\'')*)'$/gmu;
 
 /**
  * Parses the output of `ownHooks`.
  * @returns the hooks, keyed by their file name in `files`
  */
 export function hooksIn(files: Files): Map<string, OwnFile> {
-  const found = [...(files.start ?? '').matchAll(INSTALLS_HOOK)];
+  const matches = [...(files.start ?? '').matchAll(HOOK_INSTALL_PATTERN)];
   return new Map(
-    found.flatMap(([, mode = '', file = '', quoted = '']) => {
+    matches.flatMap(([, mode = '', file = '', quoted = '']) => {
       const text = files[file];
       return text === undefined ? [] : [[file, { name: quoted.replaceAll("'\\''", "'"), text, mode }]];
     }),
@@ -85,9 +85,9 @@ export function hooksIn(files: Files): Map<string, OwnFile> {
  * Reads the files under a folder, with names relative to it.
  * @throws ColonnadeError `misconfigured`
  */
-export function readTexts(dir: string, isWanted = (_name: string) => true): OwnFile[] {
+export function readTexts(dir: string, shouldInclude = (_name: string) => true): OwnFile[] {
   return globSync('**', { cwd: dir })
-    .filter(isWanted)
+    .filter(shouldInclude)
     .sort()
     .flatMap((name) => {
       const file = path.join(dir, name);

@@ -10,42 +10,44 @@ const ACLS = `  acl is_event path /events /events/next /events/ack
 /**
  * Spreads publishes and polls over the processes for events on all hosts. If none is up, an ordinary pillar-api takes
  * them. A probe with `?events=N` reaches this host's Nth process.
- * @param peerLine builds the `server` line for another host's proxy
+ * @param renderPeerLine builds the `server` line for another host's proxy
  */
 export function routeEvents(
   site: Installation,
   host: string,
-  peerLine: (other: string, options: string) => string,
+  renderPeerLine: (other: string, options: string) => string,
 ): EventRouting {
-  const all = instancesOf(site, ['pillar-api']).filter(({ copy }) => copy !== undefined);
-  if (all.length === 0) return { clients: '', peers: '', backends: '' };
-  const own = all.filter((one) => one.host === host);
-  const locals = own.map((one) => `  server events_${one.copy} 127.0.0.1:${portOf(site, one)}\n`);
-  const others = [...Map.groupBy(all, (one) => one.host)].flatMap(([other, { length }]) =>
-    other === host ? [] : peerLine(other, `weight ${length}`),
+  const eventInstances = instancesOf(site, ['pillar-api']).filter(({ copy }) => copy !== undefined);
+  if (eventInstances.length === 0) return { clients: '', peers: '', backends: '' };
+  const localInstances = eventInstances.filter((instance) => instance.host === host);
+  const localLines = localInstances.map(
+    (instance) => `  server events_${instance.copy} 127.0.0.1:${portOf(site, instance)}\n`,
   );
-  const probes = own.map(
+  const peerLines = [...Map.groupBy(eventInstances, (instance) => instance.host)].flatMap(
+    ([other, { length }]) => (other === host ? [] : renderPeerLine(other, `weight ${length}`)),
+  );
+  const probes = localInstances.map(
     ({ copy }) => `  use_backend events_${copy} if is_probe { urlp(events) -m str ${copy} }\n`,
   );
-  const rules = (
+  const renderRules = (
     backend: string,
   ) => `${ACLS}${probes.join('')}  use_backend local_events if is_probe { urlp(events) -m str any }
   use_backend ${backend} if METH_POST is_event { nbsrv(${backend}) gt 0 }
 `;
   return {
-    clients: rules('events'),
-    peers: rules('local_events'),
+    clients: renderRules('events'),
+    peers: renderRules('local_events'),
     backends: [
-      balance('events', ['  option forwardfor\n', ...locals, ...others]),
-      balance('local_events', locals),
-      ...own.map(
-        ({ copy }, index) => `backend events_${copy}\n  option forwardfor\n  retries 0\n${locals[index]}`,
+      renderBackend('events', ['  option forwardfor\n', ...localLines, ...peerLines]),
+      renderBackend('local_events', localLines),
+      ...localInstances.map(
+        ({ copy }, index) => `backend events_${copy}\n  option forwardfor\n  retries 0\n${localLines[index]}`,
       ),
     ].join(''),
   };
 }
 
-function balance(name: string, lines: readonly string[]): string {
+function renderBackend(name: string, lines: readonly string[]): string {
   return `backend ${name}
   balance roundrobin
   option httpchk GET /healthz?events=any

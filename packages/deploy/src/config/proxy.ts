@@ -11,16 +11,16 @@ const DIR = configDir('proxy');
  * HAProxy verifies host names but not IP addresses, so all proxies share this name. It is also sent as SNI, because 3.3
  * and later would otherwise send the request's Host, and verify that instead.
  */
-const PEER = 'colonnade-proxy';
+const PEER_NAME = 'colonnade-proxy';
 /**
  * The proxy aborts requests to a peer that has acknowledged nothing for this long. Keepalives are not enough during an
  * upload, because TCP sends none while it retransmits. A shorter timeout would also cut off peers that are just slow to
  * read an upload.
  */
-const SILENT_PEER = '15s';
+const PEER_TIMEOUT = '15s';
 
 /** Replaces HAProxy's HTML page, so that clients get an error in the API's own format. */
-const NO_API = JSON.stringify({
+const NO_API_ERROR_BODY = JSON.stringify({
   code: 'unavailable',
   detail: 'no pillar-api is ready: if a backup is running, try again when it has finished',
   instance: 'urn:uuid:%[uuid]',
@@ -37,22 +37,22 @@ export function proxyFiles(site: Installation, host: string): Files {
   const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
     host,
     publicNameOf(site),
-    PEER,
+    PEER_NAME,
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
-  const mutual = `${tls} verify required ca-file ${DIR}/ca.crt`;
+  const mutualTls = `${tls} verify required ca-file ${DIR}/ca.crt`;
   const hasApi = hostsOf(site, 'pillar-api').includes(host);
   const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
-  const peerLine = (other: string, options: string): string => {
+  const renderPeerLine = (other: string, options: string): string => {
     // Otherwise a name that does not resolve keeps the proxy from starting.
-    const lookUp = isIP(other) ? '' : ' init-addr libc,none';
-    return `  server ${other} ${other}:${site.ports.proxyPeers} ${options} tcp-ut ${SILENT_PEER} ${mutual} sni str(${PEER}) verifyhost ${PEER}${lookUp}\n`;
+    const resolveOption = isIP(other) ? '' : ' init-addr libc,none';
+    return `  server ${other} ${other}:${site.ports.proxyPeers} ${options} tcp-ut ${PEER_TIMEOUT} ${mutualTls} sni str(${PEER_NAME}) verifyhost ${PEER_NAME}${resolveOption}\n`;
   };
   // List all other hosts as peers, so that moving a pillar-api does not change the other proxies. A peer with no
   // pillar-api simply fails its health check.
-  const peers = site.hosts.filter((other) => other !== host).map((other) => peerLine(other, 'backup'));
-  const events = routeEvents(site, host, peerLine);
-  const balance = (checks: string) => `  option forwardfor
+  const peers = site.hosts.filter((other) => other !== host).map((other) => renderPeerLine(other, 'backup'));
+  const eventRouting = routeEvents(site, host, renderPeerLine);
+  const renderBackendBody = (checks: string) => `  option forwardfor
   option httpchk GET /healthz
   option redispatch 1
   retry-on conn-failure empty-response
@@ -82,19 +82,19 @@ defaults
   srvtcpka-cnt 3
 frontend clients
   bind :${site.ports.proxy} ${tls}
-  http-error status 503 content-type ${PROBLEM_MEDIA_TYPE} lf-string '${NO_API}' hdr retry-after 5
+  http-error status 503 content-type ${PROBLEM_MEDIA_TYPE} lf-string '${NO_API_ERROR_BODY}' hdr retry-after 5
   http-request set-header X-Forwarded-Proto https
-${events.clients}  # An unfit pillar-api can still serve some requests, and names the cause for the rest.
+${eventRouting.clients}  # An unfit pillar-api can still serve some requests, and names the cause for the rest.
   use_backend unfit if { nbsrv(api) eq 0 }
   default_backend api
 backend api
   http-check expect status 200-399
   http-check expect ! string unfit
-${balance('inter 1s fall 2')}backend unfit
-${balance('inter 10s downinter 1s fall 1')}listen peers
-  bind :${site.ports.proxyPeers} ${mutual}
+${renderBackendBody('inter 1s fall 2')}backend unfit
+${renderBackendBody('inter 10s downinter 1s fall 1')}listen peers
+  bind :${site.ports.proxyPeers} ${mutualTls}
   retries 0
-${events.peers}${local}${events.backends}`,
+${eventRouting.peers}${local}${eventRouting.backends}`,
     start: `exec haproxy -db -f ${DIR}/haproxy.cfg\n`,
   };
 }

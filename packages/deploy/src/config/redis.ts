@@ -14,13 +14,13 @@ import { type Files, sha256 } from '../text.ts';
  */
 export const BRIDGE = 'colonnade-bridge';
 
-const FAILOVER =
+const FAILOVER_ACL =
   '+multi +exec +slaveof +replicaof +failover +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
-const ASK_SENTINEL =
+const SENTINEL_QUERY_ACL =
   '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|sentinels +subscribe &+switch-master';
 
 /** The ACL rule for a Sentinel's clients, which have no password. */
-export const SENTINEL_CLIENTS = `default reset on nopass ${ASK_SENTINEL}`;
+export const SENTINEL_CLIENTS = `default reset on nopass ${SENTINEL_QUERY_ACL}`;
 
 /** The masters that have a Redis user. */
 export const mastersIn = (secrets: Secrets): string[] =>
@@ -34,21 +34,22 @@ export const bridgeCertificateOf = ({ part, host }: Instance) => ({
   hosts: [host, BRIDGE],
 });
 
-function tlsFiles({ secrets }: Installation, instance: Instance): Files {
+function buildTlsFiles({ secrets }: Installation, instance: Instance): Files {
   const { name, hosts } = bridgeCertificateOf(instance);
   return certificate(secrets, name, hosts);
 }
 
 /** The lines of users.acl. They are the same on every Redis, so that a failover never locks out a Salt master. */
 export function redisUsers({ secrets, description }: Installation): string[] {
-  const user = (name: string) => `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
+  const renderUser = (name: string) =>
+    `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
   return [
     'user default reset off',
-    `${user('admin')} ~* &* +@all`,
-    `${user('replica')} +psync +replconf +ping`,
-    `${user('sentinel')} &__sentinel__:hello ${FAILOVER}`,
+    `${renderUser('admin')} ~* &* +@all`,
+    `${renderUser('replica')} +psync +replconf +ping`,
+    `${renderUser('sentinel')} &__sentinel__:hello ${FAILOVER_ACL}`,
     `user pillar-merger ${mergerAclRules(secrets.get('redis-merger')).join(' ')}`,
-    ...(description.outside?.bridge ? [`${user('gateway')} +role +exists %R~${BRIDGE_ALIVE_KEY}`] : []),
+    ...(description.outside?.bridge ? [`${renderUser('gateway')} +role +exists %R~${BRIDGE_ALIVE_KEY}`] : []),
     ...mastersIn(secrets).map((id) => secrets.get(`masters/${id}/users.acl`)),
   ];
 }
@@ -58,11 +59,11 @@ export function redisUsers({ secrets, description }: Installation): string[] {
  */
 export function redisFiles(site: Installation, host: string): Files {
   const server = site.description.image ? imageOf(site, 'redis') : site.facts.get(host)?.redisVersion;
-  const more = serverSettings(server ?? '');
+  const extraSettings = serverSettings(server ?? '');
   return {
-    ...tlsFiles(site, { part: 'redis', host }),
+    ...buildTlsFiles(site, { part: 'redis', host }),
     'users.acl': `${redisUsers(site).join('\n')}\n`,
-    'redis.conf': `${listener(site, 'redis')}
+    'redis.conf': `${renderListenerConfig(site, 'redis')}
 masteruser colonnade-replica
 masterauth ${site.secrets.get('redis-replica')}
 replica-announce-ip ${host}
@@ -81,32 +82,32 @@ maxmemory-policy noeviction
 proto-max-bulk-len ${LIMITS.redisBulkBytes}
 client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}
 maxmemory-clients ${LIMITS.redisClientsBytes}
-${more.map((line) => `${line}\n`).join('')}`,
+${extraSettings.map((line) => `${line}\n`).join('')}`,
     start: redisStart(site, host),
   };
 }
 
-/** @param chooseRole lines that may change `$role` */
-export function redisStart(site: Installation, host: string, chooseRole = ''): string {
-  const [first] = hostsOf(site, 'redis');
+/** @param roleScript lines that may change `$role` */
+export function redisStart(site: Installation, host: string, roleScript = ''): string {
+  const [firstHost] = hostsOf(site, 'redis');
   return `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
 cd ${stateDir(site, 'redis')}
-role='${host === first ? '' : `replicaof ${first} ${site.ports.redis}`}'
+role='${host === firstHost ? '' : `replicaof ${firstHost} ${site.ports.redis}`}'
 [ ! -e redis.conf ] || role=$(sed -n '/^replicaof /p' redis.conf)
-${chooseRole}{ cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
+${roleScript}{ cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
 mv next.conf redis.conf
-exec ${programOf(site, host)} "$PWD/redis.conf"
+exec ${getRedisProgram(site, host)} "$PWD/redis.conf"
 `;
 }
 
 /** The files of one Sentinel. A client without a password can only ask where the servers are. */
 export function sentinelFiles(site: Installation, host: string): Files {
   const password = site.secrets.get('sentinel');
-  const given = `${configDir('sentinel')}/sentinel.conf`;
+  const configFile = `${configDir('sentinel')}/sentinel.conf`;
   return {
-    ...tlsFiles(site, { part: 'sentinel', host }),
+    ...buildTlsFiles(site, { part: 'sentinel', host }),
     'users.acl': `user ${SENTINEL_CLIENTS}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
-    'sentinel.conf': `${listener(site, 'sentinel')}
+    'sentinel.conf': `${renderListenerConfig(site, 'sentinel')}
 sentinel myid ${sha256(host).slice(0, 40)}
 sentinel resolve-hostnames yes
 sentinel announce-hostnames yes
@@ -125,16 +126,16 @@ sentinel failover-timeout ${BRIDGE} 10000
 `,
     start: `# A Sentinel keeps what it learns in its file, so only a changed configuration replaces that file.
 cd ${stateDir(site, 'sentinel')}
-cmp -s ${given} given.conf || { cp ${given} sentinel.conf; cp ${given} given.conf; }
-exec ${programOf(site, host)} "$PWD/sentinel.conf" --sentinel
+cmp -s ${configFile} given.conf || { cp ${configFile} sentinel.conf; cp ${configFile} given.conf; }
+exec ${getRedisProgram(site, host)} "$PWD/sentinel.conf" --sentinel
 `,
   };
 }
 
-const programOf = ({ facts }: Installation, host: string): string =>
+const getRedisProgram = ({ facts }: Installation, host: string): string =>
   facts.get(host)?.redisProgram ?? PROGRAMS.redis.program;
 
-function listener(site: Installation, part: 'redis' | 'sentinel'): string {
+function renderListenerConfig(site: Installation, part: 'redis' | 'sentinel'): string {
   const dir = configDir(part);
   return `bind 0.0.0.0
 port 0

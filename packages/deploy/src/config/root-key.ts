@@ -15,7 +15,7 @@ export const TPM_DIR = `${CONFIG_ROOT}/credentials`;
 export const TPM_FAULT_FILE = '/run/colonnade-tpm-check/fault';
 
 /** crypto-kms sets RETRY_EXIT_CODE only for its regular checks, so a reported fault never keeps it from starting. */
-const REPORT_TPM_FAULT = `if [ -n "$RETRY_EXIT_CODE" ] && cat ${TPM_FAULT_FILE} >&2 2>/dev/null; then exit "$RETRY_EXIT_CODE"; fi`;
+const REPORT_TPM_FAILURE_SCRIPT = `if [ -n "$RETRY_EXIT_CODE" ] && cat ${TPM_FAULT_FILE} >&2 2>/dev/null; then exit "$RETRY_EXIT_CODE"; fi`;
 
 const PREFIXES = { 'root-key': 'KMS_ROOT_KEY', 'old-root-key': 'KMS_OLD_ROOT_KEY' } as const;
 
@@ -36,16 +36,16 @@ export const tpmFilesOf = (site: Installation): string[] =>
 export function rootKeySettings(site: Installation): Record<string, string | { text: string }> {
   const { secrets, description } = site;
   const settings = rootKeysInUse(site).map((name) => {
-    if (description.root_key !== undefined) return [commandSettingOf(name), commandOf(site, name)];
+    if (description.root_key !== undefined) return [commandSettingOf(name), buildDecryptCommand(site, name)];
     return [`${PREFIXES[name]}_FILE`, { text: name === 'root-key' ? secrets.rootKey() : secrets.get(name) }];
   });
   return Object.fromEntries(settings);
 }
 
-function commandOf(site: Installation, name: RootKeyName): string {
+function buildDecryptCommand(site: Installation, name: RootKeyName): string {
   const unwrap = site.description.root_key?.unwrap;
   if (unwrap === undefined)
-    return `${REPORT_TPM_FAULT}; cat "$CREDENTIALS_DIRECTORY/${tpmFileOf(site, name)}"`;
+    return `${REPORT_TPM_FAILURE_SCRIPT}; cat "$CREDENTIALS_DIRECTORY/${tpmFileOf(site, name)}"`;
   // Every runtime starts a service in the folder of its release.
   return `base64 -d ${configDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES}" sh -c ${quote(unwrap)}`;
 }
@@ -57,7 +57,7 @@ export function protectedKeyFiles(site: Installation): Files {
   const { root_key, kubernetes } = site.description;
   if (root_key === undefined) return {};
   const files = rootKeysInUse(site)
-    .flatMap((name) => extensionsOf(site, name).map((ending) => `${name}.${ending}`))
+    .flatMap((name) => extensionsOf(site, name).map((extension) => `${name}.${extension}`))
     // Only hosts need the age file, which `deploy recover` reads back.
     .filter((file) => !(kubernetes && file.endsWith('.age')));
   return Object.fromEntries(files.map((file) => [file, site.secrets.get(file)]));

@@ -25,26 +25,31 @@ import { signInSettings } from './sign-in.ts';
 /** Each setting is either a variable's value or the contents of the file that it points to. */
 type Settings = Readonly<Record<string, string | { text: string }>>;
 
-const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a restore, or on a new disk.
+const INIT_KEYS_SCRIPT = `# Refused, and not needed, if the stream has keys: after a restore, or on a new disk.
 [ -e "$KMS_STATE_DIR/stream-copy.json" ] || node ${bundleOf('kms-state')} new 2>&1 | grep -v 'Start crypto-kms\\|holds another state' || true
 `;
 
 /** A pod may wait here for the stream, so its log must show each line right away. */
-const FIRST_KEYS_IN_POD = `if [ "$number" = 0 ]; then\n${FIRST_KEYS.replace('grep', 'grep --line-buffered')}fi\n`;
+const POD_INIT_KEYS_SCRIPT = `if [ "$number" = 0 ]; then\n${INIT_KEYS_SCRIPT.replace('grep', 'grep --line-buffered')}fi\n`;
 
-const RESERVED = /^(?:API_ROLE|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
+const RESERVED_SETTINGS = /^(?:API_ROLE|(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
 
 /**
  * Builds a service's files: its settings, its secrets, and the operator's files from `files/SERVICE`.
- * @param instead a script for `start` to run with these settings, in place of the service
+ * @param overrideScript a script for `start` to run with these settings, in place of the service
  * @throws ColonnadeError `misconfigured`
  */
-export function serviceFiles(site: Installation, service: Service, host: string, instead?: string): Files {
+export function serviceFiles(
+  site: Installation,
+  service: Service,
+  host: string,
+  overrideScript?: string,
+): Files {
   const isPod = site.description.kubernetes !== undefined;
   const isFirst = isPod || hostsOf(site, service)[0] === host;
   const dir = configDir(service);
-  const given = { ...site.description.settings.all, ...site.description.settings[service] };
-  const fixed: Settings = {
+  const operatorSettings = { ...site.description.settings.all, ...site.description.settings[service] };
+  const fixedSettings: Settings = {
     NATS_URL: natsUrl(site),
     NATS_NKEY_SEED_FILE: { text: site.secrets.nkey(service).seed },
     NATS_CA_FILE: { text: authority(site.secrets) },
@@ -52,19 +57,21 @@ export function serviceFiles(site: Installation, service: Service, host: string,
       [service === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT']: String(site.ports[service]),
     }),
     ...(!isPod && { HOST_NAME: host }),
-    ...ownSettings(site, service, isFirst),
+    ...buildServiceSettings(site, service, isFirst),
     ...signInSettings(site, service),
   };
   // These cannot be overridden, because backups would miss a store or log in another location.
-  const taken = Object.keys(given).find((name) => name in fixed || RESERVED.test(name));
-  if (taken)
+  const conflictingName = Object.keys(operatorSettings).find(
+    (name) => name in fixedSettings || RESERVED_SETTINGS.test(name),
+  );
+  if (conflictingName)
     throw new ColonnadeError(
       'misconfigured',
-      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}${adviseInstead(taken)}`,
+      `settings: remove ${conflictingName}, which "colonnade deploy" sets for ${service}${suggestAlternative(conflictingName)}`,
     );
   const defaults: Settings =
     service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };
-  const settings: Settings = { ...defaults, ...fixed, ...given };
+  const settings: Settings = { ...defaults, ...fixedSettings, ...operatorSettings };
   const hooks = service === 'hook-runner' ? ownHooks(site) : undefined;
   const files = {
     ...ownFiles(site, service),
@@ -73,7 +80,7 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...(service === 'pillar-merger' && bridgeKeyFiles(site.secrets)),
   };
   const lines = Object.entries(settings).map(([name, value]) => {
-    if (isSetByExtras(site, service, name)) return `export ${name}=\${${name}:-${value}}\n`;
+    if (isOverriddenPerProcess(site, service, name)) return `export ${name}=\${${name}:-${value}}\n`;
     if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
     const file = name
       .replace(/_FILE$/u, '')
@@ -83,25 +90,25 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     return `export ${name}=${dir}/${file}\n`;
   });
   lines.push(pathLineOf(site, host, 'node'));
-  if (instead !== undefined) return { ...files, start: lines.join('') + instead };
+  if (overrideScript !== undefined) return { ...files, start: lines.join('') + overrideScript };
   if (isPod) lines.push(podRoleScript(site, service));
   if (hooks) lines.push(hooks.script);
-  if (service === 'crypto-kms' && isFirst) lines.push(isPod ? FIRST_KEYS_IN_POD : FIRST_KEYS);
+  if (service === 'crypto-kms' && isFirst) lines.push(isPod ? POD_INIT_KEYS_SCRIPT : INIT_KEYS_SCRIPT);
   return { ...files, start: `${lines.join('')}exec node ${bundleOf(service)}\n` };
 }
 
-function adviseInstead(setting: string): string {
+function suggestAlternative(setting: string): string {
   if (setting === 'API_ROLE') return '. To give events their own processes, use "instances: {events: 2}"';
   return setting.endsWith('_PORT') ? '. To change a port, use "ports"' : '';
 }
 
 /** Whether the unit or pod of an extra process overrides this setting. */
-function isSetByExtras(site: Installation, service: Service, setting: string): boolean {
+function isOverriddenPerProcess(site: Installation, service: Service, setting: string): boolean {
   if (service === 'pillar-merger') return setting === 'OPS_PORT';
   return separatesEvents(site) && ['API_ROLE', 'HTTP_PORT'].includes(setting);
 }
 
-function ownSettings(site: Installation, service: Service, isFirst: boolean): Settings {
+function buildServiceSettings(site: Installation, service: Service, isFirst: boolean): Settings {
   const { secrets } = site;
   const state = stateDir(site, service);
   switch (service) {
@@ -120,20 +127,20 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
         KMS_STATE_DIR: state,
         ...rootKeySettings(site),
         KMS_IDENTITY_ISSUER: site.url,
-        ...bootstrapSettings(site),
+        ...buildBootstrapSettings(site),
       };
     case 'pillar-api':
       return {
-        ...storeSettings(site, service),
+        ...buildStoreSettings(site, service),
         ...bridgeKeySettings(secrets, service),
         ...(separatesEvents(site) && { API_ROLE: 'api' }),
-        ...(site.description.exchange && exchangeSettings(site)),
+        ...(site.description.exchange && buildExchangeSettings(site)),
         ...(site.description.kubernetes && { HTTP_HOST: '0.0.0.0' }),
-        ...bootstrapSettings(site),
+        ...buildBootstrapSettings(site),
       };
     case 'pillar-merger':
       return {
-        ...storeSettings(site, service),
+        ...buildStoreSettings(site, service),
         ...bridgeKeySettings(secrets, service),
         REDIS_URL: `rediss://${addressesOf(site, 'redis')[0]}`,
         REDIS_SENTINELS: addressesOf(site, 'sentinel').join(','),
@@ -144,11 +151,11 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
   }
 }
 
-function bootstrapSettings(site: Installation): Settings {
+function buildBootstrapSettings(site: Installation): Settings {
   return isRetiring(site) ? {} : { BOOTSTRAP_TOKEN_FILE: { text: site.secrets.adminToken() } };
 }
 
-function exchangeSettings(site: Installation): Settings {
+function buildExchangeSettings(site: Installation): Settings {
   return {
     EXCHANGE_URL: natsUrl(site, 'exchange'),
     EXCHANGE_KEY_FILE: { text: site.secrets.get('exchange-key') },
@@ -157,7 +164,7 @@ function exchangeSettings(site: Installation): Settings {
   };
 }
 
-function storeSettings(site: Installation, service: Service): Settings {
+function buildStoreSettings(site: Installation, service: Service): Settings {
   if (usesSqlite(site)) return { STORE_URL: `sqlite://${stateDir(site, service)}/estate.db` };
   if (site.description.mongodb !== undefined) {
     return {

@@ -9,7 +9,7 @@ export const CLIENT_SECRET = 'oidc-client-secret';
 
 /** The key in `secrets` that `doctor` uses to sign in as an auditor once the bootstrap token is retired. */
 export const DOCTOR_KEY = 'doctor-key';
-const DOCTOR_LIFE_S = 900;
+const DOCTOR_TOKEN_TTL_S = 900;
 
 /**
  * Creates the key if it is missing.
@@ -24,7 +24,10 @@ export function signInSettings(site: Installation, service: Service): Record<str
   if (block === undefined || (service !== 'pillar-api' && service !== 'crypto-kms')) return {};
   const keys = isRetiring(site) && {
     root_public_key: secrets.get('root-key.pub'),
-    ci: [...block.ci, ruleOfKey(DOCTOR_RULE, publicKeyOf(doctorKeyOf(secrets)), 'auditor', DOCTOR_LIFE_S)],
+    ci: [
+      ...block.ci,
+      ruleOfKey(DOCTOR_RULE, publicKeyOf(doctorKeyOf(secrets)), 'auditor', DOCTOR_TOKEN_TTL_S),
+    ],
   };
   const SIGN_IN_FILE = { text: JSON.stringify({ url, ...block, ...keys }, undefined, 2) };
   const secret = service === 'pillar-api' && block.people ? secrets.find(CLIENT_SECRET) : undefined;

@@ -8,14 +8,16 @@ import type { Installed } from './installed.ts';
  * @throws ColonnadeError `misconfigured` if a host would continue its log in the other role
  */
 export function checkAuditRoles(site: Installation, installed: readonly Installed[]): void {
-  const wanted = hostsOf(site, 'audit-sink');
+  const desiredHosts = hostsOf(site, 'audit-sink');
   for (const { host, files } of installed.filter(({ part }) => part === 'audit-sink')) {
     const isCopy = files.start?.includes("AUDIT_LOG_COPY='true'");
-    if (wanted[isCopy ? 0 : 1] !== host) continue;
-    const [role, place] = isCopy ? ['the copy of the audit log', 'second'] : ['the first audit log', 'first'];
+    if (desiredHosts[isCopy ? 0 : 1] !== host) continue;
+    const [role, position] = isCopy
+      ? ['the copy of the audit log', 'second']
+      : ['the first audit log', 'first'];
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: ${host} writes ${role}, and the two logs cannot swap roles. List ${host} ${place} in instances.audit-sink`,
+      `nothing was changed: ${host} writes ${role}, and the two logs cannot swap roles. List ${host} ${position} in instances.audit-sink`,
     );
   }
 }

@@ -8,19 +8,19 @@ import { runtimeOf } from './install.ts';
 import { runOn, startOn } from './shell.ts';
 
 /** A full disk often has a little space, because processes keep deleting their unfinished files. */
-const FULL_BYTES = 4 * 2 ** 20;
+const FULL_DISK_THRESHOLD_BYTES = 4 * 2 ** 20;
 
 /** @throws Error if the host's clock differs from ours by too much */
 export async function checkClock(site: Installation, host: string): Promise<string> {
   // Read the clock over an open connection, so that login time does not count as skew.
   const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s');
-  const next = () => Promise.race([once(output, 'data'), ended]);
-  await next();
-  const asked = Date.now();
+  const readNext = () => Promise.race([once(output, 'data'), ended]);
+  await readNext();
+  const requestedAtMs = Date.now();
   input.end('\n');
   // `date` has no portable way to print fractions, so the host's time is somewhere within this second.
-  const theirs = Number(String(await next())) * 1000;
-  const skewMs = Math.max(0, asked - (theirs + 1000), theirs - Date.now());
+  const hostTimeMs = Number(String(await readNext())) * 1000;
+  const skewMs = Math.max(0, requestedAtMs - (hostTimeMs + 1000), hostTimeMs - Date.now());
   await ended;
   if (skewMs <= HEALTH_CHECKS.clock.limits.skewMs) return 'agrees with this machine';
   throw new Error(
@@ -30,7 +30,7 @@ export async function checkClock(site: Installation, host: string): Promise<stri
 
 /** @throws Error if a state folder has less than 2 GiB free */
 export async function checkDisk(site: Installation, host: string): Promise<string> {
-  const fullest = await findFullest(site, host, partsOn(site, host));
+  const fullest = await findFullestDir(site, host, partsOn(site, host));
   if (fullest === undefined) throw new Error('nothing is installed: run "colonnade deploy apply"');
   const gib = fullest.freeBytes / 2 ** 30;
   if (fullest.freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
@@ -38,12 +38,12 @@ export async function checkDisk(site: Installation, host: string): Promise<strin
 }
 
 export async function hasFullDisk(site: Installation, { part, host }: Instance): Promise<boolean> {
-  const fullest = await findFullest(site, host, [part]);
-  return fullest !== undefined && fullest.freeBytes < FULL_BYTES;
+  const fullest = await findFullestDir(site, host, [part]);
+  return fullest !== undefined && fullest.freeBytes < FULL_DISK_THRESHOLD_BYTES;
 }
 
 /** Finds the state folder with the least free space, among those that exist. */
-async function findFullest(site: Installation, host: string, parts: readonly Part[]) {
+async function findFullestDir(site: Installation, host: string, parts: readonly Part[]) {
   const dirs = parts.map((part) => stateDir(site, part));
   const script = `df -k --output=avail,file ${dirs.join(' ')} | sed 1d | sort -n | head -n 1`;
   const [kib, dir] = (await runOn(site, host, script)).split(/\s+/u);
@@ -52,13 +52,13 @@ async function findFullest(site: Installation, host: string, parts: readonly Par
 
 /** @throws Error if any account but the part's own can read its secrets or state */
 export async function checkRights(site: Installation, host: string): Promise<string> {
-  const finds = partsOn(site, host).map((part) => {
+  const findCommands = partsOn(site, host).map((part) => {
     const [user] = runtimeOf(site, host).owner(part).split(':');
     return `find -H ${configDir(part)}/* ${stateDir(site, part)} -maxdepth 0 -perm /077 -o ! -user ${user}`;
   });
-  const open = await runOn(site, host, finds.join('\n'));
-  if (open === '') return "each part's files are readable only by its own account";
-  throw new Error(`others can read ${open.replaceAll('\n', ', ')}: run "colonnade deploy apply"`);
+  const exposedPaths = await runOn(site, host, findCommands.join('\n'));
+  if (exposedPaths === '') return "each part's files are readable only by its own account";
+  throw new Error(`others can read ${exposedPaths.replaceAll('\n', ', ')}: run "colonnade deploy apply"`);
 }
 
 /** systemd units forbid swap, but Docker can do that only for a container with a memory limit. */
@@ -67,8 +67,8 @@ export async function examineSwap(site: Installation, host: string): Promise<Fin
   const check = `swap on ${host}`;
   try {
     return [{ check, ...judgeSwap(await runOn(site, host, '[ ! -e /proc/swaps ] || cat /proc/swaps')) }];
-  } catch (thrown) {
-    return [{ check, ok: false, detail: messageOf(thrown) }];
+  } catch (error) {
+    return [{ check, ok: false, detail: messageOf(error) }];
   }
 }
 

@@ -12,7 +12,7 @@ import { CODE_ROOT } from './release.ts';
 import { runOn } from './shell.ts';
 
 /** The audit log and hook-runner's folder stay, because they may hold the only copy of something. */
-const WIPED = PARTS.filter((part) => !FOLDERS.some((kept) => kept === part));
+const WIPED_PARTS = PARTS.filter((part) => !FOLDERS.some((service) => service === part));
 
 /**
  * Stops a host that was removed from colonnade.yaml, and deletes its secrets and code.
@@ -26,37 +26,39 @@ export async function dropHost(
   try {
     await wipe(site, host);
     return undefined;
-  } catch (thrown) {
-    const renewals = sharedSecrets(host, installed)
+  } catch (error) {
+    const renewals = listSharedSecrets(host, installed)
       .filter((name) => !(isRetiring(site) && name === 'admin-token'))
       .filter((name) => !isOutsidePassword(site, name))
       .map((name) => `--renew ${name}`);
-    const passwords = site.description.mongodb
+    const passwordAdvice = site.description.mongodb
       ? ' Change the MongoDB passwords of pillar-api and pillar-merger.'
       : '';
-    const token = renewals.includes('--renew admin-token')
+    const tokenAdvice = renewals.includes('--renew admin-token')
       ? ' Then delete the old admin token with "colonnade token delete".'
       : '';
-    const rest = ranServers(host, installed)
+    const keyAdvice = ranServers(host, installed)
       ? 'If it ran crypto-kms, change the root key too.'
       : 'If "instances" put other services there, renew their SERVICE.nk too, and for crypto-kms change the root key.';
-    return `${host} was not wiped, and may still be running (${messageOf(thrown)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${token}${passwords} ${rest} Its certificates stay valid until they expire.`;
+    return `${host} was not wiped, and may still be running (${messageOf(error)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${tokenAdvice}${passwordAdvice} ${keyAdvice} Its certificates stay valid until they expire.`;
   } finally {
     for (const owner of [...SERVERS, 'proxy', 'route', 'exchange-route'])
-      for (const ending of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${ending}`);
+      for (const extension of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${extension}`);
   }
 }
 
 async function wipe(site: Installation, host: string): Promise<void> {
-  const mark = await runOn(site, host, `cat ${MARK} 2>/dev/null || true`);
-  if (!isOwnMark(site, mark)) return site.say(`${host}: nothing from this installation was found there`);
+  const marker = await runOn(site, host, `cat ${MARK} 2>/dev/null || true`);
+  if (!isOwnMark(site, marker)) return site.say(`${host}: nothing from this installation was found there`);
   // The same machine may still be listed under another name.
-  const identify = (one: string) =>
-    runOn(site, one, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
-  const [its, ...others] = await Promise.all([host, ...reachable(site, site.hosts)].map(identify));
-  if (others.includes(its as string))
+  const identify = (target: string) =>
+    runOn(site, target, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
+  const [identity, ...otherIdentities] = await Promise.all(
+    [host, ...reachable(site, site.hosts)].map(identify),
+  );
+  if (otherIdentities.includes(identity as string))
     return site.say(`${host}: kept, because colonnade.yaml lists it under another name`);
-  const folders = WIPED.map((part) => `${STATE_ROOT}/${part}`).join(' ');
+  const folders = WIPED_PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
   const units = '/etc/systemd/system/colonnade-*.service';
   await runOn(
     site,
@@ -71,13 +73,13 @@ export const ranServers = (host: string, installed: readonly Installed[]): boole
   installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
 
 /** Lists the secrets on a host that grant access to other hosts and that `--renew` can replace. */
-function sharedSecrets(host: string, installed: readonly Installed[]): string[] {
+function listSharedSecrets(host: string, installed: readonly Installed[]): string[] {
   const isServer = ranServers(host, installed);
-  const held = installed
+  const secretNames = installed
     .filter(({ part }) => isServer || isStateless(part))
-    .flatMap((one) => credentialsIn(one, one.files))
+    .flatMap((instance) => credentialsIn(instance, instance.files))
     .flatMap(({ name, text }) => (text === undefined ? [] : name))
     .filter((name) => !/\.(?:crt|key)$|^masters\//u.test(name) && !isOfRootKey(name));
   // The lost host may have had the only hook-runner.
-  return [...new Set([...held, ...(isServer ? ['hook-runner.nk'] : [])])];
+  return [...new Set([...secretNames, ...(isServer ? ['hook-runner.nk'] : [])])];
 }

@@ -9,30 +9,30 @@ import { type Installed, readInstalled } from './installed.ts';
 import { runOn } from './shell.ts';
 
 /** The SHA-256 of each enabled hook, by its path in the hooks folder. */
-type Hooks = ReadonlyMap<string, string>;
+type HookHashes = ReadonlyMap<string, string>;
 
 const DISABLED = /(?:[._]disabled?|~|\.bak|\.orig)$/iu;
 
 /** The text of the refresh hook depends on the release that first ran on a host, so only its presence counts. */
-function hooksOf(executables: readonly { name: string; hash: string }[]): Hooks {
+function toHookHashes(executables: readonly { name: string; hash: string }[]): HookHashes {
   const enabled = executables.filter(({ name }) => !DISABLED.test(name));
   return new Map(enabled.map(({ name, hash }) => [name, REFRESH_HOOKS.includes(name) ? '' : hash]));
 }
 
-async function readHooks(site: Installation, host: string): Promise<Hooks> {
+async function readHooks(site: Installation, host: string): Promise<HookHashes> {
   const script = `cd ${stateDir(site, 'hook-runner')}/${HOOKS} 2>/dev/null || exit 0
 find -L . -type f -perm -100 ! -name '.*' -exec sha256sum --zero {} +`;
   const lines = [...(await runOn(site, host, script)).matchAll(/(\w{64}) {2}\.\/([^\0]+)/gu)];
-  return hooksOf(lines.map(([, hash = '', name = '']) => ({ name, hash })));
+  return toHookHashes(lines.map(([, hash = '', name = '']) => ({ name, hash })));
 }
 
-const differences = (a: Hooks, b: Hooks) =>
+const diffHooks = (a: HookHashes, b: HookHashes) =>
   [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name)).sort();
 
 /** The hooks that a new runner would have after receiving these files. */
-function enabledOf(files: readonly OwnFile[]): Hooks {
+function computeEnabledHooks(files: readonly OwnFile[]): HookHashes {
   const shipped = REFRESH_HOOKS.filter((name) => !files.some((file) => file.name === name));
-  return hooksOf([
+  return toHookHashes([
     ...shipped.map((name) => ({ name, hash: '' })),
     ...files.filter(({ mode }) => mode === '700').map(({ name, text }) => ({ name, hash: sha256(text) })),
   ]);
@@ -45,21 +45,30 @@ function enabledOf(files: readonly OwnFile[]): Hooks {
  */
 export async function checkNewRunners(site: Installation, installed: readonly Installed[]): Promise<void> {
   const runners = installed.filter(({ part }) => part === 'hook-runner');
-  const wanted = hostsOf(site, 'hook-runner');
-  const added = reachable(site, wanted).filter((host) => !runners.some((one) => one.host === host));
-  if (added.length === 0) return;
-  const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
+  const desiredHosts = hostsOf(site, 'hook-runner');
+  const addedHosts = reachable(site, desiredHosts).filter(
+    (host) => !runners.some((runner) => runner.host === host),
+  );
+  if (addedHosts.length === 0) return;
+  const createRefusal = (reason: string) =>
+    new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
   for (const { host, files } of runners) {
-    if (added[0] === wanted[0] && wanted.includes(host) && !files.start?.includes('HOOKS_FAILOVER='))
-      throw refuse(`${host} runs the only hook-runner so far, so list it first in instances.hook-runner`);
-    const found = await readHooks(site, host);
-    const own = enabledOf(readTexts(path.join(site.dir, HOOKS)));
-    const byHand = differences(enabledOf([...hooksIn(files).values()]), found).filter(
-      (name) => found.get(name) !== own.get(name),
+    if (
+      addedHosts[0] === desiredHosts[0] &&
+      desiredHosts.includes(host) &&
+      !files.start?.includes('HOOKS_FAILOVER=')
+    )
+      throw createRefusal(
+        `${host} runs the only hook-runner so far, so list it first in instances.hook-runner`,
+      );
+    const actualHooks = await readHooks(site, host);
+    const desiredHooks = computeEnabledHooks(readTexts(path.join(site.dir, HOOKS)));
+    const manualChanges = diffHooks(computeEnabledHooks([...hooksIn(files).values()]), actualHooks).filter(
+      (name) => actualHooks.get(name) !== desiredHooks.get(name),
     );
-    if (byHand.length > 0)
-      throw refuse(
-        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${added.join(', ')} would behave differently: ${byHand.join(', ')}. Make the same changes in ${HOOKS} next to colonnade.yaml, or undo them`,
+    if (manualChanges.length > 0)
+      throw createRefusal(
+        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${addedHosts.join(', ')} would behave differently: ${manualChanges.join(', ')}. Make the same changes in ${HOOKS} next to colonnade.yaml, or undo them`,
       );
   }
 }
@@ -67,7 +76,7 @@ export async function checkNewRunners(site: Installation, installed: readonly In
 /** @throws Error if the runners on these hosts have different hooks */
 export async function compareHooks(site: Installation, hosts: readonly string[]): Promise<string> {
   const [first = new Map(), ...others] = await Promise.all(hosts.map((host) => readHooks(site, host)));
-  const names = new Set(others.flatMap((other) => differences(first, other)));
+  const names = new Set(others.flatMap((other) => diffHooks(first, other)));
   if (names.size === 0) return `the same on ${hosts.join(', ')}`;
   const remedy = adviseOnHooks(site, await readInstalled(site, hosts));
   throw new Error(`these hooks differ between ${hosts.join(' and ')}: ${[...names].join(', ')}. ${remedy}`);
@@ -78,10 +87,12 @@ export async function compareHooks(site: Installation, hosts: readonly string[])
  * hooks by hand.
  */
 export function adviseOnHooks(site: Installation, installed: readonly Installed[]): string {
-  const own = enabledOf(readTexts(path.join(site.dir, HOOKS)));
+  const desiredHooks = computeEnabledHooks(readTexts(path.join(site.dir, HOOKS)));
   const outdated = installed
     .filter(({ part }) => part === 'hook-runner')
-    .filter(({ files }) => differences(enabledOf([...hooksIn(files).values()]), own).length > 0)
+    .filter(
+      ({ files }) => diffHooks(computeEnabledHooks([...hooksIn(files).values()]), desiredHooks).length > 0,
+    )
     .map(({ host }) => host);
   return outdated.length > 0
     ? `${HOOKS} has changed since it was deployed to ${outdated.join(' and ')}: run "colonnade deploy apply"`
@@ -90,8 +101,8 @@ export function adviseOnHooks(site: Installation, installed: readonly Installed[
 
 /** Warns if a cluster's hooks depend on a single host. */
 export function examineStandbys(site: Installation): Finding[] {
-  const [only, standby] = hostsOf(site, 'hook-runner');
+  const [primary, standby] = hostsOf(site, 'hook-runner');
   if (!site.isCluster || standby !== undefined) return [];
-  const detail = `none, so hooks, refreshes and served generations stop if ${only} fails: add "instances: {hook-runner: 2}" to colonnade.yaml`;
+  const detail = `none, so hooks, refreshes and served generations stop if ${primary} fails: add "instances: {hook-runner: 2}" to colonnade.yaml`;
   return [{ check: 'standby hook-runner', ok: true, warning: true, detail }];
 }

@@ -6,11 +6,11 @@ import { messageOf, quote } from '../text.ts';
 import { runOn } from './shell.ts';
 
 /** Running containers come first, so that a host keeps what it runs. Docker lists the images from new to old. */
-const LIST_IMAGES = `docker ps --filter label=com.docker.compose.project=colonnade --format '{{.Image}}'
+const LIST_IMAGES_SCRIPT = `docker ps --filter label=com.docker.compose.project=colonnade --format '{{.Image}}'
 docker image ls --format '{{.Repository}}:{{.Tag}}'`;
 
 /** Turns `redis:7.4.12` into `redis:7.4`. A server's data stays readable within such a series. */
-const seriesOf = (image: string): string => image.replace(/(?<=:\d+\.\d+)\.\d+$/u, '');
+const stripPatchVersion = (image: string): string => image.replace(/(?<=:\d+\.\d+)\.\d+$/u, '');
 
 /**
  * If a server's default image cannot be pulled, the host keeps another patch release of it, which `site.facts` records.
@@ -24,20 +24,24 @@ export async function pullImages(site: Installation, host: string): Promise<void
         host,
         `docker image inspect ${quote(image)} >/dev/null 2>&1 || docker pull --quiet ${quote(image)}`,
       );
-    } catch (thrown) {
-      const problem = `the image ${image} is missing on ${messageOf(thrown)}`;
+    } catch (error) {
+      const problem = `the image ${image} is missing on ${messageOf(error)}`;
       const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
       const isDefault = parts.every(
         (part) => !isService(part) && site.description.images[part] === undefined,
       );
-      const present = isDefault ? await runOn(site, host, LIST_IMAGES).catch(() => '') : '';
-      const kept = present.split('\n').find((one) => one !== image && seriesOf(one) === seriesOf(image));
+      const localImages = isDefault ? await runOn(site, host, LIST_IMAGES_SCRIPT).catch(() => '') : '';
+      const fallbackImage = localImages
+        .split('\n')
+        .find(
+          (candidate) => candidate !== image && stripPatchVersion(candidate) === stripPatchVersion(image),
+        );
       const facts = site.facts.get(host);
-      if (kept === undefined || facts === undefined)
+      if (fallbackImage === undefined || facts === undefined)
         throw new ColonnadeError('misconfigured', `nothing was changed: ${problem}. ${fix}`);
-      site.facts.set(host, { ...facts, keptImages: { ...facts.keptImages, [image]: kept } });
+      site.facts.set(host, { ...facts, keptImages: { ...facts.keptImages, [image]: fallbackImage } });
       site.say(
-        `warning: ${problem}. ${host} keeps ${kept}, which may lack security fixes. ${fix}, and apply again`,
+        `warning: ${problem}. ${host} keeps ${fallbackImage}, which may lack security fixes. ${fix}, and apply again`,
       );
     }
   }

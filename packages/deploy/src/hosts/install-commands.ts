@@ -14,7 +14,7 @@ type Distribution = {
 
 const MONGODB_KEY = 'https://pgp.mongodb.com/server-8.0.asc';
 const MONGODB_REPOSITORIES = 'https://repo.mongodb.org';
-const COMMON = {
+const COMMON_PACKAGES = {
   haproxy: 'haproxy',
   mongod: 'mongodb-org-server',
   tar: 'tar',
@@ -38,7 +38,7 @@ const RHEL_9: Distribution = {
   matches: ({ id, version }) =>
     ['rhel', 'rocky', 'almalinux', 'centos', 'ol'].includes(id) && version.split('.')[0] === '9',
   install: (packages) => `dnf install -y ${packages.join(' ')}`,
-  packages: { ...COMMON, 'redis-server': 'valkey' },
+  packages: { ...COMMON_PACKAGES, 'redis-server': 'valkey' },
   prepare(program, { machine }) {
     if (program !== 'mongod') return [];
     const url = `${MONGODB_REPOSITORIES}/yum/redhat/9/mongodb-org/8.0/${machine}/`;
@@ -52,7 +52,7 @@ const DISTRIBUTIONS: readonly Distribution[] = [
   {
     matches: ({ id, version }) => id === 'debian' && Number(version) >= 12,
     install: aptInstall,
-    packages: { ...COMMON, 'redis-server': 'redis-server' },
+    packages: { ...COMMON_PACKAGES, 'redis-server': 'redis-server' },
     prepare(program, { version, machine }) {
       if (program !== 'mongod') return [];
       const isPublished = version === '12' && machine === 'x86_64';
@@ -62,7 +62,7 @@ const DISTRIBUTIONS: readonly Distribution[] = [
   {
     matches: ({ id, version }) => id === 'ubuntu' && Number(version) >= 24,
     install: aptInstall,
-    packages: { ...COMMON, 'redis-server': 'redis-server' },
+    packages: { ...COMMON_PACKAGES, 'redis-server': 'redis-server' },
     prepare(program, { version }) {
       if (program !== 'mongod') return [];
       return version === '24.04' ? addAptMongodb('ubuntu noble/mongodb-org/8.0 multiverse') : undefined;
@@ -72,7 +72,7 @@ const DISTRIBUTIONS: readonly Distribution[] = [
     ...RHEL_9,
     // Valkey came with 9.7. Before that, the default stream has Redis 6.
     matches: (system) => RHEL_9.matches(system) && /^9\.[0-6]$/u.test(system.version),
-    packages: { ...COMMON, 'redis-server': 'redis' },
+    packages: { ...COMMON_PACKAGES, 'redis-server': 'redis' },
     prepare: (program, system) =>
       program === 'redis-server' ? ['dnf module enable -y redis:7'] : RHEL_9.prepare(program, system),
   },
@@ -84,13 +84,13 @@ export function installCommandsOf(
   system: System,
   programs: readonly string[],
 ): { commands: string[]; unknown: string[] } {
-  const distribution = DISTRIBUTIONS.find((one) => one.matches(system));
-  const known = programs.flatMap((program) => {
+  const distribution = DISTRIBUTIONS.find((candidate) => candidate.matches(system));
+  const installable = programs.flatMap((program) => {
     const [name, steps] = [distribution?.packages[program], distribution?.prepare(program, system)];
     return name === undefined || steps === undefined ? [] : { program, name, steps };
   });
-  const unknown = programs.filter((program) => !known.some((one) => one.program === program));
-  if (distribution === undefined || known.length === 0) return { commands: [], unknown };
-  const install = distribution.install(known.map(({ name }) => name));
-  return { commands: [...known.flatMap(({ steps }) => steps), install], unknown };
+  const unknown = programs.filter((program) => !installable.some((entry) => entry.program === program));
+  if (distribution === undefined || installable.length === 0) return { commands: [], unknown };
+  const install = distribution.install(installable.map(({ name }) => name));
+  return { commands: [...installable.flatMap(({ steps }) => steps), install], unknown };
 }

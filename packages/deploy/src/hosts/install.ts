@@ -15,13 +15,13 @@ import { runOn } from './shell.ts';
 /** For each process, the digest of the files that it was last started with. */
 export const STARTED = `${CONFIG_ROOT}/started`;
 
-const CERTIFICATE = ['tls.crt', 'tls.key', 'tls.pem', 'route.crt', 'route.key'];
+const CERTIFICATE_FILES = ['tls.crt', 'tls.key', 'tls.pem', 'route.crt', 'route.key'];
 /** The files that a running server can take over. A restart would trigger leader elections or weaken a quorum. */
-const RELOADABLE: Partial<Record<Part, readonly string[]>> = {
-  nats: [...CERTIFICATE, 'nats.conf'],
-  exchange: CERTIFICATE,
-  mongodb: CERTIFICATE,
-  redis: CERTIFICATE,
+const RELOADABLE_FILES: Partial<Record<Part, readonly string[]>> = {
+  nats: [...CERTIFICATE_FILES, 'nats.conf'],
+  exchange: CERTIFICATE_FILES,
+  mongodb: CERTIFICATE_FILES,
+  redis: CERTIFICATE_FILES,
   sentinel: ['users.acl'],
 };
 
@@ -35,29 +35,31 @@ export const runtimeOf = (site: Installation, host: string): Runtime =>
 
 /**
  * Returns a process's files and their digest. A process that was started with a different digest must restart.
- * @param found the installed process. `reloads` is set if only its certificate or its users' permissions differ
+ * @param current the installed process. `reloads` is set if only its certificate or its users' permissions differ
  */
 export function wantedOf(
   site: Installation,
   instance: Instance,
   release: Pick<Release, 'folder'>,
-  found?: Pick<Installed, 'files' | 'started'>,
+  current?: Pick<Installed, 'files' | 'started'>,
 ) {
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
   const [files, units] = [filesOf(site, instance), runtime.files(instance, release.folder)];
   // Redis users are updated without a restart.
   const ignored = part === 'redis' && { 'users.acl': '' };
-  const digestWith = (other: Files) =>
-    digest([{ ...files, ...other, ...ignored }, runtime.definition?.(instance) ?? units]);
-  const earlier = Object.entries(found?.files ?? {}).filter(([name]) => RELOADABLE[part]?.includes(name));
-  const reloads =
-    part in RELOADABLE &&
-    found?.started === digestWith(Object.fromEntries(earlier)) &&
+  const digestWith = (overrides: Files) =>
+    digest([{ ...files, ...overrides, ...ignored }, runtime.definition?.(instance) ?? units]);
+  const currentReloadableFiles = Object.entries(current?.files ?? {}).filter(([name]) =>
+    RELOADABLE_FILES[part]?.includes(name),
+  );
+  const canReload =
+    part in RELOADABLE_FILES &&
+    current?.started === digestWith(Object.fromEntries(currentReloadableFiles)) &&
     (!isNats(part) ||
       (runtime.signal !== undefined &&
-        withoutRights(found.files['nats.conf'] ?? '') === withoutRights(files['nats.conf'] ?? '')));
-  return { files, units, wanted: digestWith({}), reloads };
+        withoutRights(current.files['nats.conf'] ?? '') === withoutRights(files['nats.conf'] ?? '')));
+  return { files, units, wanted: digestWith({}), reloads: canReload };
 }
 
 export type Wanted = ReturnType<typeof wantedOf>;
@@ -70,11 +72,11 @@ export type Wanted = ReturnType<typeof wantedOf>;
 export function install(
   site: Installation,
   instance: Instance,
-  wanted: Wanted,
+  desired: Wanted,
   beforeRestart = '',
 ): Promise<boolean> {
-  const restarting = runtimeOf(site, instance.host).restart(nameOf(instance));
-  return writeWanted(site, instance, wanted, [beforeRestart, restarting, recordStart(instance, wanted)]);
+  const restartScript = runtimeOf(site, instance.host).restart(nameOf(instance));
+  return writeWanted(site, instance, desired, [beforeRestart, restartScript, recordStart(instance, desired)]);
 }
 
 /**
@@ -85,7 +87,7 @@ export function install(
 export async function writeWanted(
   site: Installation,
   instance: Instance,
-  { files, units, wanted }: Wanted,
+  { files, units, wanted: desiredDigest }: Wanted,
   onChange: readonly string[],
 ): Promise<boolean> {
   const { part, host } = instance;
@@ -94,11 +96,11 @@ export async function writeWanted(
   const script = `${writeUnits(units)}
 ${runtime.load(part)}
 mkdir -p ${STARTED}
-${writeConfig(runtime, part, files)}
+${buildWriteConfigScript(runtime, part, files)}
 for old in ${configDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
-${makeStateDir(site, runtime, part)}
+${buildStateDirScript(site, runtime, part)}
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
-if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(name)}; exit; fi
+if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${desiredDigest} ]; then ${runtime.start(name)}; exit; fi
 : >${STARTED}/${name}
 ${onChange.join('\n')}
 echo changed`;
@@ -106,8 +108,8 @@ echo changed`;
 }
 
 /** Returns a script that records which files a process is running with. */
-export const recordStart = (instance: Instance, { wanted }: Wanted): string =>
-  `echo ${wanted} >${STARTED}/${nameOf(instance)}`;
+export const recordStart = (instance: Instance, { wanted: desiredDigest }: Wanted): string =>
+  `echo ${desiredDigest} >${STARTED}/${nameOf(instance)}`;
 
 export async function restart(site: Installation, instance: Instance): Promise<void> {
   await runOn(site, instance.host, runtimeOf(site, instance.host).restart(nameOf(instance)));
@@ -140,9 +142,9 @@ export function runTrial(
 rm -rf ${TRIAL_DIR}; mkdir -p ${configDir(part)}
 ${writeUnits(trial.files)}
 ${trial.load}
-${makeStateDir(site, runtime, part)}
+${buildStateDirScript(site, runtime, part)}
 trap clean EXIT
-${writeConfig(runtime, part, files, `${TRIAL_DIR}/config`)}
+${buildWriteConfigScript(runtime, part, files, `${TRIAL_DIR}/config`)}
 ${trial.run}`;
   return runPrivately(site, host, script);
 }
@@ -151,14 +153,14 @@ ${trial.run}`;
 export async function uninstall(site: Installation, instance: Instance): Promise<void> {
   const { part, host } = instance;
   const name = nameOf(instance);
-  const doomed = [
+  const pathsToDelete = [
     ...(part === 'crypto-kms' ? [stateDir(site, part), TPM_DIR, TPM_CHECK_FILE] : []),
     `${STARTED}/${name}`,
   ];
   // The part's files stay for as long as another of its processes uses them.
   const script = `${runtimeOf(site, host).remove(name)}
 ls ${STARTED} | grep -vx ${name} | grep -q '^${part}' || rm -rf ${configDir(part)}
-rm -rf ${doomed.join(' ')}`;
+rm -rf ${pathsToDelete.join(' ')}`;
   await runOn(site, host, script);
 }
 
@@ -180,7 +182,7 @@ export async function replaceFiles(
   { part, host }: Instance,
   files: Files,
 ): Promise<void> {
-  await runPrivately(site, host, writeConfig(runtimeOf(site, host), part, files));
+  await runPrivately(site, host, buildWriteConfigScript(runtimeOf(site, host), part, files));
 }
 
 /** The braces make the shell read the whole script before it runs any of it. */
@@ -196,11 +198,11 @@ export const writeUnits = (units: Files): string =>
     .map(([file, text]) => {
       const isSame = `[ "$(cat ${file} 2>/dev/null | sha256sum)" = '${sha256(text)}  -' ]`;
       const reset = `chown 0:0 ${file}; chmod 644 ${file}`;
-      return `if [ ! -L ${file} ] && ${isSame}; then ${reset}; else ${writeFile(file, text)}; fi`;
+      return `if [ ! -L ${file} ] && ${isSame}; then ${reset}; else ${buildWriteFileScript(file, text)}; fi`;
     })
     .join('\n');
 
-function makeStateDir(site: Installation, runtime: Runtime, part: Part): string {
+function buildStateDirScript(site: Installation, runtime: Runtime, part: Part): string {
   const dir = stateDir(site, part);
   return `mkdir -p ${dir}; chmod 700 ${dir}; chown ${runtime.owner(part)} ${dir}`;
 }
@@ -209,14 +211,14 @@ function makeStateDir(site: Installation, runtime: Runtime, part: Part): string 
  * Returns a script that writes a part's files. Root keeps ownership of the folder, so that no part can plant a symlink
  * where root writes.
  */
-function writeConfig(runtime: Runtime, part: Part, files: Files, dir = configDir(part)): string {
+function buildWriteConfigScript(runtime: Runtime, part: Part, files: Files, dir = configDir(part)): string {
   const writes = Object.entries(files).map(([name, text]) =>
-    writeFile(`${dir}/${name}`, text, runtime.owner(part)),
+    buildWriteFileScript(`${dir}/${name}`, text, runtime.owner(part)),
   );
   return [`mkdir -p ${dir}`, 'umask 077', ...writes].join('\n');
 }
 
-function writeFile(file: string, text: string, owner = '0:0'): string {
-  const draft = `${file}.$$`;
-  return `mkdir -p ${path.posix.dirname(file)}; echo ${Buffer.from(text).toString('base64')} | base64 -d >${draft}; chown ${owner} ${draft}; mv ${draft} ${file}`;
+function buildWriteFileScript(file: string, text: string, owner = '0:0'): string {
+  const tempFile = `${file}.$$`;
+  return `mkdir -p ${path.posix.dirname(file)}; echo ${Buffer.from(text).toString('base64')} | base64 -d >${tempFile}; chown ${owner} ${tempFile}; mv ${tempFile} ${file}`;
 }

@@ -23,14 +23,16 @@ export async function readInstalled(site: Installation, hosts = site.hosts): Pro
 }
 
 export const findInstalled = (installed: readonly Installed[], instance: Instance): Installed | undefined =>
-  installed.find((one) => isSameInstance(one, instance));
+  installed.find((candidate) => isSameInstance(candidate, instance));
 
 /**
  * Lists the installed processes that are no longer in colonnade.yaml. A host's extra processes come before the first.
  */
 export function surplusOf(site: Installation, installed: readonly Installed[]): Installed[] {
-  const wanted = instancesOf(site);
-  return installed.filter((one) => !wanted.some((other) => isSameInstance(one, other))).toReversed();
+  const desired = instancesOf(site);
+  return installed
+    .filter((instance) => !desired.some((other) => isSameInstance(instance, other)))
+    .toReversed();
 }
 
 async function readHost(site: Installation, host: string): Promise<Installed[]> {

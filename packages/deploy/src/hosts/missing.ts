@@ -5,20 +5,20 @@ import { hostsOf, type Installation, reachable } from '../installation.ts';
 import { messageOf } from '../text.ts';
 import { runOn } from './shell.ts';
 
-const PROXY_WAIT_MS = 2000;
+const PROXY_TIMEOUT_MS = 2000;
 /**
  * Matches ssh's errors for a host that does not answer. A host that rejects our key is not missing, and must not be
  * skipped.
  */
-const NO_ANSWER =
+const UNREACHABLE_PATTERN =
   /timed out|Connection refused|No route to host|Network is unreachable|Host is down|Could not resolve/u;
 
 /** Finds the hosts on which neither the proxy nor SSH answers, along with ssh's error for each. */
 export async function findMissingHosts(site: Installation): Promise<Map<string, string>> {
-  const answers = await Promise.all(
-    site.hosts.map(async (host) => [host, await whyMissing(site, host)] as const),
+  const results = await Promise.all(
+    site.hosts.map(async (host) => [host, await findUnreachableReason(site, host)] as const),
   );
-  return new Map(answers.flatMap(([host, why]) => (why === undefined ? [] : [[host, why]])));
+  return new Map(results.flatMap(([host, reason]) => (reason === undefined ? [] : [[host, reason]])));
 }
 
 /**
@@ -29,9 +29,9 @@ export async function noteMissingHosts(site: Installation): Promise<void> {
   if (!site.isCluster) return;
   const missing = await findMissingHosts(site);
   if (hostsOf(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
-  for (const [host, why] of missing) {
-    site.missing.set(host, why);
-    site.say(`warning: ${host} is unreachable (${why})`);
+  for (const [host, reason] of missing) {
+    site.missing.set(host, reason);
+    site.say(`warning: ${host} is unreachable (${reason})`);
   }
 }
 
@@ -47,20 +47,22 @@ export function reachableUrlOf(site: Installation): string {
   return site.description.url || host === undefined ? site.url : `https://${host}:${site.ports.proxy}`;
 }
 
-async function whyMissing(site: Installation, host: string): Promise<string | undefined> {
-  if (await hasProxy(site, host)) return undefined;
+async function findUnreachableReason(site: Installation, host: string): Promise<string | undefined> {
+  if (await canReachProxy(site, host)) return undefined;
   // ssh uses the first value given for an option, so the operator's own setting still wins.
   const ssh = [...site.description.ssh, '-o', 'ConnectTimeout=10'];
-  const impatient = { ...site, description: { ...site.description, ssh } };
-  const said = await runOn(impatient, host, 'true').catch(messageOf);
+  const siteWithTimeout = { ...site, description: { ...site.description, ssh } };
+  const output = await runOn(siteWithTimeout, host, 'true').catch(messageOf);
   site.signal.throwIfAborted();
-  return NO_ANSWER.test(said) ? said.slice(host.length + 2).replace(/ \("ssh .*/u, '') : undefined;
+  return UNREACHABLE_PATTERN.test(output)
+    ? output.slice(host.length + 2).replace(/ \("ssh .*/u, '')
+    : undefined;
 }
 
-async function hasProxy({ ports }: Installation, host: string): Promise<boolean> {
+async function canReachProxy({ ports }: Installation, host: string): Promise<boolean> {
   const socket = connect(ports.proxy, host);
   try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(PROXY_WAIT_MS) });
+    await once(socket, 'connect', { signal: AbortSignal.timeout(PROXY_TIMEOUT_MS) });
     return true;
   } catch {
     return false;

@@ -4,45 +4,47 @@ import type { Finding } from '../look.ts';
 import { messageOf } from '../text.ts';
 import { runOn } from './shell.ts';
 
-const CHECK = 'paths between hosts';
-const CONNECT_S = 5;
+const CHECK_NAME = 'paths between hosts';
+const CONNECT_TIMEOUT_S = 5;
 
 /** Has every host connect to every proxy, which all hosts run. */
 export async function examinePaths(site: Installation): Promise<Finding[]> {
   const hosts = reachable(site, site.hosts);
   if (hosts.length < 2) return [];
-  const connect = `timeout ${CONNECT_S} bash -c ': </dev/tcp/$0/${site.ports.proxyPeers}' $host 2>/dev/null`;
+  const connect = `timeout ${CONNECT_TIMEOUT_S} bash -c ': </dev/tcp/$0/${site.ports.proxyPeers}' $host 2>/dev/null`;
   const script = `command -v bash >/dev/null || { echo 'this check needs bash' >&2; exit 1; }
 for host in ${hosts.join(' ')}; do { ! ${connect} || echo $host; } & done; wait`;
   try {
-    const reached = await Promise.all(
+    const peersByHost = await Promise.all(
       hosts.map(async (host) => [host, (await runOn(site, host, script)).split('\n')] as const),
     );
-    return [judgePaths(new Map(reached))];
-  } catch (thrown) {
-    return [{ check: CHECK, ok: true, warning: true, detail: `not checked: ${messageOf(thrown)}` }];
+    return [judgePaths(new Map(peersByHost))];
+  } catch (error) {
+    return [{ check: CHECK_NAME, ok: true, warning: true, detail: `not checked: ${messageOf(error)}` }];
   }
 }
 
-/** @param reached for each host, the hosts that it could connect to */
-export function judgePaths(reached: ReadonlyMap<string, readonly string[]>): Finding {
-  const hosts = [...reached.keys()];
+/** @param peersByHost for each host, the hosts that it could connect to */
+export function judgePaths(peersByHost: ReadonlyMap<string, readonly string[]>): Finding {
+  const hosts = [...peersByHost.keys()];
   // If nobody reaches a proxy, not even its own host, then it is down, and the paths to it are unknown.
-  const unknown = hosts.filter((to) => ![...reached.values()].flat().includes(to));
-  const fails = (from: string, to: string) => !unknown.includes(to) && !reached.get(from)?.includes(to);
-  const broken = hosts.flatMap((one, index) =>
+  const uncheckedHosts = hosts.filter((to) => ![...peersByHost.values()].flat().includes(to));
+  const isBroken = (from: string, to: string) =>
+    !uncheckedHosts.includes(to) && !peersByHost.get(from)?.includes(to);
+  const broken = hosts.flatMap((host, index) =>
     hosts.slice(index + 1).flatMap((other) => {
-      const [there, back] = [fails(one, other), fails(other, one)];
-      if (there && back) return `${one} and ${other} cannot reach each other`;
-      if (there) return `${one} cannot reach ${other}`;
-      return back ? `${other} cannot reach ${one}` : [];
+      const [isOutboundBroken, isInboundBroken] = [isBroken(host, other), isBroken(other, host)];
+      if (isOutboundBroken && isInboundBroken) return `${host} and ${other} cannot reach each other`;
+      if (isOutboundBroken) return `${host} cannot reach ${other}`;
+      return isInboundBroken ? `${other} cannot reach ${host}` : [];
     }),
   );
   if (broken.length > 0) {
     const detail = `${broken.join('; ')}: see docs/operate/outages.md#when-two-hosts-cant-reach-each-other`;
-    return { check: CHECK, ok: false, detail };
+    return { check: CHECK_NAME, ok: false, detail };
   }
-  if (unknown.length === 0) return { check: CHECK, ok: true, detail: 'every host reaches the others' };
-  const detail = `not checked for ${unknown.join(', ')}, where the proxy is down`;
-  return { check: CHECK, ok: true, warning: true, detail };
+  if (uncheckedHosts.length === 0)
+    return { check: CHECK_NAME, ok: true, detail: 'every host reaches the others' };
+  const detail = `not checked for ${uncheckedHosts.join(', ')}, where the proxy is down`;
+  return { check: CHECK_NAME, ok: true, warning: true, detail };
 }

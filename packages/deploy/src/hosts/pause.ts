@@ -6,7 +6,7 @@ import { CONFIG_ROOT, type Part } from '../parts.ts';
 import { runtimeOf } from './install.ts';
 import { startOn } from './shell.ts';
 
-const BEAT_MS = 10_000;
+const HEARTBEAT_INTERVAL_MS = 10_000;
 
 /**
  * Stops some parts until the result is disposed of. Each host restarts them by itself if this process dies or loses its
@@ -14,16 +14,16 @@ const BEAT_MS = 10_000;
  * @throws ColonnadeError `unavailable`, also on disposal if a part did not stay stopped
  */
 export async function pause(site: Installation, parts: readonly Part[]): Promise<AsyncDisposableStack> {
-  await using paused = new AsyncDisposableStack();
-  const tries = reachable(site, instancesOf(site, parts)).map(async (instance) =>
-    paused.use(await pauseOne(site, instance)),
+  await using stack = new AsyncDisposableStack();
+  const attempts = reachable(site, instancesOf(site, parts)).map(async (instance) =>
+    stack.use(await pauseInstance(site, instance)),
   );
-  await Promise.allSettled(tries);
-  await Promise.all(tries);
-  return paused.move();
+  await Promise.allSettled(attempts);
+  await Promise.all(attempts);
+  return stack.move();
 }
 
-async function pauseOne(site: Installation, instance: Instance): Promise<AsyncDisposable> {
+async function pauseInstance(site: Installation, instance: Instance): Promise<AsyncDisposable> {
   const [name, host] = [nameOf(instance), instance.host];
   const runtime = runtimeOf(site, host);
   const lock = `${CONFIG_ROOT}/${name}.paused`;
@@ -34,18 +34,18 @@ ${runtime.stop(name)} >&2; echo stopped
 while timeout ${SILENCE_S} sh -c 'read -r beat'; do :; done`;
   const { input, output, ended } = startOn(site, host, script);
   let hasEnded = false;
-  const beats = setInterval(() => input.write('\n'), BEAT_MS);
-  const over = ended.finally(() => {
+  const heartbeatTimer = setInterval(() => input.write('\n'), HEARTBEAT_INTERVAL_MS);
+  const finished = ended.finally(() => {
     hasEnded = true;
-    clearInterval(beats);
+    clearInterval(heartbeatTimer);
   });
-  await Promise.race([once(output, 'data'), over]);
+  await Promise.race([once(output, 'data'), finished]);
   return {
     async [Symbol.asyncDispose]() {
       if (hasEnded)
         throw new ColonnadeError('unavailable', `${host}: the connection broke, and ${name} started again`);
       input.end();
-      await over;
+      await finished;
     },
   };
 }

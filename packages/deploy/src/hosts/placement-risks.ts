@@ -4,15 +4,15 @@ import type { Installed } from './installed.ts';
 import { runOn } from './shell.ts';
 
 /** Salt needs all of these services to get a pillar that contains a secret. */
-const ESSENTIAL = ['pillar-api', 'crypto-kms', 'pillar-merger'] as const;
+const ESSENTIAL_SERVICES = ['pillar-api', 'crypto-kms', 'pillar-merger'] as const;
 
-const mergersOn = (site: Installation, host: string) =>
-  instancesOf(site, ['pillar-merger']).filter((one) => one.host === host).length;
+const countMergers = (site: Installation, host: string) =>
+  instancesOf(site, ['pillar-merger']).filter((instance) => instance.host === host).length;
 
 export async function warnOfPlacement(site: Installation, installed: readonly Installed[]): Promise<void> {
-  const crowded = reachable(site, site.hosts).filter((host) => mergersOn(site, host) > 1);
+  const multiMergerHosts = reachable(site, site.hosts).filter((host) => countMergers(site, host) > 1);
   const cores = await Promise.all(
-    crowded.map(async (host) => [host, Number(await runOn(site, host, 'nproc'))] as const),
+    multiMergerHosts.map(async (host) => [host, Number(await runOn(site, host, 'nproc'))] as const),
   );
   for (const risk of listPlacementRisks(site, installed, new Map(cores))) site.say(`warning: ${risk}`);
 }
@@ -23,18 +23,18 @@ export function listPlacementRisks(
   installed: readonly Installed[],
   cores: ReadonlyMap<string, number>,
 ): string[] {
-  const alone = ESSENTIAL.flatMap((service) => {
+  const singleHostRisks = ESSENTIAL_SERVICES.flatMap((service) => {
     const [host, other] = hostsOf(site, service);
     return site.isCluster && other === undefined
       ? `${service} runs only on ${host}, so it stops if that host fails`
       : [];
   });
-  const crowded = [...cores].flatMap(([host, count]) =>
-    mergersOn(site, host) > count
-      ? `${host} has more mergers (${mergersOn(site, host)}) than cores (${count}), so the extra ones only use memory`
+  const overloadRisks = [...cores].flatMap(([host, count]) =>
+    countMergers(site, host) > count
+      ? `${host} has more mergers (${countMergers(site, host)}) than cores (${count}), so the extra ones only use memory`
       : [],
   );
-  return [...alone, ...listRunnerRisks(site, installed), ...crowded];
+  return [...singleHostRisks, ...listRunnerRisks(site, installed), ...overloadRisks];
 }
 
 function listRunnerRisks(site: Installation, installed: readonly Installed[]): string[] {

@@ -5,22 +5,22 @@ import type { Survey } from './survey.ts';
 
 type Port = { number: number; key: keyof Ports; isLoopback: boolean };
 
-function portsOfProcess(site: Installation, instance: Instance): Port[] {
+function listInstancePorts(site: Installation, instance: Instance): Port[] {
   const { part } = instance;
-  const others: (keyof Ports)[] = part === 'proxy' ? ['proxyPeers'] : [];
-  if (isNats(part)) others.push(`${part}Monitor`);
-  if (isNats(part) && site.isCluster) others.push(`${part}Routes`);
+  const extraKeys: (keyof Ports)[] = part === 'proxy' ? ['proxyPeers'] : [];
+  if (isNats(part)) extraKeys.push(`${part}Monitor`);
+  if (isNats(part) && site.isCluster) extraKeys.push(`${part}Routes`);
   return [
     { number: portOf(site, instance), key: part, isLoopback: part === 'pillar-api' },
-    ...others.map((key) => ({ number: site.ports[key], key, isLoopback: key.endsWith('Monitor') })),
+    ...extraKeys.map((key) => ({ number: site.ports[key], key, isLoopback: key.endsWith('Monitor') })),
   ];
 }
 
 /** Installed processes are left out, because they occupy their own ports. */
-const newPortsOn = (site: Installation, host: string, { started }: Survey): Port[] =>
+const listNewPorts = (site: Installation, host: string, { started }: Survey): Port[] =>
   instancesOf(site)
-    .filter((one) => one.host === host && !started.includes(nameOf(one)))
-    .flatMap((one) => portsOfProcess(site, one));
+    .filter((instance) => instance.host === host && !started.includes(nameOf(instance)))
+    .flatMap((instance) => listInstancePorts(site, instance));
 
 /** `ss` prints `*` for a socket on both IPv4 and IPv6, and puts IPv6-only addresses in brackets. */
 function collides({ number, isLoopback }: Port, listener: string): boolean {
@@ -31,17 +31,17 @@ function collides({ number, isLoopback }: Port, listener: string): boolean {
 
 /** Describes each port that another program already listens on. */
 export function findOccupiedPorts(site: Installation, host: string, survey: Survey): string[] {
-  return newPortsOn(site, host, survey)
+  return listNewPorts(site, host, survey)
     .filter((port) => survey.listeners.some((listener) => collides(port, listener)))
     .map(({ number, key }) => {
-      const [name] = Object.entries(PORT_NAMES).find(([, one]) => one === key) ?? [];
+      const [name] = Object.entries(PORT_NAMES).find(([, portKey]) => portKey === key) ?? [];
       return `port ${number} is in use on ${host}: stop the program that has it, or set ports.${name} in colonnade.yaml`;
     });
 }
 
 /** Returns a reminder of the ports to open, if the host has an active firewall and gets new processes. */
 export function adviseOnFirewall(site: Installation, host: string, survey: Survey): string[] {
-  const ports = newPortsOn(site, host, survey).flatMap(({ number, isLoopback }) =>
+  const ports = listNewPorts(site, host, survey).flatMap(({ number, isLoopback }) =>
     isLoopback ? [] : number,
   );
   if (survey.firewall === '' || ports.length === 0) return [];

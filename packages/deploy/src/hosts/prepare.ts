@@ -15,38 +15,40 @@ import { runOn } from './shell.ts';
 
 /** This file identifies a host's installation by the root key's digest, the runtime and the server hosts. */
 export const MARK = `${CONFIG_ROOT}/installation`;
-const WRITE_MARK = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
+const WRITE_MARKER_SCRIPT = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
 
 /** These ports are part of the addresses that cluster members store for each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
-function layoutOf(site: Installation, servers = hostsOf(site, 'nats')): string {
-  const moved = CLUSTER_PORTS.filter((name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name]);
-  const ports = moved.map((name) => `, ${name} on port ${site.ports[name]}`).join('');
+function describeLayout(site: Installation, servers = hostsOf(site, 'nats')): string {
+  const customPorts = CLUSTER_PORTS.filter(
+    (name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name],
+  );
+  const ports = customPorts.map((name) => `, ${name} on port ${site.ports[name]}`).join('');
   const store = site.description.mongodb === undefined ? '' : ', an outside MongoDB';
   return `${site.description.image ? 'Compose' : 'systemd'} on ${servers.join(', ')}${ports}${store}`;
 }
 
 /**
  * Checks colonnade.yaml, the release and every host, without changing a host or creating a secret.
- * @param mayMove whether the hosts may currently have a different layout
+ * @param canChangeLayout whether the hosts may currently have a different layout
  * @throws ColonnadeError `misconfigured` with the problems on all hosts
  */
-export async function checkHosts(site: Installation, mayMove = false): Promise<Release> {
+export async function checkHosts(site: Installation, canChangeLayout = false): Promise<Release> {
   const release = await readRelease(site);
   checkRootKeys(site);
   const check = async (host: string) => {
     const { faults, advice } = await inspectHost(site, host);
-    return { faults: [...faults, ...(await conflicts(site, host, mayMove))], advice };
+    return { faults: [...faults, ...(await findConflicts(site, host, canChangeLayout))], advice };
   };
   const reports = await Promise.all(
     reachable(site, site.hosts).map((host) =>
-      check(host).catch((thrown) => ({ faults: [messageOf(thrown)], advice: [] })),
+      check(host).catch((error) => ({ faults: [messageOf(error)], advice: [] })),
     ),
   );
-  const all = (key: 'faults' | 'advice') => [...new Set(reports.flatMap((report) => report[key]))];
-  if (all('faults').length > 0) {
-    const lines = [`nothing was changed: ${all('faults').join('; ')}`, ...all('advice')];
+  const collect = (key: 'faults' | 'advice') => [...new Set(reports.flatMap((report) => report[key]))];
+  if (collect('faults').length > 0) {
+    const lines = [`nothing was changed: ${collect('faults').join('; ')}`, ...collect('advice')];
     throw new ColonnadeError('misconfigured', lines.join('\n'));
   }
   await checkRuntimeSources(site, release);
@@ -75,7 +77,7 @@ export async function preparePrograms(site: Installation, release: Release): Pro
 
 /** Marks the hosts as belonging to this installation, and uploads the release. */
 export async function prepareHosts(site: Installation, release: Release): Promise<void> {
-  await writeMarks(site, WRITE_MARK);
+  await writeMarkers(site, WRITE_MARKER_SCRIPT);
   await uploadRelease(site, release);
 }
 
@@ -84,26 +86,26 @@ export async function prepareHosts(site: Installation, release: Release): Promis
  * root key.
  */
 export const markNewHosts = (site: Installation): Promise<void> =>
-  writeMarks(site, `[ -e ${MARK} ] || { ${WRITE_MARK}; }`);
+  writeMarkers(site, `[ -e ${MARK} ] || { ${WRITE_MARKER_SCRIPT}; }`);
 
-async function writeMarks(site: Installation, script: string): Promise<void> {
-  const text = `${rootKeyIdOf(site)}\n${layoutOf(site)}\n`;
+async function writeMarkers(site: Installation, script: string): Promise<void> {
+  const text = `${rootKeyIdOf(site)}\n${describeLayout(site)}\n`;
   await Promise.all(reachable(site, site.hosts).map((host) => runOn(site, host, script, text)));
 }
 
 /** Whether a mark was written with the root key of these secrets. */
-export function isOwnMark(site: Installation, mark: string): boolean {
-  return keyIdsOf(site).some((id) => id === mark.split('\n')[0]);
+export function isOwnMark(site: Installation, marker: string): boolean {
+  return keyIdsOf(site).some((id) => id === marker.split('\n')[0]);
 }
 
-async function conflicts(site: Installation, host: string, mayMove: boolean): Promise<string[]> {
-  const mark = await runOn(
+async function findConflicts(site: Installation, host: string, canChangeLayout: boolean): Promise<string[]> {
+  const marker = await runOn(
     site,
     host,
     `cat ${MARK} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
   );
-  if (mark === '') return [];
-  const [, layout] = mark.split('\n');
+  if (marker === '') return [];
+  const [, layout] = marker.split('\n');
   if (layout === undefined)
     return [`${host} has a ${CONFIG_ROOT} that "colonnade deploy apply" did not write`];
   const { secrets } = site;
@@ -111,16 +113,17 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
     return [
       `Colonnade is already installed, but ${secrets.path('root-key')} is missing. Restore it, or run "colonnade deploy recover"`,
     ];
-  if (!isOwnMark(site, mark))
+  if (!isOwnMark(site, marker))
     return [
       `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}`,
     ];
-  const isSameRuntime = layout.split(' ')[0] === layoutOf(site).split(' ')[0];
-  if (layout === layoutOf(site) || (mayMove && isSameRuntime) || isReplacement(site, layout)) return [];
-  const spare = site.isCluster
+  const isSameRuntime = layout.split(' ')[0] === describeLayout(site).split(' ')[0];
+  if (layout === describeLayout(site) || (canChangeLayout && isSameRuntime) || isReplacement(site, layout))
+    return [];
+  const spareHint = site.isCluster
     ? '. To replace one of these hosts, put the spare at its position in "hosts" while the other two run'
     : '';
-  return [`${host} belongs to an installation with ${layout}: to change that, restore a backup${spare}`];
+  return [`${host} belongs to an installation with ${layout}: to change that, restore a backup${spareHint}`];
 }
 
 /** Whether the only change from this layout is that a spare has replaced one server host. */
@@ -131,7 +134,7 @@ function isReplacement(site: Installation, layout: string): boolean {
   return (
     site.isCluster &&
     before.length === 3 &&
-    layout === layoutOf(site, before) &&
+    layout === describeLayout(site, before) &&
     changed.length === 1 &&
     !changed.some((host) => site.hosts.includes(host)) &&
     !servers.some((host) => site.missing.has(host))

@@ -24,25 +24,25 @@ export type Release = { archive?: string; folder: string };
  */
 export async function readRelease({ description, dir, version, say }: Installation): Promise<Release> {
   if (description.image !== undefined) return { folder: CODE_ROOT };
-  const folderOf = (hash: string) => `${CODE_ROOT}/${version}-${hash.slice(0, 12)}`;
-  if (description.release === undefined) return { folder: folderOf(hashPackage()) };
+  const getReleaseFolder = (hash: string) => `${CODE_ROOT}/${version}-${hash.slice(0, 12)}`;
+  if (description.release === undefined) return { folder: getReleaseFolder(hashPackage()) };
   const archive = path.resolve(dir, description.release);
-  if (!statSync(archive, { throwIfNoEntry: false })?.isFile()) throw noRelease(archive);
+  if (!statSync(archive, { throwIfNoEntry: false })?.isFile()) throw createInvalidReleaseError(archive);
   // Verify the checksum first, so that tar never reads a tampered archive.
   const hash = await checkedHashOf(archive, say);
-  const found = versionOf(archive);
-  if (found !== version) {
+  const archiveVersion = readArchiveVersion(archive);
+  if (archiveVersion !== version) {
     throw new ColonnadeError(
       'misconfigured',
-      `${archive} has version ${found}, but this CLI has version ${version}: use version ${found} of the CLI`,
+      `${archive} has version ${archiveVersion}, but this CLI has version ${version}: use version ${archiveVersion} of the CLI`,
     );
   }
-  if (readFrom(archive, bundleOf('colonnade')) === undefined)
+  if (readArchiveFile(archive, bundleOf('colonnade')) === undefined)
     throw new ColonnadeError(
       'misconfigured',
       `${archive} is from an earlier release: use that release's CLI, or remove "release" to install this one`,
     );
-  return { archive, folder: folderOf(hash) };
+  return { archive, folder: getReleaseFolder(hash) };
 }
 
 /** Any change to this hash restarts every service. */
@@ -59,7 +59,7 @@ function hashPackage(): string {
   return hash.digest('hex');
 }
 
-function readFrom(archive: string, file: string): string | undefined {
+function readArchiveFile(archive: string, file: string): string | undefined {
   try {
     return execFileSync('tar', ['-xzOf', archive, `colonnade/${file}`], { encoding: 'utf8', stdio: 'pipe' });
   } catch {
@@ -67,13 +67,13 @@ function readFrom(archive: string, file: string): string | undefined {
   }
 }
 
-function versionOf(archive: string): string {
-  const manifest = readFrom(archive, 'package.json');
+function readArchiveVersion(archive: string): string {
+  const manifest = readArchiveFile(archive, 'package.json');
   if (manifest !== undefined) return JSON.parse(manifest).version;
-  throw noRelease(archive);
+  throw createInvalidReleaseError(archive);
 }
 
-function noRelease(archive: string): ColonnadeError {
+function createInvalidReleaseError(archive: string): ColonnadeError {
   return new ColonnadeError(
     'misconfigured',
     `release: ${archive} is missing, damaged, or not from "npm run release"`,
@@ -82,10 +82,10 @@ function noRelease(archive: string): ColonnadeError {
 
 export async function hostsWithout(site: Installation, { folder }: Release): Promise<string[]> {
   if (site.description.image !== undefined) return [];
-  const answers = await Promise.all(
+  const outputs = await Promise.all(
     reachable(site, site.hosts).map((host) => runOn(site, host, `[ -d ${folder} ] || echo ${host}`)),
   );
-  return answers.filter((host) => host !== '');
+  return outputs.filter((host) => host !== '');
 }
 
 /** Returns a script that writes the host's `colonnade` command. */
@@ -102,9 +102,9 @@ chmod 755 ${CODE_ROOT}/bin/colonnade`;
 export async function uploadRelease(site: Installation, release: Release): Promise<void> {
   const hosts = await hostsWithout(site, release);
   if (hosts.length === 0) return;
-  await using draft = await scratch();
-  const { folder, archive = path.join(draft.dir, `colonnade-${site.version}.tar.gz`) } = release;
-  if (release.archive === undefined) packRelease(archive, draft.dir);
+  await using staging = await scratch();
+  const { folder, archive = path.join(staging.dir, `colonnade-${site.version}.tar.gz`) } = release;
+  if (release.archive === undefined) packRelease(archive, staging.dir);
   const script = `rm -rf ${folder}.partial; mkdir -p ${folder}.partial
 tar -xzf - -C ${folder}.partial --strip-components=1 --no-same-owner
 sync -f ${folder}.partial; mv ${folder}.partial ${folder}`;

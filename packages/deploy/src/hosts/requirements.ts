@@ -18,7 +18,7 @@ const VALKEY: Requirement = { program: 'valkey-server', least: PROGRAMS.redis.le
 
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
 export async function inspectHost(site: Installation, host: string): Promise<HostReport> {
-  const programs = requirementsOf(site, host).map(({ program }) => program);
+  const programs = listRequirements(site, host).map(({ program }) => program);
   if (programs.includes(PROGRAMS.redis.program)) programs.push(VALKEY.program);
   const report = judgeHost(site, host, await surveyHost(site, host, programs));
   site.facts.set(host, report.facts);
@@ -28,26 +28,28 @@ export async function inspectHost(site: Installation, host: string): Promise<Hos
 
 export function judgeHost(site: Installation, host: string, survey: Survey): HostReport {
   const isMet = ({ program, least }: Requirement) => {
-    const found = survey.programs[program];
-    return Boolean(found) && (least === undefined || isAtLeast(numberIn(found) ?? '', least));
+    const versionOutput = survey.programs[program];
+    return Boolean(versionOutput) && (least === undefined || isAtLeast(numberIn(versionOutput) ?? '', least));
   };
   const redis = [PROGRAMS.redis, VALKEY].find(isMet) ?? PROGRAMS.redis;
-  const required = requirementsOf(site, host).map((one) => (one === PROGRAMS.redis ? redis : one));
-  const unmet = required.filter((one) => !isMet(one));
-  const shipped = chooseShipped(survey, required, unmet);
+  const required = listRequirements(site, host).map((requirement) =>
+    requirement === PROGRAMS.redis ? redis : requirement,
+  );
+  const unmet = required.filter((requirement) => !isMet(requirement));
+  const shipped = chooseShippedPrograms(survey, required, unmet);
   const missing = unmet.filter(({ program }) => !shipped.some(({ name }) => name === program));
   const shipsNode = shipped.some(({ name }) => name === 'node');
-  const faults = missing.map(({ program, least }) =>
+  const problems = missing.map(({ program, least }) =>
     least === undefined
       ? `${host} needs ${program}`
       : `${host} needs ${program} ${least} or later, ${describeVersion(survey.programs[program])}`,
   );
   return {
-    faults: [...faults, ...findOccupiedPorts(site, host, survey)],
+    faults: [...problems, ...findOccupiedPorts(site, host, survey)],
     advice: adviseOnPrograms(host, survey, missing),
     notes: [
-      ...warnOfKernel(site, host, survey),
-      ...(shipsNode ? [] : warnOfNode(site, host, survey)),
+      ...listKernelWarnings(site, host, survey),
+      ...(shipsNode ? [] : listNodeWarnings(site, host, survey)),
       ...adviseOnFirewall(site, host, survey),
     ],
     facts: {
@@ -59,13 +61,13 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
   };
 }
 
-function describeVersion(answer = ''): string {
-  if (answer === '') return 'which is not installed';
-  const version = numberIn(answer);
-  return version === undefined ? `and its version is unknown ("${answer}")` : `and has ${version}`;
+function describeVersion(output = ''): string {
+  if (output === '') return 'which is not installed';
+  const version = numberIn(output);
+  return version === undefined ? `and its version is unknown ("${output}")` : `and has ${version}`;
 }
 
-function requirementsOf(site: Installation, host: string): Requirement[] {
+function listRequirements(site: Installation, host: string): Requirement[] {
   if (site.description.image) return [{ program: 'docker compose', least: '2' }];
   const parts = partsOn(site, host);
   const servers = parts.flatMap((part) => {
@@ -87,7 +89,7 @@ function requirementsOf(site: Installation, host: string): Requirement[] {
  * A host keeps its own program if that is new enough. Once it has one of ours, it stays with ours, so that a program
  * installed later never restarts or downgrades a part.
  */
-function chooseShipped(
+function chooseShippedPrograms(
   { system, runtimes }: Survey,
   required: readonly Requirement[],
   unmet: readonly Requirement[],
@@ -95,8 +97,8 @@ function chooseShipped(
   const arch = architectureOf(system.machine);
   if (arch === undefined) return [];
   return SHIPPED.flatMap((name) => {
-    const hasOurs = runtimes.some((folder) => folder.startsWith(`${name}-`));
-    if (!(hasOurs ? required : unmet).some(({ program }) => program === name)) return [];
+    const hasShippedCopy = runtimes.some((folder) => folder.startsWith(`${name}-`));
+    if (!(hasShippedCopy ? required : unmet).some(({ program }) => program === name)) return [];
     return { name, arch, isUnpacked: runtimes.includes(folderOf({ name, arch })) };
   });
 }
@@ -108,18 +110,18 @@ function adviseOnPrograms(
 ): string[] {
   const programs = missing.map(({ program }) => program);
   // The commands install MongoDB 8.
-  const refused = programs.filter((program) => program === 'mongod' && refusesKernel('v8', kernel));
+  const incompatible = programs.filter((program) => program === 'mongod' && refusesKernel('v8', kernel));
   const { commands, unknown } = installCommandsOf(
     system,
-    programs.filter((program) => !refused.includes(program)),
+    programs.filter((program) => !incompatible.includes(program)),
   );
   const name = [system.id, system.version, system.machine].filter(Boolean).join(' ');
-  const byHand = [...unknown, ...refused.map(() => 'MongoDB 7.0')];
+  const manualInstalls = [...unknown, ...incompatible.map(() => 'MongoDB 7.0')];
   return [
     ...(commands.length > 0 ? [`On ${host} (${name}), run as root:\n  ${commands.join('\n  ')}`] : []),
-    ...(byHand.length > 0
+    ...(manualInstalls.length > 0
       ? [
-          `On ${host} (${name}), install ${byHand.join(', ')} by hand: see docs/operate/install.md#requirements`,
+          `On ${host} (${name}), install ${manualInstalls.join(', ')} by hand: see docs/operate/install.md#requirements`,
         ]
       : []),
     ...(programs.includes('mongod')
@@ -131,7 +133,7 @@ function adviseOnPrograms(
 }
 
 /** Everything else works on these versions, so this is only a warning. */
-function warnOfNode(site: Installation, host: string, { programs }: Survey): string[] {
+function listNodeWarnings(site: Installation, host: string, { programs }: Survey): string[] {
   const version = numberIn(programs.node) ?? '';
   if (!/^24\.[0-4]\./u.test(version) || !partsOn(site, host).includes('audit-sink')) return [];
   return [
@@ -140,7 +142,7 @@ function warnOfNode(site: Installation, host: string, { programs }: Survey): str
 }
 
 /** Distributions patch kernels without changing the version number, so this is only a warning. */
-function warnOfKernel(site: Installation, host: string, { programs, kernel }: Survey): string[] {
+function listKernelWarnings(site: Installation, host: string, { programs, kernel }: Survey): string[] {
   const mongodb = site.description.image ? imageOf(site, 'mongodb') : programs.mongod;
   if (!partsOn(site, host).includes('mongodb') || !refusesKernel(String(mongodb), kernel)) return [];
   const fix = site.description.image

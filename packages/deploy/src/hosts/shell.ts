@@ -7,9 +7,9 @@ import { quote } from '../text.ts';
  * With these options, ssh gives up on an unresponsive host after 20 seconds, or after a minute if it was already
  * connected.
  */
-const SSH_OPTIONS = ['BatchMode=yes', 'ConnectTimeout=20', 'ServerAliveInterval=15'].flatMap((one) => [
+const SSH_OPTIONS = ['BatchMode=yes', 'ConnectTimeout=20', 'ServerAliveInterval=15'].flatMap((option) => [
   '-o',
-  one,
+  option,
 ]);
 /** Uses the same PATH as systemd units. */
 const PRELUDE = 'export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; umask 022; cd /';
@@ -24,7 +24,8 @@ export function startOn(site: Installation, host: string, script: string): Progr
     'ssh',
     [...site.description.ssh, ...SSH_OPTIONS, '-T', host, command],
     { cwd: site.dir, signal: site.signal },
-    (why, code) => `${host}: ${why}${code === 255 ? ` ("ssh ${host}" must work without prompting)` : ''}`,
+    (reason, code) =>
+      `${host}: ${reason}${code === 255 ? ` ("ssh ${host}" must work without prompting)` : ''}`,
   );
 }
 
@@ -33,8 +34,8 @@ export const runOn = (
   site: Installation,
   host: string,
   script: string,
-  given?: Readable | string,
-): Promise<string> => readOutput(startOn(site, host, script), given);
+  input?: Readable | string,
+): Promise<string> => readOutput(startOn(site, host, script), input);
 
 /** Runs a script as `startOn` does, and writes its output to a private file. */
 export const downloadFrom = (site: Installation, host: string, script: string, file: string): Promise<void> =>

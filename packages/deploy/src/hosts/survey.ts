@@ -25,7 +25,7 @@ export type Survey = {
 
 const VERSION_FLAGS: Readonly<Record<string, string>> = { haproxy: '-v', 'docker compose': 'version' };
 
-const QUESTIONS = {
+const SURVEY_COMMANDS = {
   system: `for f in /usr/lib/os-release /etc/os-release; do [ ! -r $f ] || . $f; done; echo "$(uname -m) $ID $VERSION_ID"`,
   kernel: 'uname -r',
   runtimes: `ls ${RUNTIME_ROOT} | tr '\\n' ' '`,
@@ -43,29 +43,30 @@ export async function surveyHost(
   host: string,
   programs: readonly string[],
 ): Promise<Survey> {
-  const names = site.hosts.filter((one) => !isIP(one));
-  const questions = [
-    ...Object.entries(QUESTIONS),
+  const names = site.hosts.filter((name) => !isIP(name));
+  const commands = [
+    ...Object.entries(SURVEY_COMMANDS),
     ...programs.map((program) => [program, `${program} ${VERSION_FLAGS[program] ?? '--version'}`]),
     ...names.map((name) => [`address of ${name}`, `getent ahostsv4 ${name} | sort`]),
   ];
-  const script = questions.map(([, command]) => `echo ":$( (${command}) 2>/dev/null | head -n 1)"`);
+  const script = commands.map(([, command]) => `echo ":$( (${command}) 2>/dev/null | head -n 1)"`);
   const lines = (await runOn(site, host, script.join('\n'))).split('\n');
-  const answer = (topic: string) => lines[questions.findIndex(([asked]) => asked === topic)]?.slice(1) ?? '';
-  const words = (topic: string): string[] => answer(topic).match(/\S+/gu) ?? [];
-  const [machine = '', id = '', version = ''] = words('system');
+  const getOutput = (topic: string) =>
+    lines[commands.findIndex(([candidate]) => candidate === topic)]?.slice(1) ?? '';
+  const getFields = (topic: string): string[] => getOutput(topic).match(/\S+/gu) ?? [];
+  const [machine = '', id = '', version = ''] = getFields('system');
   const addresses = names.flatMap((name) => {
-    const address = numberIn(answer(`address of ${name}`));
+    const address = numberIn(getOutput(`address of ${name}`));
     return address === undefined ? [] : [[name, address] as const];
   });
   return {
     system: { id, version, machine },
-    kernel: answer('kernel'),
-    programs: Object.fromEntries(programs.map((program) => [program, answer(program)])),
+    kernel: getOutput('kernel'),
+    programs: Object.fromEntries(programs.map((program) => [program, getOutput(program)])),
     addresses: new Map(addresses),
-    runtimes: words('runtimes'),
-    started: words('started'),
-    listeners: words('listeners'),
-    firewall: answer('firewall'),
+    runtimes: getFields('runtimes'),
+    started: getFields('started'),
+    listeners: getFields('listeners'),
+    firewall: getOutput('firewall'),
   };
 }

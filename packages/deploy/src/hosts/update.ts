@@ -15,22 +15,23 @@ import { runOn } from './shell.ts';
 export async function update(
   site: Installation,
   instance: Instance,
-  wanted: Wanted,
-  found: Installed | undefined,
+  desired: Wanted,
+  current: Installed | undefined,
 ): Promise<'restarted' | 'reloaded' | undefined> {
-  if (wanted.reloads) {
-    if (!(await writeWanted(site, instance, wanted, [reloadScript(site, instance)]))) return undefined;
-    const pem = wanted.files['tls.crt'] ?? '';
-    const fault = pem === found?.files['tls.crt'] ? undefined : await adoptCertificate(site, instance, pem);
-    if (fault === undefined) {
-      await runOn(site, instance.host, recordStart(instance, wanted));
+  if (desired.reloads) {
+    if (!(await writeWanted(site, instance, desired, [buildReloadScript(site, instance)]))) return undefined;
+    const pem = desired.files['tls.crt'] ?? '';
+    const failure =
+      pem === current?.files['tls.crt'] ? undefined : await adoptCertificate(site, instance, pem);
+    if (failure === undefined) {
+      await runOn(site, instance.host, recordStart(instance, desired));
       return 'reloaded';
     }
-    site.say(`${instance.host}: ${nameOf(instance)} did not reload its certificate (${fault})`);
+    site.say(`${instance.host}: ${nameOf(instance)} did not reload its certificate (${failure})`);
   }
-  const isPlanned = site.isCluster && found !== undefined && found.started !== wanted.wanted;
+  const isPlanned = site.isCluster && current !== undefined && current.started !== desired.wanted;
   const beforeRestart = isPlanned ? await handOver(site, instance) : undefined;
-  return (await install(site, instance, wanted, beforeRestart)) ? 'restarted' : undefined;
+  return (await install(site, instance, desired, beforeRestart)) ? 'restarted' : undefined;
 }
 
 /** @returns a script that completes the handover on the host, if one is needed */
@@ -44,7 +45,7 @@ async function handOver(site: Installation, { part, host }: Instance): Promise<s
  * Only NATS reloads on a signal; the other servers are told through their own protocols. This tests its configuration
  * first, because NATS keeps the old one and still looks ready if it cannot parse the new one.
  */
-function reloadScript(site: Installation, { part, host }: Instance): string {
+function buildReloadScript(site: Installation, { part, host }: Instance): string {
   if (!isNats(part)) return '';
   const test = `${pathLineOf(site, host, 'nats-server')}nats-server -t -c ${configDir(part)}/nats.conf >&2`;
   return `${test}; ${runtimeOf(site, host).signal?.(part, 'HUP')}`;

@@ -9,7 +9,7 @@ import { withNats } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 
 const VITALS_WAIT_MS = 3000;
-const REBIND = '"colonnade deploy apply --recovery-key FILE"';
+const REBIND_COMMAND = '"colonnade deploy apply --recovery-key FILE"';
 /** tpm.sh binds a key to this PCR by default, because nothing changes it. */
 const UNUSED_PCR = '22';
 
@@ -19,17 +19,17 @@ export async function examineProtector(site: Installation): Promise<Finding[]> {
   if (root_key === undefined) return [];
   if (root_key.tpm) {
     const hosts = reachable(site, hostsOf(site, 'crypto-kms'));
-    return await Promise.all(hosts.map((host) => examineTpm(site, host)));
+    return await Promise.all(hosts.map((host) => checkTpm(site, host)));
   }
   try {
     const vitals = await withNats(site, 'operator', (nats) => collectVitals(nats, VITALS_WAIT_MS));
-    return judgeChecks(vitals);
-  } catch (thrown) {
-    return [{ check: 'root key', ok: false, detail: `cannot ask crypto-kms: ${messageOf(thrown)}` }];
+    return evaluateUnwrapChecks(vitals);
+  } catch (error) {
+    return [{ check: 'root key', ok: false, detail: `cannot ask crypto-kms: ${messageOf(error)}` }];
   }
 }
 
-async function examineTpm(site: Installation, host: string): Promise<Finding> {
+async function checkTpm(site: Installation, host: string): Promise<Finding> {
   const check = `root key on ${host}`;
   const script = `for file in ${TPM_DIR}/root-key-*; do
   systemd-creds decrypt "$file" - >/dev/null; tr -d '\\n' <"$file"; echo
@@ -37,8 +37,8 @@ done`;
   try {
     const credentials = (await runOn(site, host, script)).split('\n');
     return { check, ...judgeTpmBinding(credentials, site.description.root_key?.pcrs) };
-  } catch (thrown) {
-    const detail = `the TPM cannot decrypt it, so crypto-kms could not start: run ${REBIND} (${messageOf(thrown)})`;
+  } catch (error) {
+    const detail = `the TPM cannot decrypt it, so crypto-kms could not start: run ${REBIND_COMMAND} (${messageOf(error)})`;
     return { check, ok: false, detail };
   }
 }
@@ -49,30 +49,34 @@ done`;
  */
 export function judgeTpmBinding(
   credentials: readonly string[],
-  listed: readonly string[] = [],
+  configuredPcrs: readonly string[] = [],
 ): Omit<Finding, 'check'> {
-  const unlisted = new Set(credentials.flatMap(pcrsOf)).difference(new Set([...listed, UNUSED_PCR]));
+  const unlisted = new Set(credentials.flatMap(parsePcrs)).difference(
+    new Set([...configuredPcrs, UNUSED_PCR]),
+  );
   if (unlisted.size === 0) return { ok: true, detail: 'the TPM can decrypt it' };
   const pcrs = [...unlisted].join(', ');
-  const detail = `it is bound to PCR ${pcrs}, so a routine update can lock it: run ${REBIND}. To keep the binding, first add it to root_key.pcrs`;
+  const detail = `it is bound to PCR ${pcrs}, so a routine update can lock it: run ${REBIND_COMMAND}. To keep the binding, first add it to root_key.pcrs`;
   return { ok: true, warning: true, detail };
 }
 
 /** The PCR mask follows a 32-byte header and an IV, whose size is at offset 24 and is padded to a multiple of 8. */
-function pcrsOf(credential: string): string[] {
+function parsePcrs(credential: string): string[] {
   const bytes = Buffer.from(credential, 'base64');
   const mask = bytes.readUInt32LE(32 + 8 * Math.ceil(bytes.readUInt32LE(24) / 8));
   return Array.from({ length: 24 }, (_, pcr) => (mask & (1 << pcr) ? [String(pcr)] : [])).flat();
 }
 
-function judgeChecks(vitals: readonly Vitals[]): Finding[] {
-  const findings = vitals.flatMap(({ host, root_key: last }): Finding[] => {
-    if (last === undefined) return [];
+function evaluateUnwrapChecks(vitals: readonly Vitals[]): Finding[] {
+  const findings = vitals.flatMap(({ host, root_key: lastCheck }): Finding[] => {
+    if (lastCheck === undefined) return [];
     const check = `root key on ${host}`;
-    if (last.state === 'ok')
-      return [{ check, ok: true, detail: `unwrap last worked at ${new Date(last.at_ms).toISOString()}` }];
-    const warning = last.state === 'warning';
-    return [{ check, ok: warning, warning, detail: explainRootKeyCheck(last.state, last.cause) }];
+    if (lastCheck.state === 'ok')
+      return [
+        { check, ok: true, detail: `unwrap last worked at ${new Date(lastCheck.at_ms).toISOString()}` },
+      ];
+    const warning = lastCheck.state === 'warning';
+    return [{ check, ok: warning, warning, detail: explainRootKeyCheck(lastCheck.state, lastCheck.cause) }];
   });
   if (findings.length > 0) return findings.sort((a, b) => a.check.localeCompare(b.check));
   return [

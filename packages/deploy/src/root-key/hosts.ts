@@ -31,20 +31,20 @@ export async function proveRootKeys(
   // Try one host at a time, because a wrong PIN from three hosts would lock an HSM.
   for (const host of reachable(site, hostsOf(site, 'crypto-kms'))) {
     try {
-      if (root_key.tpm && site.recoveryKey !== undefined) await giveToTpm(site, host, release);
-      await proveOn(site, host, release);
-    } catch (thrown) {
+      if (root_key.tpm && site.recoveryKey !== undefined) await storeInTpm(site, host, release);
+      await verifyOnHost(site, host, release);
+    } catch (error) {
       site.signal.throwIfAborted();
       throw new ColonnadeError(
         'misconfigured',
-        `nothing was restarted: a host cannot decrypt the root key. ${withoutKeys(messageOf(thrown))}. ${advice}`,
+        `nothing was restarted: a host cannot decrypt the root key. ${withoutKeys(messageOf(error))}. ${advice}`,
       );
     }
     site.say(`${host}: can decrypt the root key`);
   }
 }
 
-async function giveToTpm(site: Installation, host: string, { folder }: Release): Promise<void> {
+async function storeInTpm(site: Installation, host: string, { folder }: Release): Promise<void> {
   const pcrs = site.description.root_key?.pcrs?.join('+') ?? '';
   for (const name of rootKeysInUse(site)) {
     const script = `sh ${folder}/${RECIPES}/tpm.sh ${TPM_DIR}/${tpmFileOf(site, name)} ${pcrs}
@@ -66,16 +66,16 @@ export function adviseOnUnwrap({ description, recoveryKey }: Installation): stri
  * builtin, the key never appears in a process's arguments.
  */
 export function unwrapTrialOf(site: Installation): string {
-  const tryKey = (setting: string) => `{ errors=$({
+  const buildKeyScript = (setting: string) => `{ errors=$({
   key=$(timeout ${KEY_COMMAND_LIMIT_S} sh -c "$${setting}" 3>&-) || { echo "(exit code $?)" >&2; exit 1; }
   printf '"%s"' "$key" | sha256sum | cut -c 1-12 >&3
 } 2>&1); } 3>&1 || { printf '%s\\n' "$errors" >&2; exit 1; }
 printf '%s\\n' "$errors" | sed -n 's/^root key warning: /warning: /p'\n`;
-  return rootKeysInUse(site).map(commandSettingOf).map(tryKey).join('');
+  return rootKeysInUse(site).map(commandSettingOf).map(buildKeyScript).join('');
 }
 
 /** Test-decrypts the keys on one host. The keys themselves never leave the sandbox. */
-async function proveOn(site: Installation, host: string, release: Release): Promise<void> {
+async function verifyOnHost(site: Installation, host: string, release: Release): Promise<void> {
   const files = serviceFiles(site, 'crypto-kms', host, unwrapTrialOf(site));
   const lines = (await runTrial(site, { part: 'crypto-kms', host }, release, files)).split('\n');
   const warnings = new Set(lines.filter((line) => line.startsWith('warning:')));
@@ -93,12 +93,12 @@ async function proveOn(site: Installation, host: string, release: Release): Prom
 export async function finishRootKeys(site: Installation): Promise<string[]> {
   if (site.description.root_key === undefined) return [];
   const hosts = reachable(site, hostsOf(site, 'crypto-kms'));
-  const kept = tpmFilesOf(site).map((file) => `! -name ${file}`);
-  const script = `[ ! -d ${TPM_DIR} ] || find ${TPM_DIR} -name 'root-key-*' ${kept.join(' ')} -delete`;
+  const exclusions = tpmFilesOf(site).map((file) => `! -name ${file}`);
+  const script = `[ ! -d ${TPM_DIR} ] || find ${TPM_DIR} -name 'root-key-*' ${exclusions.join(' ')} -delete`;
   await Promise.all(hosts.map((host) => runOn(site, host, script)));
-  const isNews = site.recoveryKey !== undefined || plainKeysOf(site).length > 0;
+  const shouldReport = site.recoveryKey !== undefined || plainKeysOf(site).length > 0;
   deletePlainKeys(site);
-  if (!isNews) return [];
+  if (!shouldReport) return [];
   return [
     `The recovery key and ${quantity(hosts.length, 'host')} can decrypt the root key. Plain copies are deleted.`,
   ];

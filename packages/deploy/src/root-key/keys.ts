@@ -21,7 +21,7 @@ export function extensionsOf(site: Installation, name: RootKeyName): string[] {
     wrapped: !site.description.root_key?.tpm,
     pub: name === 'root-key' && isRetiring(site),
   };
-  return EXTENSIONS.filter((ending) => isNeeded[ending]);
+  return EXTENSIONS.filter((extension) => isNeeded[extension]);
 }
 
 /** Whether a file of `secrets` belongs to a root key, in either form. */
@@ -74,7 +74,7 @@ export const rootKeyIdOf = (site: Installation): string =>
  */
 export function openRootKey(site: Installation, name: RootKeyName): string | undefined {
   if (!hasRootKey(site, name)) return undefined;
-  const key = site.openedKeys.get(name) ?? site.secrets.find(name) ?? unprotect(site, name);
+  const key = site.openedKeys.get(name) ?? site.secrets.find(name) ?? decryptRootKey(site, name);
   site.openedKeys.set(name, key);
   findKeyId(site, name);
   return key;
@@ -89,21 +89,21 @@ export const openRootKeys = (site: Installation) => ({
   oldKey: openRootKey(site, 'old-root-key'),
 });
 
-function unprotect(site: Installation, name: RootKeyName): string {
+function decryptRootKey(site: Installation, name: RootKeyName): string {
   const { secrets, recoveryKey, description } = site;
   const [age, wrapped] = [`${name}.age`, `${name}.wrapped`];
   if (recoveryKey !== undefined && secrets.has(age))
     return decryptWithRecovery(recoveryKey, secrets.get(age), `cannot decrypt ${secrets.path(age)}`);
-  const refuse = (why: string) => new ColonnadeError('misconfigured', why);
+  const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
   if (recoveryKey !== undefined)
-    throw refuse(
+    throw createRefusal(
       `${secrets.path(age)} is missing: copy it from a backup${orRecover(description.kubernetes)}`,
     );
   if (description.root_key?.unwrap === undefined || !secrets.has(wrapped))
-    throw refuse(`${secrets.path(name)} is protected: add --recovery-key FILE`);
+    throw createRefusal(`${secrets.path(name)} is protected: add --recovery-key FILE`);
   try {
     return String(runProtector(site, 'unwrap', Buffer.from(secrets.get(wrapped), 'base64'))).trim();
-  } catch (thrown) {
-    throw refuse(`${messageOf(thrown)}. If this machine cannot unwrap, add --recovery-key FILE`);
+  } catch (error) {
+    throw createRefusal(`${messageOf(error)}. If this machine cannot unwrap, add --recovery-key FILE`);
   }
 }

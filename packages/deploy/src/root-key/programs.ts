@@ -16,7 +16,7 @@ export const RECIPES = 'infra/root-key';
  * @throws ColonnadeError `misconfigured`
  */
 export function encryptForRecovery(key: string, recipients: readonly string[]): string {
-  const args = ['--encrypt', '--armor', ...recipients.flatMap((one) => ['--recipient', one])];
+  const args = ['--encrypt', '--armor', ...recipients.flatMap((recipient) => ['--recipient', recipient])];
   return String(run('root_key.recovery: age', 'age', args, { input: `${key}\n` }));
 }
 
@@ -50,12 +50,13 @@ export function runProtector(site: Installation, verb: 'wrap' | 'unwrap', input:
   );
 }
 
-function run(who: string, program: string, args: readonly string[], options: SpawnSyncOptions): Buffer {
+function run(label: string, program: string, args: readonly string[], options: SpawnSyncOptions): Buffer {
   const { error, status, signal, stdout, stderr } = spawnSync(program, args, options);
   if (status === 0) return Buffer.from(stdout);
   const code = (error as NodeJS.ErrnoException | undefined)?.code;
-  const fault = (why: string) => new ColonnadeError('misconfigured', `${who} ${why}`);
-  if (code === 'ENOENT') throw fault(`is not on the PATH of this machine: install the package "${program}"`);
-  if (code === 'ETIMEDOUT') throw fault(`did not finish within ${KEY_COMMAND_LIMIT_S} s`);
-  throw fault(explainKeyCommand(status ?? signal, String(stderr ?? error?.message)));
+  const createError = (reason: string) => new ColonnadeError('misconfigured', `${label} ${reason}`);
+  if (code === 'ENOENT')
+    throw createError(`is not on the PATH of this machine: install the package "${program}"`);
+  if (code === 'ETIMEDOUT') throw createError(`did not finish within ${KEY_COMMAND_LIMIT_S} s`);
+  throw createError(explainKeyCommand(status ?? signal, String(stderr ?? error?.message)));
 }

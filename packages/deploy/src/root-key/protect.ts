@@ -19,7 +19,8 @@ import { decryptWithRecovery, encryptForRecovery, runProtector } from './program
 export const IF_GONE =
   'If the protector is gone, remove "root_key" and its "settings" from colonnade.yaml: see docs/security/root-key.md#if-the-protector-is-gone';
 
-const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
+const createRefusal = (reason: string) =>
+  new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
 
 /**
  * Checks that colonnade.yaml, the command's options and the root key files are consistent. Writes nothing.
@@ -28,7 +29,7 @@ const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was
 export function checkRootKeys(site: Installation): void {
   const isProtected = site.description.root_key !== undefined;
   if (!isProtected && site.recoveryKey !== undefined)
-    throw refuse('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
+    throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
   for (const name of rootKeysInUse(site)) {
     findKeyId(site, name);
     if (!isProtected) requirePlain(site, name);
@@ -38,14 +39,14 @@ export function checkRootKeys(site: Installation): void {
   const [id, oldId] = keyIdsOf(site);
   // This happens if the operator renamed the protected files but left a plain one behind.
   if (isProtected && oldId !== undefined && id === oldId)
-    throw refuse(
+    throw createRefusal(
       `${site.secrets.path('root-key')} and old-root-key are the same key. To change the key, rename all files that begin with root-key`,
     );
 }
 
 function requirePlain(site: Installation, name: RootKeyName): void {
   if (site.secrets.has(name) || !hasRootKey(site, name)) return;
-  throw refuse(
+  throw createRefusal(
     `${site.secrets.path(name)} is protected, but colonnade.yaml has no "root_key". Put that back, or decrypt ${name}.age into ${name}`,
   );
 }
@@ -53,38 +54,42 @@ function requirePlain(site: Installation, name: RootKeyName): void {
 function requireProtected(site: Installation, name: RootKeyName): void {
   const { secrets } = site;
   const missing = extensionsOf(site, name)
-    .map((ending) => `${name}.${ending}`)
+    .map((extension) => `${name}.${extension}`)
     .find((file) => !secrets.find(file));
   if (missing?.endsWith('.pub'))
-    throw refuse(
+    throw createRefusal(
       'the root key is replacing the bootstrap token: add --recovery-key FILE once to make the switch',
     );
   if (missing !== undefined)
-    throw refuse(
+    throw createRefusal(
       secrets.has(name)
         ? `${secrets.path(name)} is not protected yet: add --recovery-key FILE`
         : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, restore it${orRecover(site.description.kubernetes)}`,
     );
   // An age file does not list its recipients. Without this check, a removed recovery key could still decrypt it.
-  if ((secrets.find(`${name}.recipients`) ?? recipientsOf(site)) !== recipientsOf(site))
-    throw refuse('root_key.recovery has changed: add --recovery-key FILE');
+  if ((secrets.find(`${name}.recipients`) ?? formatRecipients(site)) !== formatRecipients(site))
+    throw createRefusal('root_key.recovery has changed: add --recovery-key FILE');
   // Verifying the files takes the recovery key. Without it, require that they haven't changed since they were last
   // verified.
-  const proved = secrets.find(`${name}.proved`);
-  if (proved !== undefined && proved !== provedOf(site, name, secrets.find))
-    throw refuse(
+  const verifiedDigest = secrets.find(`${name}.proved`);
+  if (verifiedDigest !== undefined && verifiedDigest !== computeProtectionDigest(site, name, secrets.find))
+    throw createRefusal(
       `root_key.wrap, root_key.pcrs, ${name}.age or ${name}.wrapped has changed: add --recovery-key FILE`,
     );
 }
 
 /** A digest of the protected files of a key, and of the settings that they were made with. */
-function provedOf(site: Installation, name: RootKeyName, read: (file: string) => string | undefined): string {
+function computeProtectionDigest(
+  site: Installation,
+  name: RootKeyName,
+  read: (file: string) => string | undefined,
+): string {
   const { wrap, pcrs = [] } = site.description.root_key ?? {};
   const wrapped = wrap === undefined ? undefined : read(`${name}.wrapped`);
   return digest(JSON.stringify([wrap, read(`${name}.age`)?.trim(), wrapped, ...pcrs]));
 }
 
-const recipientsOf = ({ description }: Installation) =>
+const formatRecipients = ({ description }: Installation) =>
   (description.root_key?.recovery ?? []).toSorted().join('\n');
 
 /**
@@ -95,7 +100,7 @@ export function protectRootKeys(site: Installation): void {
   const { recoveryKey, description } = site;
   if (recoveryKey === undefined || description.root_key === undefined) return;
   // Run all programs before writing, so that a failure leaves the folder untouched.
-  const files = rootKeysInUse(site).flatMap((name) => protectedFiles(site, name, recoveryKey));
+  const files = rootKeysInUse(site).flatMap((name) => buildProtectedFiles(site, name, recoveryKey));
   for (const [file, text] of files) site.secrets.put(file, text);
   if (description.root_key.tpm) for (const name of ROOT_KEYS) site.secrets.remove(`${name}.wrapped`);
 }
@@ -103,34 +108,34 @@ export function protectRootKeys(site: Installation): void {
 /**
  * Returns the files in the order they must be written. After an interruption, the next run needs only the first file.
  */
-function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
+function buildProtectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
   const { secrets, description } = site;
   const existing = openRootKey(site, name);
   const key = existing ?? makeRootKey();
   const age = `${name}.age`;
   // A restore into an empty folder has a key but no files.
   const wasProtected = secrets.has(age) || (existing !== undefined && !secrets.has(name));
-  const opens = (encrypted: string, failure: string) =>
+  const decryptsToKey = (encrypted: string, failure: string) =>
     decryptWithRecovery(recoveryKey, encrypted, failure) === key;
   // Without an ID file, decrypting is the only way to confirm that the file being replaced holds the same key.
   if (
     secrets.has(age) &&
     !secrets.has(`${name}.id`) &&
-    !opens(secrets.get(age), `cannot decrypt ${secrets.path(age)}`)
+    !decryptsToKey(secrets.get(age), `cannot decrypt ${secrets.path(age)}`)
   )
-    throw refuse(`${secrets.path(name)} and ${age} are two different keys: move the wrong one away`);
+    throw createRefusal(`${secrets.path(name)} and ${age} are two different keys: move the wrong one away`);
   const encrypted = encryptForRecovery(key, description.root_key?.recovery ?? []);
-  if (!opens(encrypted, 'does not match any key in root_key.recovery'))
-    throw refuse('age did not return the original root key');
+  if (!decryptsToKey(encrypted, 'does not match any key in root_key.recovery'))
+    throw createRefusal('age did not return the original root key');
   const files: [string, string][] = [[age, encrypted]];
-  const endings = extensionsOf(site, name);
-  if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key, wasProtected)]);
-  if (endings.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
-  const proved = provedOf(site, name, (file) => new Map(files).get(file));
+  const extensions = extensionsOf(site, name);
+  if (extensions.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key, wasProtected)]);
+  if (extensions.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
+  const verifiedDigest = computeProtectionDigest(site, name, (file) => new Map(files).get(file));
   return [
     ...files,
-    [`${name}.recipients`, recipientsOf(site)],
-    [`${name}.proved`, proved],
+    [`${name}.recipients`, formatRecipients(site)],
+    [`${name}.proved`, verifiedDigest],
     [`${name}.id`, digest(key)],
   ];
 }
@@ -139,14 +144,14 @@ function wrap(site: Installation, key: string, wasProtected: boolean): string {
   let wrapped: Buffer;
   try {
     wrapped = runProtector(site, 'wrap', Buffer.from(key));
-  } catch (thrown) {
+  } catch (error) {
     // During the first setup, there is no protector yet that could be gone.
-    if (!wasProtected) throw thrown;
-    throw new ColonnadeError('misconfigured', `${messageOf(thrown)}. ${IF_GONE}`);
+    if (!wasProtected) throw error;
+    throw new ColonnadeError('misconfigured', `${messageOf(error)}. ${IF_GONE}`);
   }
   const text = wrapped.toString('latin1').replaceAll('\n', '');
   if (!text.includes(key) && !text.includes(btoa(key))) return wrapped.toString('base64');
-  throw refuse('root_key.wrap printed the root key itself: it must encrypt its input');
+  throw createRefusal('root_key.wrap printed the root key itself: it must encrypt its input');
 }
 
 export const plainKeysOf = ({ description, secrets }: Installation): RootKeyName[] =>

@@ -15,13 +15,13 @@ import { CONFIG_ROOT, configDir, DEFAULT_PORTS, isService, type Part } from '../
 import { toYaml } from '../text.ts';
 import { type Runtime, TRIAL_DIR } from './runtime.ts';
 
-const FILE = `${CONFIG_ROOT}/compose.yaml`;
-const COMPOSE = `docker compose -f ${FILE}`;
+const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
+const COMPOSE = `docker compose -f ${COMPOSE_FILE}`;
 const TRIAL_FILE = `${TRIAL_DIR}/compose.yaml`;
-const TRIAL = `docker compose -f ${TRIAL_FILE}`;
+const TRIAL_COMPOSE = `docker compose -f ${TRIAL_FILE}`;
 
 /** Finds the container by its labels, because Compose refuses a service that its file no longer has. */
-function removeContainer(name: string): string {
+function buildRemoveScript(name: string): string {
   const label = '--filter label=com.docker.compose';
   const find = `docker ps --all --quiet ${label}.project=colonnade ${label}.service=${name}`;
   return `{ ids=$(${find}); for id in $ids; do docker stop $id; docker rm --volumes $id; done; }`;
@@ -35,7 +35,7 @@ export function compose(site: Installation, host: string): Runtime {
     const id = 30_000 + DEFAULT_PORTS[accountOf(site, part)];
     return `${id}:${id}`;
   };
-  const service = ({ part, copy }: Omit<Instance, 'host'>, config = configDir(part)) => ({
+  const buildService = ({ part, copy }: Omit<Instance, 'host'>, config = configDir(part)) => ({
     image: site.facts.get(host)?.keptImages?.[String(imageOf(site, part))] ?? imageOf(site, part),
     entrypoint: ['/bin/sh', '-e', `${configDir(part)}/start`],
     ...(copy !== undefined && { environment: ownVariablesOf(site, { part, host, copy }) }),
@@ -63,25 +63,31 @@ export function compose(site: Installation, host: string): Runtime {
         : []),
     ],
   });
-  const processes = instancesOf(site).filter((one) => one.host === host);
-  const services = Object.fromEntries(processes.map((one) => [nameOf(one), service(one)]));
+  const processes = instancesOf(site).filter((instance) => instance.host === host);
+  const services = Object.fromEntries(
+    processes.map((instance) => [nameOf(instance), buildService(instance)]),
+  );
   return {
-    files: () => ({ [FILE]: toYaml({ name: 'colonnade', services }) }),
-    definition: service,
+    files: () => ({ [COMPOSE_FILE]: toYaml({ name: 'colonnade', services }) }),
+    definition: buildService,
     owner,
     load: () => `${COMPOSE} config --quiet`,
     restart: (name) => `${COMPOSE} up --detach --no-deps --force-recreate ${name}`,
     isRunning: (name) => `[ -n "$(${COMPOSE} ps --quiet --status running ${name})" ]`,
     start: (name) => `${COMPOSE} up --detach --no-deps --no-recreate ${name}`,
     stop: (name) => `${COMPOSE} stop ${name}`,
-    remove: removeContainer,
+    remove: buildRemoveScript,
     log: (name) => `${COMPOSE} logs --tail 3 ${name}`,
     trial(part) {
-      const once = { ...service({ part }, `${TRIAL_DIR}/config`), restart: 'no', depends_on: [] };
+      const trialService = {
+        ...buildService({ part }, `${TRIAL_DIR}/config`),
+        restart: 'no',
+        depends_on: [],
+      };
       return {
-        files: { [TRIAL_FILE]: toYaml({ name: 'colonnade-trial', services: { [part]: once } }) },
-        load: `${TRIAL} config --quiet`,
-        run: `${TRIAL} run --rm -T ${part}`,
+        files: { [TRIAL_FILE]: toYaml({ name: 'colonnade-trial', services: { [part]: trialService } }) },
+        load: `${TRIAL_COMPOSE} config --quiet`,
+        run: `${TRIAL_COMPOSE} run --rm -T ${part}`,
       };
     },
   };

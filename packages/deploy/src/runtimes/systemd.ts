@@ -13,15 +13,15 @@ import {
 import { configDir, isService, type Part, SERVERS } from '../parts.ts';
 import { type Runtime, TRIAL_DIR } from './runtime.ts';
 
-const unitOf = (name: string) => `colonnade-${name}.service`;
-const fileOf = (name: string) => `/etc/systemd/system/${unitOf(name)}`;
+const getUnitName = (name: string) => `colonnade-${name}.service`;
+const getUnitPath = (name: string) => `/etc/systemd/system/${getUnitName(name)}`;
 
 const TPM_CHECK = 'tpm-check';
-export const TPM_CHECK_FILE = fileOf(TPM_CHECK);
+export const TPM_CHECK_FILE = getUnitPath(TPM_CHECK);
 
 const TRIAL_UNIT = 'colonnade-trial.service';
 /** Appended to a part's unit. If a setting appears twice, the later line wins. */
-const trialSection = (part: Part) => `[Service]
+const renderTrialSection = (part: Part) => `[Service]
 Type=oneshot
 Restart=no
 BindReadOnlyPaths=${TRIAL_DIR}/config:${configDir(part)}
@@ -37,42 +37,43 @@ cat ${TRIAL_DIR}/output`;
 
 /** One unit and one account for each part. */
 export function systemd(site: Installation, host: string): Runtime {
-  const user = (part: Part) => `colonnade-${accountOf(site, part)}`;
-  const account = (part: Part) => `u ${user(part)} - Colonnade ${stateDir(site, part)}`;
+  const getUser = (part: Part) => `colonnade-${accountOf(site, part)}`;
+  const renderSysusersLine = (part: Part) => `u ${getUser(part)} - Colonnade ${stateDir(site, part)}`;
   return {
-    files(process, code) {
+    files(process, releaseDir) {
       const { part } = process;
-      const own = unit(site, { ...process, host }, user(part), isService(part) ? code : '/');
+      const unit = renderUnit(site, { ...process, host }, getUser(part), isService(part) ? releaseDir : '/');
       const hasTpm = part === 'crypto-kms' && site.description.root_key?.tpm;
       return {
-        [fileOf(nameOf(process))]: hasTpm ? `${own}\n[Unit]\nWants=${unitOf(TPM_CHECK)}\n` : own,
-        ...(hasTpm && { [TPM_CHECK_FILE]: tpmCheckUnit(site) }),
-        [`/etc/sysusers.d/${user(part)}.conf`]: `${account(part)}\n`,
+        [getUnitPath(nameOf(process))]: hasTpm ? `${unit}\n[Unit]\nWants=${getUnitName(TPM_CHECK)}\n` : unit,
+        ...(hasTpm && { [TPM_CHECK_FILE]: renderTpmCheckUnit(site) }),
+        [`/etc/sysusers.d/${getUser(part)}.conf`]: `${renderSysusersLine(part)}\n`,
       };
     },
-    owner: (part) => `${user(part)}:${user(part)}`,
-    load: (part) => `systemd-sysusers ${user(part)}.conf`,
-    restart: (name) => `systemctl enable --quiet ${unitOf(name)}; systemctl restart ${unitOf(name)}`,
-    signal: (name, signal) => `systemctl kill --signal ${signal} ${unitOf(name)}`,
-    isRunning: (name) => `systemctl is-active --quiet ${unitOf(name)}`,
-    start: (name) => `systemctl start ${unitOf(name)}`,
-    stop: (name) => `systemctl stop ${unitOf(name)}`,
+    owner: (part) => `${getUser(part)}:${getUser(part)}`,
+    load: (part) => `systemd-sysusers ${getUser(part)}.conf`,
+    restart: (name) =>
+      `systemctl enable --quiet ${getUnitName(name)}; systemctl restart ${getUnitName(name)}`,
+    signal: (name, signal) => `systemctl kill --signal ${signal} ${getUnitName(name)}`,
+    isRunning: (name) => `systemctl is-active --quiet ${getUnitName(name)}`,
+    start: (name) => `systemctl start ${getUnitName(name)}`,
+    stop: (name) => `systemctl stop ${getUnitName(name)}`,
     remove: (name) =>
-      `if [ -e ${fileOf(name)} ]; then systemctl disable --quiet --now ${unitOf(name)}; rm ${fileOf(name)}; fi`,
+      `if [ -e ${getUnitPath(name)} ]; then systemctl disable --quiet --now ${getUnitName(name)}; rm ${getUnitPath(name)}; fi`,
     log: (name) => `journalctl --no-pager -o cat -n 3 -t colonnade-${name}`,
-    trial: (part, code) => ({
+    trial: (part, releaseDir) => ({
       files: {
         [`/run/systemd/system/${TRIAL_UNIT}`]:
-          unit(site, { part, host }, user(part), code) + trialSection(part),
+          renderUnit(site, { part, host }, getUser(part), releaseDir) + renderTrialSection(part),
       },
-      load: `echo '${account(part)}' | systemd-sysusers -; systemctl daemon-reload`,
+      load: `echo '${renderSysusersLine(part)}' | systemd-sysusers -; systemctl daemon-reload`,
       run: RUN_TRIAL,
     }),
   };
 }
 
 /** PrivateDevices=yes hides an HSM from its library, and can hide the TPM from systemd's own decryption. */
-function devicesOf(site: Installation, part: Part): string {
+function renderDeviceSettings(site: Installation, part: Part): string {
   const { tpm, devices = [] } = site.description.root_key ?? {};
   const allowed = [...(tpm ? ['/dev/tpmrm0'] : []), ...devices];
   if (part !== 'crypto-kms' || allowed.length === 0) return 'PrivateDevices=yes';
@@ -81,12 +82,12 @@ function devicesOf(site: Installation, part: Part): string {
 }
 
 /** Only root can decrypt a credential, so this unit tests the TPM and leaves any fault for crypto-kms to report. */
-function tpmCheckUnit(site: Installation): string {
+function renderTpmCheckUnit(site: Installation): string {
   const decrypt = `systemd-creds decrypt ${TPM_DIR}/${tpmFileOf(site, 'root-key')} - 2>&1 >/dev/null`;
   const report = `echo "the TPM cannot decrypt the root key: $$errors" >${TPM_FAULT_FILE}`;
   return `[Unit]
 Description=Colonnade: regular check of the TPM
-PartOf=${unitOf('crypto-kms')}
+PartOf=${getUnitName('crypto-kms')}
 StopWhenUnneeded=yes
 
 [Service]
@@ -103,10 +104,10 @@ RestrictAddressFamilies=AF_UNIX AF_NETLINK
 `;
 }
 
-function unit(site: Installation, instance: Instance, user: string, workdir: string): string {
+function renderUnit(site: Installation, instance: Instance, user: string, workdir: string): string {
   const { part, host } = instance;
   const variables = Object.entries(ownVariablesOf(site, instance)).map(
-    (one) => `Environment=${one.join('=')}\n`,
+    (entry) => `Environment=${entry.join('=')}\n`,
   );
   const state = stateDir(site, part);
   const kill = stopsByKill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
@@ -114,14 +115,14 @@ function unit(site: Installation, instance: Instance, user: string, workdir: str
     part === 'proxy' && site.ports.proxy < 1024
       ? 'CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE'
       : '';
-  const names =
+  const hostsMount =
     HOSTS_FILE in hostNames(site, part, host)
       ? `BindReadOnlyPaths=${configDir(part)}/${HOSTS_FILE}:/etc/hosts\n`
       : '';
   return `[Unit]
 Description=Colonnade: ${nameOf(instance)}
 Wants=network-online.target
-After=${['network-online.target', ...(isService(part) ? SERVERS.map(unitOf) : [])].join(' ')}
+After=${['network-online.target', ...(isService(part) ? SERVERS.map(getUnitName) : [])].join(' ')}
 RequiresMountsFor=${state}
 # After a power cut, the other hosts may come much later.
 StartLimitIntervalSec=0
@@ -142,10 +143,10 @@ LimitCORE=0
 MemorySwapMax=0
 ProtectSystem=strict
 ReadWritePaths=${state}
-${names}CapabilityBoundingSet=${capabilities}
+${hostsMount}CapabilityBoundingSet=${capabilities}
 LockPersonality=yes
 NoNewPrivileges=yes
-${devicesOf(site, part)}
+${renderDeviceSettings(site, part)}
 PrivateTmp=yes
 ProtectClock=yes
 ProtectControlGroups=yes

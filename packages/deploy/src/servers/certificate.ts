@@ -9,7 +9,7 @@ import { tryFor } from '../retry.ts';
 import { reloadMongodbCertificate } from './mongodb.ts';
 import { reloadRedisCertificate } from './redis.ts';
 
-const LIMIT_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /**
  * Has a server read its certificate's files again, and checks that it then presents that certificate. NATS must have
@@ -23,7 +23,7 @@ export function adoptCertificate(
 ): Promise<string | undefined> {
   const { part, host } = instance;
   const { fingerprint256 } = new X509Certificate(pem);
-  return tryFor(site, LIMIT_MS, async () => {
+  return tryFor(site, TIMEOUT_MS, async () => {
     if (part === 'redis') await reloadRedisCertificate(site, host);
     if (part === 'mongodb') await reloadMongodbCertificate(site, host);
     if ((await readFingerprint(site, instance)) !== fingerprint256)
@@ -33,15 +33,15 @@ export function adoptCertificate(
 
 async function readFingerprint(site: Installation, instance: Instance): Promise<string> {
   const { part, host } = instance;
-  const signal = AbortSignal.timeout(LIMIT_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   const socket = net.connect(portOf(site, instance), host);
   try {
     // NATS greets a client in plain text before the handshake.
     await once(socket, isNats(part) ? 'data' : 'connect', { signal });
-    const secure = tls.connect({ socket, host, ca: site.secrets.get('ca.crt') });
-    await once(secure, 'secureConnect', { signal });
-    const { fingerprint256 } = secure.getPeerCertificate();
-    secure.destroy();
+    const tlsSocket = tls.connect({ socket, host, ca: site.secrets.get('ca.crt') });
+    await once(tlsSocket, 'secureConnect', { signal });
+    const { fingerprint256 } = tlsSocket.getPeerCertificate();
+    tlsSocket.destroy();
     return fingerprint256;
   } finally {
     socket.destroy();

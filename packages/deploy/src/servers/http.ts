@@ -16,8 +16,8 @@ import {
 } from '../installation.ts';
 import { messageOf } from '../text.ts';
 
-const LIMIT_MS = 15_000;
-const SIGN_IN = 'run "colonnade login", or "colonnade deploy login" while the issuer is down';
+const TIMEOUT_MS = 15_000;
+const SIGN_IN_HINT = 'run "colonnade login", or "colonnade deploy login" while the issuer is down';
 
 /** Avoids `fetch`, which cannot take a CA or a client certificate per request. */
 async function send(site: Installation, url: string, options: RequestOptions = {}, body?: string) {
@@ -30,13 +30,13 @@ async function send(site: Installation, url: string, options: RequestOptions = {
     const request = (isTls ? https : http).request(url, {
       ca,
       agent: false,
-      signal: AbortSignal.timeout(site.timeoutMs ?? LIMIT_MS),
+      signal: AbortSignal.timeout(site.timeoutMs ?? TIMEOUT_MS),
       ...options,
     });
-    const [answer] = (await once(request.on('error', () => {}).end(body), 'response')) as [IncomingMessage];
-    return { status: answer.statusCode ?? 0, body: await text(answer) };
-  } catch (thrown) {
-    throw new ColonnadeError('unavailable', `${new URL(url).host} does not answer: ${messageOf(thrown)}`);
+    const [response] = (await once(request.on('error', () => {}).end(body), 'response')) as [IncomingMessage];
+    return { status: response.statusCode ?? 0, body: await text(response) };
+  } catch (error) {
+    throw new ColonnadeError('unavailable', `${new URL(url).host} does not answer: ${messageOf(error)}`);
   }
 }
 
@@ -88,51 +88,54 @@ export async function probeProxy(site: Installation, host: string): Promise<stri
 
 /** Returns the API address of the first host to answer, so that no load balancer is needed. */
 export async function findApi(site: Installation): Promise<string> {
-  const done = new AbortController();
-  const signal = AbortSignal.any([done.signal, AbortSignal.timeout(site.timeoutMs ?? LIMIT_MS)]);
-  const tries = reachable(site, site.hosts).map(async (host) => {
+  const controller = new AbortController();
+  const signal = AbortSignal.any([controller.signal, AbortSignal.timeout(site.timeoutMs ?? TIMEOUT_MS)]);
+  const attempts = reachable(site, site.hosts).map(async (host) => {
     const url = `https://${host}:${site.ports.proxy}`;
     return { url, ...(await send(site, `${url}/healthz`, { signal })) };
   });
-  const working = tries.map(async (one) => ((await one).status === 200 ? one : Promise.reject()));
+  const working = attempts.map(async (attempt) =>
+    (await attempt).status === 200 ? attempt : Promise.reject(),
+  );
   // Even a proxy without an API gives a more useful error than `url`, which may point to the lost host.
-  const found = await Promise.any(working).catch(() => Promise.any(tries).catch(() => site));
-  done.abort();
-  return found.url;
+  const winner = await Promise.any(working).catch(() => Promise.any(attempts).catch(() => site));
+  controller.abort();
+  return winner.url;
 }
 
-function tokenOf(site: Installation): string | null {
+function getApiToken(site: Installation): string | null {
   if (site.apiToken !== undefined) return site.apiToken;
   if (!isRetiring(site)) return site.secrets.adminToken();
-  const given = site.operatorToken?.(site);
-  const own = [site.url, ...addressesOf(site, 'proxy').map((address) => `https://${address}`)];
+  const credentials = site.operatorToken?.(site);
+  const siteUrls = [site.url, ...addressesOf(site, 'proxy').map((address) => `https://${address}`)];
   // Never send a token that belongs to another installation.
-  if (given && own.some((url) => new URL(url).origin === new URL(given.url).origin)) return given.token;
-  throw new ColonnadeError('misconfigured', `you are not signed in at ${site.url}: ${SIGN_IN}`);
+  if (credentials && siteUrls.some((url) => new URL(url).origin === new URL(credentials.url).origin))
+    return credentials.token;
+  throw new ColonnadeError('misconfigured', `you are not signed in at ${site.url}: ${SIGN_IN_HINT}`);
 }
 
 /**
  * Sends a GET, or a POST if there is a body.
  * @throws ColonnadeError from the API, `misconfigured` without a token, or `unavailable`
  */
-export async function callApi<T>(site: Installation, url: string, sent?: object): Promise<T> {
-  const token = tokenOf(site);
+export async function callApi<T>(site: Installation, url: string, requestBody?: object): Promise<T> {
+  const token = getApiToken(site);
   const headers = {
     ...(token !== null && { authorization: `Bearer ${token}` }),
-    ...(sent && { 'content-type': 'application/json' }),
+    ...(requestBody && { 'content-type': 'application/json' }),
   };
   const { status, body } = await send(
     site,
     url,
-    { method: sent ? 'POST' : 'GET', headers },
-    JSON.stringify(sent),
+    { method: requestBody ? 'POST' : 'GET', headers },
+    JSON.stringify(requestBody),
   );
   if (!body.startsWith('{')) throw new ColonnadeError('unavailable', `${url} answers ${status}`);
-  const answer = JSON.parse(body);
+  const response = JSON.parse(body);
   if (status === 401 && isRetiring(site) && site.apiToken === undefined)
-    throw new ColonnadeError(answer.code, `your sign-in has expired: ${SIGN_IN}`);
-  if (status >= 400) throw new ColonnadeError(answer.code, answer.detail);
-  return answer;
+    throw new ColonnadeError(response.code, `your sign-in has expired: ${SIGN_IN_HINT}`);
+  if (status >= 400) throw new ColonnadeError(response.code, response.detail);
+  return response;
 }
 
 /** Fetches every page of an API list. */

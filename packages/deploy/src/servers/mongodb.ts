@@ -4,7 +4,7 @@ import { DATABASE, mongodbUrl } from '../config/mongodb.ts';
 import { outsidePlaceOf } from '../config/outside-mongodb.ts';
 import { addressesOf, hostsOf, type Installation, reachable } from '../installation.ts';
 
-const directUrl = (site: Installation, host: string) =>
+const buildDirectUrl = (site: Installation, host: string) =>
   `mongodb://${host}:${site.ports.mongodb}/?directConnection=true`;
 
 function connect({ secrets, timeoutMs = 3000 }: Installation, url: string, asMember = false): MongoClient {
@@ -23,14 +23,14 @@ function connect({ secrets, timeoutMs = 3000 }: Installation, url: string, asMem
   });
 }
 
-async function hello(site: Installation, host: string) {
-  await using client = connect(site, directUrl(site, host));
+async function sendHello(site: Installation, host: string) {
+  await using client = connect(site, buildDirectUrl(site, host));
   return await client.db('admin').command({ hello: 1 }, { timeoutMS: site.timeoutMs ?? 5000 });
 }
 
 /** @throws Error unless this member is the primary, or a secondary that can see the primary */
 export async function probeMongodb(site: Installation, host: string): Promise<string> {
-  const { isWritablePrimary, secondary, primary } = await hello(site, host);
+  const { isWritablePrimary, secondary, primary } = await sendHello(site, host);
   if (isWritablePrimary) return 'primary';
   if (secondary && primary) return 'secondary';
   throw new Error(
@@ -42,7 +42,7 @@ export async function probeMongodb(site: Installation, host: string): Promise<st
 
 /** Makes a member read its certificate's file again. */
 export async function reloadMongodbCertificate(site: Installation, host: string): Promise<void> {
-  await using client = connect(site, directUrl(site, host), true);
+  await using client = connect(site, buildDirectUrl(site, host), true);
   await client.db('admin').command({ rotateCertificates: 1 });
 }
 
@@ -52,9 +52,9 @@ export async function reloadMongodbCertificate(site: Installation, host: string)
  */
 export async function initiateReplicaSet(site: Installation): Promise<void> {
   const hosts = reachable(site, hostsOf(site, 'mongodb'));
-  const answers = await Promise.all(hosts.map((host) => hello(site, host)));
-  if (hosts[0] === undefined || answers.some(({ setName }) => setName)) return;
-  await using client = connect(site, directUrl(site, hosts[0]), true);
+  const responses = await Promise.all(hosts.map((host) => sendHello(site, host)));
+  if (hosts[0] === undefined || responses.some(({ setName }) => setName)) return;
+  await using client = connect(site, buildDirectUrl(site, hosts[0]), true);
   const members = addressesOf(site, 'mongodb').map((host, _id) => ({ _id, host }));
   const settings = { electionTimeoutMillis: 4000, heartbeatIntervalMillis: 1000 };
   await client.db('admin').command({ replSetInitiate: { _id: DATABASE, members, settings } });
@@ -65,9 +65,9 @@ export async function findReplacedMember(
   site: Installation,
 ): Promise<{ lost: string; spare: string } | undefined> {
   const hosts = hostsOf(site, 'mongodb');
-  const answers = await Promise.all(reachable(site, hosts).map((host) => hello(site, host)));
-  for (const answer of answers) {
-    const members = ((answer.hosts ?? []) as string[]).map((member) => member.replace(/:\d+$/u, ''));
+  const responses = await Promise.all(reachable(site, hosts).map((host) => sendHello(site, host)));
+  for (const response of responses) {
+    const members = ((response.hosts ?? []) as string[]).map((member) => member.replace(/:\d+$/u, ''));
     const lost = members.find((host) => !hosts.includes(host));
     const spare = hosts.find((host) => !members.includes(host));
     if (lost !== undefined && spare !== undefined) return { lost, spare };
@@ -83,7 +83,10 @@ export async function readdressMembers(site: Installation): Promise<void> {
   const admin = client.db('admin');
   const { config } = await admin.command({ replSetGetConfig: 1 });
   const addresses = addressesOf(site, 'mongodb');
-  const members = config.members.map((one: { _id: number }) => ({ ...one, host: addresses[one._id] }));
+  const members = config.members.map((member: { _id: number }) => ({
+    ...member,
+    host: addresses[member._id],
+  }));
   await admin.command({
     replSetReconfig: { ...config, version: config.version + 1, members },
     maxTimeMS: 30_000,
@@ -95,34 +98,34 @@ export async function provisionMongodb(site: Installation): Promise<void> {
   if (site.description.mongodb !== undefined) return;
   await using client = connect(site, mongodbUrl(site), true);
   const db = client.db(DATABASE);
-  const putUser = (user: string, role: string) =>
-    put(db, 'User', user, {
+  const upsertUser = (user: string, role: string) =>
+    upsert(db, 'User', user, {
       pwd: site.secrets.get(`mongodb-${user}`),
       roles: [role],
       mechanisms: ['SCRAM-SHA-256'],
     });
   const roles = { 'pillar-api': apiRole(DATABASE), 'pillar-merger': mergerRole(DATABASE) };
-  for (const [user, { createRole, ...rights }] of Object.entries(roles)) {
-    await put(db, 'Role', createRole, rights);
-    await putUser(user, createRole);
+  for (const [user, { createRole, ...permissions }] of Object.entries(roles)) {
+    await upsert(db, 'Role', createRole, permissions);
+    await upsertUser(user, createRole);
   }
-  await putUser('admin', 'dbOwner');
+  await upsertUser('admin', 'dbOwner');
 }
 
-async function put(db: Db, kind: 'Role' | 'User', name: string, body: object): Promise<void> {
+async function upsert(db: Db, kind: 'Role' | 'User', name: string, body: object): Promise<void> {
   const plural = `${kind.toLowerCase()}s`;
-  const found = await db.command({ [`${plural}Info`]: name });
-  const verb = found[plural].length > 0 ? 'update' : 'create';
+  const existing = await db.command({ [`${plural}Info`]: name });
+  const verb = existing[plural].length > 0 ? 'update' : 'create';
   await db.command({ [verb + kind]: name, ...body, writeConcern: { w: 'majority' } });
 }
 
 /** The estate's location in MongoDB, with the owner's credentials. */
 export function mongodbEstate(site: Installation): EstatePlace {
   // Unlike a request, a backup or a restore can wait for an election or a busy server.
-  const patience = { selectTimeoutMs: 30_000 };
-  if (site.description.mongodb !== undefined) return { ...outsidePlaceOf(site, 'admin'), ...patience };
+  const timeouts = { selectTimeoutMs: 30_000 };
+  if (site.description.mongodb !== undefined) return { ...outsidePlaceOf(site, 'admin'), ...timeouts };
   const login = {
-    ...patience,
+    ...timeouts,
     user: 'admin',
     password: site.secrets.get('mongodb-admin'),
     authDatabase: DATABASE,

@@ -26,10 +26,12 @@ import { listUnseenCertificates } from '../unseen-certificates.ts';
 export const QUIET = { info() {}, warn() {}, error() {} };
 
 /** Never returns an empty list, because the client would then connect to localhost. */
-function serversOf(site: Installation, part: NatsPart): string[] {
+function listServerUrls(site: Installation, part: NatsPart): string[] {
   const hosts = hostsOf(site, part);
-  const left = reachable(site, hosts);
-  return (left.length > 0 ? left : hosts).map((host) => `tls://${host}:${site.ports[part]}`);
+  const reachableHosts = reachable(site, hosts);
+  return (reachableHosts.length > 0 ? reachableHosts : hosts).map(
+    (host) => `tls://${host}:${site.ports[part]}`,
+  );
 }
 
 /** Runs `work` as a NATS user, on the given host or on any. The `exchange` user owns the inboxes on the exchange. */
@@ -45,7 +47,7 @@ export async function withNats<T>(
       ? exchangeUser(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
       : Buffer.from(site.secrets.nkey(user).seed);
   const nats = await connect({
-    servers: host === undefined ? serversOf(site, part) : `${host}:${site.ports[part]}`,
+    servers: host === undefined ? listServerUrls(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
     tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, QUIET),
@@ -83,9 +85,9 @@ export function copiesOf(site: Installation, { cluster, config }: StreamInfo): r
 /** @throws Error unless this server has a current copy of every stream */
 export async function probeNats(site: Installation, part: NatsPart, host: string): Promise<string> {
   const streams = await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), host);
-  const behind = streams.filter((stream) => !copiesOf(site, stream).includes(host));
-  if (behind.length > 0)
-    throw new Error(`no current copy of ${behind.map(({ config }) => config.name).join(', ')}`);
+  const laggingStreams = streams.filter((stream) => !copiesOf(site, stream).includes(host));
+  if (laggingStreams.length > 0)
+    throw new Error(`no current copy of ${laggingStreams.map(({ config }) => config.name).join(', ')}`);
   return `${streams.length} streams`;
 }
 
@@ -120,15 +122,15 @@ export async function removePeer(
     timeout: 5000,
     reconnect: false,
   });
-  const answer = await nats
+  const reply = await nats
     .request(REMOVE_PEER, JSON.stringify({ peer: lost }), { timeout: 10_000 })
     .finally(() => nats.close());
-  const { error } = answer.json<{ error?: { err_code: number; description: string } }>();
+  const { error } = reply.json<{ error?: { err_code: number; description: string } }>();
   if (error && error.err_code !== NOT_A_MEMBER) throw new Error(error.description);
 }
 
 export async function listRunningProcesses(site: Installation): Promise<{ name: string; version: string }[]> {
-  await using inspector = await connectInspector(loginOf(site, 'operator'));
+  await using inspector = await connectInspector(buildConnectionOptions(site, 'operator'));
   return await inspector.services(1000);
 }
 
@@ -143,15 +145,15 @@ export async function checkNatsVersion(site: Installation, part: NatsPart, host:
 
 /** @returns the version @throws Error if it is too old for a cluster */
 export function judgeNatsVersion(version: string, isCluster: boolean): string {
-  const outdated = isCluster ? judgeVersion(version, true) : undefined;
-  if (outdated === undefined) return version;
-  throw new Error(outdated);
+  const problem = isCluster ? judgeVersion(version, true) : undefined;
+  if (problem === undefined) return version;
+  throw new Error(problem);
 }
 
 /** @throws Error if a stream is not acknowledging a service's messages */
 export async function checkStoring(site: Installation): Promise<string> {
   await using inspector = await connectInspector({
-    ...loginOf(site, 'operator'),
+    ...buildConnectionOptions(site, 'operator'),
     limitMs: site.timeoutMs ?? 5000,
   });
   const { unstored } = await inspector.storage();
@@ -163,15 +165,15 @@ export async function checkStoring(site: Installation): Promise<string> {
  * Records the time of a backup for `colonnade health`.
  * @throws Error if NATS does not answer
  */
-export async function noteBackup(site: Installation, moment: string): Promise<void> {
-  await using bus = await connectBus({ ...loginOf(site, 'provisioner'), user: 'provisioner' });
-  await bus.writeDeployNotes({ backupAt: moment });
+export async function noteBackup(site: Installation, timestamp: string): Promise<void> {
+  await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
+  await bus.writeDeployNotes({ backupAt: timestamp });
 }
 
-function loginOf(site: Installation, user: 'operator' | 'provisioner') {
+function buildConnectionOptions(site: Installation, user: 'operator' | 'provisioner') {
   const { secrets } = site;
   return {
-    servers: serversOf(site, 'nats').join(','),
+    servers: listServerUrls(site, 'nats').join(','),
     nkeySeed: secrets.nkey(user).seed,
     name: 'deploy',
     caFile: secrets.path('ca.crt'),
@@ -181,11 +183,11 @@ function loginOf(site: Installation, user: 'operator' | 'provisioner') {
 
 /**
  * Creates or updates the streams.
- * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `mayRemove` is false
+ * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `canRemove` is false
  */
-export async function provisionStreams(site: Installation, mayRemove: boolean): Promise<void> {
+export async function provisionStreams(site: Installation, canRemove: boolean): Promise<void> {
   const { streams, settings } = site.description;
-  await using bus = await connectBus({ ...loginOf(site, 'provisioner'), user: 'provisioner' });
+  await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
     replicas: hostsOf(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
@@ -199,7 +201,7 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
     auditWebhook: Boolean({ ...settings.all, ...settings['audit-sink'] }.AUDIT_WEBHOOK_CONFIG_FILE),
   });
   const losses = plan.changes.filter(({ removedBy }) => removedBy).map(({ text }) => text);
-  if (losses.length > 0 && !mayRemove) {
+  if (losses.length > 0 && !canRemove) {
     const commands = site.description.kubernetes
       ? '"node lib/colonnade.cjs deploy provision --shrink --file /site/colonnade.yaml" in the pod of deployment/provision'
       : '"colonnade deploy provision --shrink", then "colonnade deploy apply"';
@@ -218,9 +220,9 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
       : instancesOf(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
     minimums: site.description.kubernetes
       ? Object.fromEntries(
-          SERVICES.map((one) => [
-            one,
-            workloadsOf(site, [one]).reduce((sum, name) => sum + minimumOf(site, name), 0),
+          SERVICES.map((service) => [
+            service,
+            workloadsOf(site, [service]).reduce((sum, name) => sum + minimumOf(site, name), 0),
           ]),
         )
       : {},

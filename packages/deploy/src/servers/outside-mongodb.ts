@@ -24,21 +24,23 @@ import { messageOf, quote } from '../text.ts';
 const TIMEOUT_MS = 10_000;
 
 /** `commands` are for mongosh. */
-type Problem = { text: string; commands: string[] };
+type AccountProblem = { text: string; commands: string[] };
 
 type Warn = (warning: string) => void;
 
-const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
+const createRefusal = (reason: string) =>
+  new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
 
-const databaseOf = ({ description }: Installation) => parseMongoUrl(String(description.mongodb)).database;
+const getDatabaseName = ({ description }: Installation) =>
+  parseMongoUrl(String(description.mongodb)).database;
 
-function optionOf({ description }: Installation, name: string): string | undefined {
+function findUrlOption({ description }: Installation, name: string): string | undefined {
   const options = [...new URLSearchParams(description.mongodb?.split('?')[1])];
   return options.find(([key]) => key.toLowerCase() === name)?.[1];
 }
 
 /** Backups and restores touch the same collections as pillar-api, but a restore also deletes from all of them. */
-function roleOf(account: Account, database: string): RoleCommand {
+function buildRole(account: Account, database: string): RoleCommand {
   if (account === 'pillar-merger') return mergerRole(database);
   const role = apiRole(database);
   if (account === 'pillar-api') return role;
@@ -48,20 +50,23 @@ function roleOf(account: Account, database: string): RoleCommand {
 }
 
 /** Returns the commands that create or update an account's role, and then create its user or grant the role. */
-function commandsFor(site: Installation, account: Account, found?: MongoInspection): string[] {
-  const db = databaseOf(site);
-  const { createRole: role, ...rights } = roleOf(account, db);
-  const run = (database: string, command: object) =>
+function buildSetupCommands(site: Installation, account: Account, inspection?: MongoInspection): string[] {
+  const db = getDatabaseName(site);
+  const { createRole: role, ...permissions } = buildRole(account, db);
+  const formatCommand = (database: string, command: object) =>
     `db.getSiblingDB(${JSON.stringify(database)}).runCommand(${JSON.stringify(command)})`;
-  if (account !== 'admin' && found?.roles.includes(`${db}.${role}`))
-    return [run(db, { updateRole: role, ...rights })];
+  if (account !== 'admin' && inspection?.roles.includes(`${db}.${role}`))
+    return [formatCommand(db, { updateRole: role, ...permissions })];
   const [user, roles] = [outsideUserOf(account), [{ role, db }]];
-  const source = optionOf(site, 'authsource') ?? 'admin';
+  const source = findUrlOption(site, 'authsource') ?? 'admin';
   return [
-    ...(account === 'admin' ? [] : [run(db, { createRole: role, ...rights })]),
-    found === undefined
-      ? run(source, { createUser: user, pwd: 0, roles }).replace('"pwd":0', '"pwd":passwordPrompt()')
-      : run(source, { grantRolesToUser: user, roles }),
+    ...(account === 'admin' ? [] : [formatCommand(db, { createRole: role, ...permissions })]),
+    inspection === undefined
+      ? formatCommand(source, { createUser: user, pwd: 0, roles }).replace(
+          '"pwd":0',
+          '"pwd":passwordPrompt()',
+        )
+      : formatCommand(source, { grantRolesToUser: user, roles }),
   ];
 }
 
@@ -70,23 +75,23 @@ function inspect(
   account: Account,
   onWarning?: Warn,
 ): Promise<MongoInspection | undefined> {
-  const place = {
+  const location = {
     ...outsidePlaceOf(site, account),
     selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
     onWarning,
   };
-  return inspectMongo(place, roleOf(account, place.database)).catch((thrown) => {
-    const cause = thrown instanceof Error && thrown.cause ? ` (${messageOf(thrown.cause)})` : '';
+  return inspectMongo(location, buildRole(account, location.database)).catch((error) => {
+    const cause = error instanceof Error && error.cause ? ` (${messageOf(error.cause)})` : '';
     throw new ColonnadeError(
-      thrown instanceof ColonnadeError ? thrown.code : 'unavailable',
-      `mongodb: ${messageOf(thrown)}${cause}. Check the URL, and ${site.secrets.path(OUTSIDE_CA)} if the replica set has its own CA`,
+      error instanceof ColonnadeError ? error.code : 'unavailable',
+      `mongodb: ${messageOf(error)}${cause}. Check the URL, and ${site.secrets.path(OUTSIDE_CA)} if the replica set has its own CA`,
     );
   });
 }
 
-function askForPassword(site: Installation, account: Account): Problem {
+function buildMissingPasswordProblem(site: Installation, account: Account): AccountProblem {
   const text = `put the password of ${outsideUserOf(account)} in ${site.secrets.path(`mongodb-${account}`)}`;
-  return { text, commands: commandsFor(site, account) };
+  return { text, commands: buildSetupCommands(site, account) };
 }
 
 /**
@@ -96,21 +101,25 @@ function askForPassword(site: Installation, account: Account): Problem {
 export function requireOutsidePasswords(site: Installation): void {
   if (site.description.mongodb === undefined) return;
   const missing = ACCOUNTS.filter((account) => !site.secrets.has(`mongodb-${account}`));
-  refuseProblems(missing.map((account) => askForPassword(site, account)));
+  assertNoProblems(missing.map((account) => buildMissingPasswordProblem(site, account)));
 }
 
-async function findProblems(site: Installation, account: Account, onWarning?: Warn): Promise<Problem[]> {
+async function findProblems(
+  site: Installation,
+  account: Account,
+  onWarning?: Warn,
+): Promise<AccountProblem[]> {
   const [user, file] = [outsideUserOf(account), `mongodb-${account}`];
-  const problem = (text: string, found?: MongoInspection) => [
-    { text, commands: commandsFor(site, account, found) },
+  const toProblems = (text: string, inspection?: MongoInspection) => [
+    { text, commands: buildSetupCommands(site, account, inspection) },
   ];
-  if (!site.secrets.has(file)) return [askForPassword(site, account)];
-  const found = await inspect(site, account, onWarning);
-  if (found === undefined)
-    return problem(`MongoDB has no user ${user} with the password in ${site.secrets.path(file)}`);
-  if (found.lacks.length === 0) return [];
-  const more = found.lacks.length > 3 ? ` and ${found.lacks.length - 3} more` : '';
-  return problem(`${user} lacks ${found.lacks.slice(0, 3).join(', ')}${more}`, found);
+  if (!site.secrets.has(file)) return [buildMissingPasswordProblem(site, account)];
+  const inspection = await inspect(site, account, onWarning);
+  if (inspection === undefined)
+    return toProblems(`MongoDB has no user ${user} with the password in ${site.secrets.path(file)}`);
+  if (inspection.lacks.length === 0) return [];
+  const suffix = inspection.lacks.length > 3 ? ` and ${inspection.lacks.length - 3} more` : '';
+  return toProblems(`${user} lacks ${inspection.lacks.slice(0, 3).join(', ')}${suffix}`, inspection);
 }
 
 const findAllProblems = async (site: Installation, onWarning?: Warn) =>
@@ -122,7 +131,7 @@ const findAllProblems = async (site: Installation, onWarning?: Warn) =>
  */
 export async function checkOutsideUsers(site: Installation): Promise<void> {
   if (site.description.mongodb === undefined) return;
-  const tls = optionOf(site, 'tls') ?? optionOf(site, 'ssl');
+  const tls = findUrlOption(site, 'tls') ?? findUrlOption(site, 'ssl');
   const isEncrypted =
     tls === undefined ? site.description.mongodb.startsWith('mongodb+srv:') : tls === 'true';
   if (!isEncrypted && !site.secrets.has(OUTSIDE_CA))
@@ -132,13 +141,13 @@ export async function checkOutsideUsers(site: Installation): Promise<void> {
   const warnings = new Set<string>();
   const problems = await findAllProblems(site, (warning) => warnings.add(warning));
   for (const warning of warnings) site.say(`warning: ${warning}`);
-  refuseProblems(problems);
+  assertNoProblems(problems);
 }
 
-function refuseProblems(problems: readonly Problem[]): void {
+function assertNoProblems(problems: readonly AccountProblem[]): void {
   if (problems.length === 0) return;
-  const commands = problems.flatMap((one) => one.commands).join('\n  ');
-  throw refuse(
+  const commands = problems.flatMap((problem) => problem.commands).join('\n  ');
+  throw createRefusal(
     `${problems.map(({ text }) => text).join('; ')}\nA provider such as Atlas refuses the commands below, so use its console instead.\nTo set up the missing roles and users, run in mongosh:\n  ${commands}`,
   );
 }
@@ -158,9 +167,9 @@ export async function examineOutsideMongodb(site: Installation): Promise<Finding
 
 /** @throws ColonnadeError `misconfigured` if another program's data is in the estate's place */
 async function hasEstate(site: Installation): Promise<boolean> {
-  const found = await inspect(site, 'admin');
-  if (found?.foreignUse !== undefined) throw refuse(found.foreignUse);
-  return found?.hasEstate === true;
+  const inspection = await inspect(site, 'admin');
+  if (inspection?.foreignUse !== undefined) throw createRefusal(inspection.foreignUse);
+  return inspection?.hasEstate === true;
 }
 
 /**
@@ -176,19 +185,19 @@ export async function checkOutsideEstate(
   if (url === undefined) return;
   const password = renewed.find((name) => isOutsidePassword(site, name));
   if (password !== undefined)
-    throw refuse(
+    throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
     );
   if (installed.length === 0 && (await hasEstate(site)))
-    throw refuse(
-      `the database ${databaseOf(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
+    throw createRefusal(
+      `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
     );
   const isMoved = installed.some(
     ({ part, files }) => part === 'pillar-api' && !files.start?.includes(`STORE_URL=${quote(url)}`),
   );
   if (isMoved && !(await hasEstate(site)))
-    throw refuse(
-      `"mongodb" has changed, and the database ${databaseOf(site)} has no estate. To move the data there, restore a backup`,
+    throw createRefusal(
+      `"mongodb" has changed, and the database ${getDatabaseName(site)} has no estate. To move the data there, restore a backup`,
     );
 }
 
@@ -198,7 +207,7 @@ export async function checkOutsideEstate(
  */
 export async function requireEmptyDatabase(site: Installation): Promise<void> {
   if (site.description.mongodb === undefined || !(await hasEstate(site))) return;
-  throw refuse(
-    `the database ${databaseOf(site)} already has an estate. Name an empty database in "mongodb", or stop pillar-api and drop this one`,
+  throw createRefusal(
+    `the database ${getDatabaseName(site)} already has an estate. Name an empty database in "mongodb", or stop pillar-api and drop this one`,
   );
 }

@@ -4,7 +4,7 @@ import { hostsOf, type Installation, reachable } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import { tryFor } from '../retry.ts';
 
-const FAILOVER_MS = 15_000;
+const FAILOVER_TIMEOUT_MS = 15_000;
 
 const LOGINS = {
   redis: ['colonnade-admin', 'redis-admin'],
@@ -59,30 +59,30 @@ export async function reloadRedisCertificate(site: Installation, host: string): 
  * wait for the restart, and the server would come back empty and erase its replicas. Only warns on failure.
  */
 export async function demoteRedis(site: Installation, host: string): Promise<void> {
-  const fault = await tryFor(site, FAILOVER_MS, () => failOver(site, host));
-  if (fault !== undefined)
-    site.say(`warning: redis on ${host} restarts while it may be the primary (${fault})`);
+  const failure = await tryFor(site, FAILOVER_TIMEOUT_MS, () => failOver(site, host));
+  if (failure !== undefined)
+    site.say(`warning: redis on ${host} restarts while it may be the primary (${failure})`);
 }
 
 async function failOver(site: Installation, host: string): Promise<void> {
   using redis = await connect(site, 'redis', host);
   if (((await redis.call('ROLE')) as string[])[0] !== 'master') return;
-  using opened = new DisposableStack();
+  using stack = new DisposableStack();
   const sentinels: Redis[] = [];
-  for (const one of reachable(site, hostsOf(site, 'sentinel')))
-    sentinels.push(opened.use(await connect(site, 'sentinel', one)));
-  const primaryOf = async (sentinel: Redis) =>
+  for (const sentinelHost of reachable(site, hostsOf(site, 'sentinel')))
+    sentinels.push(stack.use(await connect(site, 'sentinel', sentinelHost)));
+  const fetchPrimary = async (sentinel: Redis) =>
     (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', BRIDGE)) as [string, string];
   const [first] = sentinels as [Redis];
-  if ((await primaryOf(first))[0] === host) await first.call('SENTINEL', 'FAILOVER', BRIDGE);
+  if ((await fetchPrimary(first))[0] === host) await first.call('SENTINEL', 'FAILOVER', BRIDGE);
   // Until the clients move, a master that connects to the new primary finds no merger there, so poll quickly.
-  const follow = async () => {
-    const named = await Promise.all(sentinels.map(primaryOf));
-    if (named.some(([primary]) => primary === host)) throw new Error('a Sentinel still names it');
-    await redis.call('REPLICAOF', ...(await primaryOf(first)));
+  const followNewPrimary = async () => {
+    const primaries = await Promise.all(sentinels.map(fetchPrimary));
+    if (primaries.some(([primary]) => primary === host)) throw new Error('a Sentinel still names it');
+    await redis.call('REPLICAOF', ...(await fetchPrimary(first)));
   };
-  const fault = await tryFor(site, FAILOVER_MS, follow, 25);
-  if (fault !== undefined) throw new Error(fault);
+  const failure = await tryFor(site, FAILOVER_TIMEOUT_MS, followNewPrimary, 25);
+  if (failure !== undefined) throw new Error(failure);
   await redis.call('CLIENT', 'KILL', 'TYPE', 'normal');
   await redis.call('CONFIG', 'REWRITE');
   site.say(`${host}: redis is no longer the primary`);
@@ -98,11 +98,13 @@ export async function provisionRedis(site: Installation): Promise<void> {
   const users = redisUsers(site).map((line) => line.split(' ').slice(1));
   for (const host of reachable(site, hostsOf(site, 'redis'))) {
     using redis = await connect(site, 'redis', host);
-    for (const words of users) await redis.call('ACL', 'SETUSER', ...words);
-    const gone = (await listRedisUsers(site, host)).filter((name) => !users.some(([user]) => user === name));
-    if (gone.length === 0) continue;
-    await redis.call('ACL', 'DELUSER', ...gone);
-    site.say(`${host}: removed the Redis users ${gone.join(', ')}`);
+    for (const args of users) await redis.call('ACL', 'SETUSER', ...args);
+    const staleUsers = (await listRedisUsers(site, host)).filter(
+      (name) => !users.some(([user]) => user === name),
+    );
+    if (staleUsers.length === 0) continue;
+    await redis.call('ACL', 'DELUSER', ...staleUsers);
+    site.say(`${host}: removed the Redis users ${staleUsers.join(', ')}`);
   }
 }
 

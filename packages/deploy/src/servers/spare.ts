@@ -36,7 +36,7 @@ export function findReplacedRoute(
   for (const { host, files } of installed.filter(({ part }) => part === 'nats')) {
     const members = [host, ...(files['nats.conf']?.match(/(?<=nats-route:[^@"]+@)[^:]+/gu) ?? [])];
     const lost = members.find((member) => !hosts.includes(member));
-    const spare = hosts.find((one) => !members.includes(one));
+    const spare = hosts.find((candidate) => !members.includes(candidate));
     if (lost !== undefined && spare !== undefined) return { lost, spare };
   }
   return undefined;

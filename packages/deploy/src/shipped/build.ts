@@ -20,12 +20,12 @@ const BUILDERS = {
   'nats-server': { tool: 'go', doing: 'compiling', build: compileNats },
 };
 
-const cacheOf = ({ arch }: Pin) => path.join(toolsCache(process.env), `runtime-linux-${arch}`);
+const getCacheDir = ({ arch }: Pin) => path.join(toolsCache(process.env), `runtime-linux-${arch}`);
 
 /** Lists the tools that this machine lacks to build the programs that are not in its cache yet. */
 export function missingTools(pins: readonly Pin[]): string[] {
   return pins
-    .filter((pin) => !existsSync(path.join(cacheOf(pin), folderOf(pin))))
+    .filter((pin) => !existsSync(path.join(getCacheDir(pin), folderOf(pin))))
     .map(({ name }) => BUILDERS[name].tool)
     .filter((tool) => findOnPath(tool, process.env).length === 0);
 }
@@ -37,14 +37,14 @@ export function missingTools(pins: readonly Pin[]): string[] {
 export async function packRuntime(archive: string, pins: readonly Pin[], report: Report): Promise<void> {
   for (const pin of pins) {
     const { doing, build } = BUILDERS[pin.name];
-    await installOnce(path.join(cacheOf(pin), folderOf(pin)), async (partial) => {
+    await installOnce(path.join(getCacheDir(pin), folderOf(pin)), async (partial) => {
       report(`${doing} ${folderOf(pin)} for ${pin.arch} (only once; this can take a few minutes)`);
       await build(partial, pin.arch, installerEnv(process.env));
       // Each part runs under its own account, so make the files readable regardless of the local umask.
       await runCommand('chmod', ['-R', 'a+rX,u+w,go-w', partial]);
     });
   }
-  const folders = pins.flatMap((pin) => ['-C', cacheOf(pin), folderOf(pin)]);
+  const folders = pins.flatMap((pin) => ['-C', getCacheDir(pin), folderOf(pin)]);
   await runCommand('tar', ['-czf', `${archive}.partial`, ...folders]);
   await rename(`${archive}.partial`, archive);
 }

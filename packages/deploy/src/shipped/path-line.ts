@@ -6,6 +6,6 @@ import { folderOf, RUNTIME_ROOT, type ShippedName } from './pins.ts';
  * The line is empty if the host uses its own copy.
  */
 export function pathLineOf(site: Installation, host: string, name: ShippedName): string {
-  const pin = site.facts.get(host)?.shipped?.find((one) => one.name === name);
+  const pin = site.facts.get(host)?.shipped?.find((candidate) => candidate.name === name);
   return pin === undefined ? '' : `export PATH=${RUNTIME_ROOT}/${folderOf(pin)}/bin:"$PATH"\n`;
 }

@@ -10,10 +10,10 @@ export type ShippedName = (typeof SHIPPED)[number];
 export type Architecture = (typeof ARCHITECTURES)[number];
 export type Pin = { name: ShippedName; arch: Architecture };
 
-const MACHINES: Readonly<Record<string, Architecture>> = { x86_64: 'x64', aarch64: 'arm64' };
+const ARCHITECTURE_BY_MACHINE: Readonly<Record<string, Architecture>> = { x86_64: 'x64', aarch64: 'arm64' };
 
 /** @param machine the output of `uname -m` */
-export const architectureOf = (machine: string): Architecture | undefined => MACHINES[machine];
+export const architectureOf = (machine: string): Architecture | undefined => ARCHITECTURE_BY_MACHINE[machine];
 
 export const nodePackageOf = (arch: Architecture): NodePackage =>
   NODE_PACKAGES[`linux-${arch}`] as NodePackage;

@@ -21,10 +21,10 @@ export const pendingUploads = ({ facts, hosts }: Installation): Upload[] =>
     ),
   );
 
-const byArchitecture = (site: Installation) => Map.groupBy(pendingUploads(site), ({ arch }) => arch);
+const groupUploadsByArch = (site: Installation) => Map.groupBy(pendingUploads(site), ({ arch }) => arch);
 
 /** An archive belongs next to the release or, if colonnade.yaml names none, next to that file. */
-const archivePathOf = (site: Installation, release: Release, arch: Architecture) =>
+const getArchivePath = (site: Installation, release: Release, arch: Architecture) =>
   path.join(release.archive ? path.dirname(release.archive) : site.dir, archiveNameOf(site.version, arch));
 
 /**
@@ -32,19 +32,20 @@ const archivePathOf = (site: Installation, release: Release, arch: Architecture)
  * @throws ColonnadeError `misconfigured`
  */
 export async function checkRuntimeSources(site: Installation, release: Release): Promise<void> {
-  const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
-  for (const [arch, uploads] of byArchitecture(site)) {
-    const archive = archivePathOf(site, release, arch);
+  const createRefusal = (reason: string) =>
+    new ColonnadeError('misconfigured', `nothing was changed: ${reason}`);
+  for (const [arch, uploads] of groupUploadsByArch(site)) {
+    const archive = getArchivePath(site, release, arch);
     if (existsSync(archive)) {
       if (!isListed(archive))
-        throw refuse(`${archive} cannot be verified: put the SHA256SUMS of its release next to it`);
+        throw createRefusal(`${archive} cannot be verified: put the SHA256SUMS of its release next to it`);
       await checkedHashOf(archive, site.say);
       continue;
     }
     const tools = [...new Set(missingTools(uploads))].join(' and ');
     if (tools === '') continue;
     const names = [...new Set(uploads.map(({ name }) => name))].join(' and ');
-    throw refuse(
+    throw createRefusal(
       `${names} must be installed on ${[...new Set(uploads.map(({ host }) => host))].join(', ')}. Put this release's ${path.basename(archive)} and SHA256SUMS in ${path.dirname(archive)}, or install ${tools} on this machine so that "deploy" can build the archive`,
     );
   }
@@ -52,14 +53,18 @@ export async function checkRuntimeSources(site: Installation, release: Release):
 
 /** Unpacks the pending programs alongside earlier versions. No running process is affected. */
 export async function uploadRuntimes(site: Installation, release: Release): Promise<void> {
-  for (const [arch, uploads] of byArchitecture(site)) {
-    await using draft = await scratch();
-    const given = archivePathOf(site, release, arch);
-    const archive = existsSync(given) ? given : path.join(draft.dir, path.basename(given));
+  for (const [arch, uploads] of groupUploadsByArch(site)) {
+    await using staging = await scratch();
+    const suppliedArchive = getArchivePath(site, release, arch);
+    const archive = existsSync(suppliedArchive)
+      ? suppliedArchive
+      : path.join(staging.dir, path.basename(suppliedArchive));
     const pins = [...new Set(uploads.map(({ name }) => name))].map((name) => ({ name, arch }));
-    if (archive !== given) await packRuntime(archive, pins, site.say);
-    const ofHosts = [...Map.groupBy(uploads, ({ host }) => host)];
-    await Promise.all(ofHosts.map(([host, wanted]) => unpack(site, host, wanted, archive, release)));
+    if (archive !== suppliedArchive) await packRuntime(archive, pins, site.say);
+    const uploadsByHost = [...Map.groupBy(uploads, ({ host }) => host)];
+    await Promise.all(
+      uploadsByHost.map(([host, hostUploads]) => unpack(site, host, hostUploads, archive, release)),
+    );
   }
 }
 
@@ -79,11 +84,11 @@ ${pins.map((pin) => `${folderOf(pin)}/bin/${pin.name} --version`).join('\n')}
 sync -f .; mv ${folders.join(' ')} ${RUNTIME_ROOT}; cd /; rmdir ${partial}
 if [ -d ${release.folder} ]; then ${launcherScript(site, host, release)}; fi`;
   site.say(`${host}: unpacking ${folders.join(', ')}`);
-  await runOn(site, host, script, createReadStream(archive)).catch((thrown) => {
+  await runOn(site, host, script, createReadStream(archive)).catch((error) => {
     site.signal.throwIfAborted();
     throw new ColonnadeError(
       'unavailable',
-      `nothing was restarted: could not install ${folders.join(', ')} on ${messageOf(thrown)}. Fix that, or install ${pins.map(({ name }) => name).join(' and ')} there yourself`,
+      `nothing was restarted: could not install ${folders.join(', ')} on ${messageOf(error)}. Fix that, or install ${pins.map(({ name }) => name).join(' and ')} there yourself`,
     );
   });
 }

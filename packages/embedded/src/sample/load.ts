@@ -31,42 +31,42 @@ export async function loadSample(
   dir: string,
   { empty = false } = {},
 ): Promise<Map<string, MasterCredentials>> {
-  const mark = path.join(dir, 'loaded');
-  if (!existsSync(mark)) {
+  const markerFile = path.join(dir, 'loaded');
+  if (!existsSync(markerFile)) {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     if (!empty) await loadEstate(api, dir);
-    await writeSecret(mark, new Date().toISOString());
+    await writeSecret(markerFile, new Date().toISOString());
   }
   const credentials = new Map<string, MasterCredentials>();
   for (const { id } of sampleMasters) {
-    const known = await readMaster(dir, id);
-    if (known !== undefined) credentials.set(id, known);
+    const savedCredentials = await readMaster(dir, id);
+    if (savedCredentials !== undefined) credentials.set(id, savedCredentials);
   }
-  for (const one of credentials.values()) await admitMaster(redis, one);
+  for (const masterCredentials of credentials.values()) await admitMaster(redis, masterCredentials);
   return credentials;
 }
 
 async function loadEstate(api: ApiClient, dir: string): Promise<void> {
   for (const { id, envs } of sampleMasters) {
     if ((await readMaster(dir, id)) !== undefined) continue;
-    const made = await registerOrRenew(api, id, envs);
-    await writeSecret(path.join(dir, `${id}.json`), JSON.stringify(made, undefined, 2));
+    const credentials = await registerOrRenew(api, id, envs);
+    await writeSecret(path.join(dir, `${id}.json`), JSON.stringify(credentials, undefined, 2));
   }
-  for (const one of sampleCollections) {
-    const { parentId, ...rest } = one;
-    await make(api, 'POST', '/collections', {
+  for (const collection of sampleCollections) {
+    const { parentId, ...rest } = collection;
+    await createIfMissing(api, 'POST', '/collections', {
       ...rest,
       ...(parentId === undefined ? {} : { parent_id: parentId }),
     });
   }
   for (const { master, id, collections } of sampleMinions) {
     const body = { collections: [...collections] };
-    await make(api, 'PUT', `/masters/${master}/minions/${encodeURIComponent(id)}`, body, {
+    await createIfMissing(api, 'PUT', `/masters/${master}/minions/${encodeURIComponent(id)}`, body, {
       'if-none-match': '*',
     });
   }
   for (const { target, ...pillar } of samplePillars)
-    await make(api, 'POST', '/pillars', { ...target, ...pillar });
+    await createIfMissing(api, 'POST', '/pillars', { ...target, ...pillar });
 }
 
 async function readMaster(dir: string, id: string): Promise<MasterCredentials | undefined> {
@@ -83,17 +83,17 @@ export async function registerMaster(
   id: string,
   envs: readonly string[],
 ): Promise<MasterCredentials> {
-  const answer = await api.call('POST', '/masters', fromPlain({ id, envs: [...envs] }));
-  const made = toPlain(answer.value as Value) as {
+  const response = await api.call('POST', '/masters', fromPlain({ id, envs: [...envs] }));
+  const registration = toPlain(response.value as Value) as {
     token: { token: string };
     bridge: { redis_user: string; redis_password: string; redis_acl_rules: string[] };
   };
   return {
     master: id,
-    redisUser: made.bridge.redis_user,
-    redisPassword: made.bridge.redis_password,
-    redisAclRules: made.bridge.redis_acl_rules,
-    token: made.token.token,
+    redisUser: registration.bridge.redis_user,
+    redisPassword: registration.bridge.redis_password,
+    redisAclRules: registration.bridge.redis_acl_rules,
+    token: registration.token.token,
   };
 }
 
@@ -105,11 +105,11 @@ export async function registerOrRenew(
 ): Promise<MasterCredentials> {
   try {
     return await registerMaster(api, id, envs);
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'already_exists') throw thrown;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.code !== 'already_exists') throw error;
   }
-  const answer = await api.call('POST', `/masters/${id}/tokens`);
-  const { token } = toPlain(answer.value as Value) as { token: string };
+  const response = await api.call('POST', `/masters/${id}/tokens`);
+  const { token } = toPlain(response.value as Value) as { token: string };
   const redisPassword = randomBytes(32).toString('base64url');
   const redisAclRules = masterAclRules(id, redisPassword);
   return { master: id, redisUser: masterRedisUser(id), redisPassword, redisAclRules, token };
@@ -121,16 +121,16 @@ export async function admitMaster(redis: RedisServer, credentials: MasterCredent
 }
 
 /** Creates a resource unless it already exists. */
-async function make(
+async function createIfMissing(
   api: ApiClient,
   method: string,
   path: string,
   body: object,
   headers?: Record<string, string>,
 ): Promise<void> {
-  await api.call(method, path, fromPlain(body), headers).catch((thrown) => {
+  await api.call(method, path, fromPlain(body), headers).catch((error) => {
     const exists =
-      thrown instanceof ColonnadeError && ['already_exists', 'precondition_failed'].includes(thrown.code);
-    if (!exists) throw thrown;
+      error instanceof ColonnadeError && ['already_exists', 'precondition_failed'].includes(error.code);
+    if (!exists) throw error;
   });
 }

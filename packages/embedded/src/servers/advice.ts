@@ -11,7 +11,7 @@ export type Remedy = {
   fetch?: (folder: string) => string;
 };
 
-const MANAGERS: Record<string, { install: string; packages?: Record<string, string> }> = {
+const PACKAGE_MANAGERS: Record<string, { install: string; packages?: Record<string, string> }> = {
   'apt-get': {
     install: 'apt-get update && apt-get install -y',
     packages: { curl: 'curl ca-certificates', gcc: 'gcc libc6-dev' },
@@ -27,21 +27,21 @@ export function manualFolder(env: NodeJS.ProcessEnv): string {
   return path.join(toolsCache(env), 'bin');
 }
 
-export function suggestCommand(remedies: readonly Remedy[], env: NodeJS.ProcessEnv): string {
-  if (isOnPath('brew', env)) return `brew install ${remedies.map(({ formula }) => formula).join(' ')}`;
+export function suggestCommand(installs: readonly Remedy[], env: NodeJS.ProcessEnv): string {
+  if (isOnPath('brew', env)) return `brew install ${installs.map(({ formula }) => formula).join(' ')}`;
   const folder = `'${manualFolder(env).replaceAll("'", String.raw`'\''`)}'`;
-  const fetches = remedies.flatMap(({ fetch }) => fetch?.(folder) ?? []);
+  const fetches = installs.flatMap(({ fetch }) => fetch?.(folder) ?? []);
   // Without a `fetch`, the program is the server itself, and a copy on the PATH has already been rejected.
-  const missing = remedies.flatMap(({ programs, fetch }) =>
+  const missing = installs.flatMap(({ programs, fetch }) =>
     programs.filter((name) => !fetch || !isOnPath(name, env)),
   );
-  const steps = installPrograms([...new Set(missing)], env);
+  const steps = buildInstallSteps([...new Set(missing)], env);
   if (fetches.length > 0) steps.push(`mkdir -p ${folder}`, ...fetches);
   return steps.join(' && ');
 }
 
-function installPrograms(programs: readonly string[], env: NodeJS.ProcessEnv): string[] {
-  const [, manager] = Object.entries(MANAGERS).find(([name]) => isOnPath(name, env)) ?? [];
+function buildInstallSteps(programs: readonly string[], env: NodeJS.ProcessEnv): string[] {
+  const [, manager] = Object.entries(PACKAGE_MANAGERS).find(([name]) => isOnPath(name, env)) ?? [];
   if (manager === undefined || programs.length === 0) return [];
   const command = [manager.install, ...programs.map((name) => manager.packages?.[name] ?? name)].join(' ');
   if (process.getuid?.() === 0) return [command];

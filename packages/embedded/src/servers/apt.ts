@@ -29,60 +29,66 @@ export async function downloadPackages(
   env: NodeJS.ProcessEnv,
   { from, dependencies = 'missing' }: AptOptions,
 ): Promise<void> {
-  const aptWith =
+  const createApt =
     (flags: readonly string[]): Apt =>
     (...args) =>
       runCommand('apt-get', [...args, ...flags], { cwd: dir, env: { ...env, LC_ALL: 'C' } });
   const download = async (apt: Apt) => {
     await apt('download', ...(dependencies === 'none' ? packages : await addDependencies(apt, packages)));
   };
-  const downloadWithOwnLists = async () => {
-    const apt = aptWith(await prepareLists(dir, { from, dependencies }));
+  const downloadWithPrivateLists = async () => {
+    const apt = createApt(await prepareLists(dir, { from, dependencies }));
     // One broken source is harmless if another has the packages. Otherwise, it is the likely cause.
     const [update] = await Promise.allSettled([apt('update', '--quiet', '--quiet')]);
     await download(apt).catch((error: unknown) => {
       throw update.status === 'rejected' ? update.reason : error;
     });
   };
-  if (from || dependencies === 'all') return await downloadWithOwnLists();
+  if (from || dependencies === 'all') return await downloadWithPrivateLists();
   // The system's package lists may be missing or out of date.
-  await download(aptWith([])).catch(downloadWithOwnLists);
+  await download(createApt([])).catch(downloadWithPrivateLists);
 }
 
-async function addDependencies(apt: Apt, wanted: readonly string[]): Promise<string[]> {
-  const plan = await apt('install', '--simulate', '--no-install-recommends', '--reinstall', ...wanted);
-  const packages = [...plan.matchAll(/^Inst (\S+)/gm)].map(([, found]) => found as string);
-  const lacking = wanted.filter((name) => !packages.includes(name));
-  if (lacking.length > 0) throw new ColonnadeError('unavailable', `apt cannot find ${lacking.join(', ')}`);
+async function addDependencies(apt: Apt, requestedPackages: readonly string[]): Promise<string[]> {
+  const plan = await apt(
+    'install',
+    '--simulate',
+    '--no-install-recommends',
+    '--reinstall',
+    ...requestedPackages,
+  );
+  const packages = [...plan.matchAll(/^Inst (\S+)/gm)].map(([, name]) => name as string);
+  const missing = requestedPackages.filter((name) => !packages.includes(name));
+  if (missing.length > 0) throw new ColonnadeError('unavailable', `apt cannot find ${missing.join(', ')}`);
   return packages;
 }
 
 /** Prepares `dir` for private package lists, and returns the apt options that select them. */
 async function prepareLists(dir: string, { from, dependencies }: AptOptions): Promise<string[]> {
-  const at = (name: string) => path.join(dir, name);
+  const getPath = (name: string) => path.join(dir, name);
   for (const folder of ['state/lists/partial', 'cache/archives/partial', 'empty'])
-    await mkdir(at(folder), { recursive: true });
-  await writeFile(at('apt.conf'), PRIVATE_CONFIG);
-  await writeFile(at('nothing'), '');
+    await mkdir(getPath(folder), { recursive: true });
+  await writeFile(getPath('apt.conf'), PRIVATE_CONFIG);
+  await writeFile(getPath('nothing'), '');
   const options = [
-    `Dir::State=${at('state')}`,
-    `Dir::State::lists=${at('state/lists')}`,
-    `Dir::Cache=${at('cache')}`,
+    `Dir::State=${getPath('state')}`,
+    `Dir::State::lists=${getPath('state/lists')}`,
+    `Dir::Cache=${getPath('cache')}`,
     // Container images turn this cache off, so that every command would parse the lists again.
     'Dir::Cache::pkgcache=pkgcache.bin',
-    `Dir::State::status=${from || dependencies === 'all' ? at('nothing') : '/var/lib/dpkg/status'}`,
+    `Dir::State::status=${from || dependencies === 'all' ? getPath('nothing') : '/var/lib/dpkg/status'}`,
     // When run as root, apt would otherwise switch to a user that cannot access a private folder.
     'APT::Sandbox::User=root',
     // By default, an unreachable mirror is only a warning.
     'APT::Update::Error-Mode=any',
   ];
   if (from) {
-    await writeFile(at('sources.list'), formatSources(from));
+    await writeFile(getPath('sources.list'), formatSources(from));
     options.push(
-      `Dir::Etc::sourcelist=${at('sources.list')}`,
-      `Dir::Etc::sourceparts=${at('empty')}`,
+      `Dir::Etc::sourcelist=${getPath('sources.list')}`,
+      `Dir::Etc::sourceparts=${getPath('empty')}`,
       'APT::Default-Release=',
     );
   }
-  return ['-c', at('apt.conf'), ...options.flatMap((option) => ['-o', option])];
+  return ['-c', getPath('apt.conf'), ...options.flatMap((option) => ['-o', option])];
 }

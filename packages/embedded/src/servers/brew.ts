@@ -15,12 +15,13 @@ export function brewWay(program: string, env: NodeJS.ProcessEnv, formula = progr
   return {
     folder: `${program}-brew`,
     offer: async () =>
-      isOnPath('brew', env) && (await mayInstall(formula)) && { label: 'Homebrew (system-wide)', install },
+      isOnPath('brew', env) &&
+      (await confirmInstall(formula)) && { label: 'Homebrew (system-wide)', install },
   };
 }
 
 /** Without a terminal, the answer is yes, because scripts rely on an unattended first start. */
-async function mayInstall(formula: string): Promise<boolean> {
+async function confirmInstall(formula: string): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return true;
   if (process.stdin.readableEnded) return false;
   process.stderr.write(`Colonnade needs ${formula}. Install it system-wide with Homebrew? [y/N] `);

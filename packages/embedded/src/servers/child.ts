@@ -76,13 +76,13 @@ export async function startChild(options: ChildOptions): Promise<Child> {
 }
 
 function watchChild(child: ChildProcess, stopSignal: StopSignal): Child {
-  const lifeline = child.stdio[3] as Writable;
+  const watcherPipe = child.stdio[3] as Writable;
   let exit: Exit | undefined;
   // The watcher may already have exited when we write to the pipe.
-  lifeline.on('error', () => {});
+  watcherPipe.on('error', () => {});
   const exited = once(child, 'exit').then(([code, signal]): Exit => {
     exit = { code, signal };
-    lifeline.end('done\n');
+    watcherPipe.end('done\n');
     return exit;
   });
   const signal = (name: NodeJS.Signals) => void child.kill(name);
@@ -91,13 +91,13 @@ function watchChild(child: ChildProcess, stopSignal: StopSignal): Child {
     signal(stopSignal);
     // A suspended process does not handle SIGTERM until it is resumed.
     signal('SIGCONT');
-    const over = new AbortController();
-    const grace = delay(graceMs, undefined, { signal: over.signal }).then(
+    const graceController = new AbortController();
+    const grace = delay(graceMs, undefined, { signal: graceController.signal }).then(
       () => signal('SIGKILL'),
       () => {},
     );
     const result = await exited;
-    over.abort();
+    graceController.abort();
     await grace;
     return result;
   };

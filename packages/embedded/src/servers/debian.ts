@@ -29,15 +29,15 @@ export async function installDebian(
     await runCommand('dpkg-deb', ['--extract', path.join(downloads, file), root], { env });
   }
   await rm(downloads, { recursive: true });
-  const libraries = await libraryDirs(root);
+  const libraries = await findLibraryDirs(root);
   // A C library works only with its own loader.
   const loaders = options.dependencies === 'all' ? libraries.map((lib) => `${lib}/ld-linux*`) : [];
   const [loader] = loaders.flatMap((pattern) => globSync(pattern, { cwd: root }));
-  await writeStarter(name, dir, libraries, loader);
+  await writeWrapperScript(name, dir, libraries, loader);
 }
 
 /** Finds the shared library folders in the unpacked packages, both multiarch and plain `lib`. */
-async function libraryDirs(root: string): Promise<string[]> {
+async function findLibraryDirs(root: string): Promise<string[]> {
   const multiarch = (await runCommand('dpkg', ['--print-architecture'])).trim();
   const names = { amd64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' } as Record<string, string>;
   const triplet = names[multiarch] ?? '';
@@ -46,14 +46,14 @@ async function libraryDirs(root: string): Promise<string[]> {
 }
 
 /** The script finds its folder at run time, because the folder is renamed when the install completes. */
-async function writeStarter(
+async function writeWrapperScript(
   name: string,
   dir: string,
   libraries: readonly string[],
   loader?: string,
 ): Promise<void> {
   const programs = ['usr/bin', 'usr/sbin', 'bin', 'sbin'].map((base) => path.join(base, name));
-  const program = await firstFile(path.join(dir, 'root'), programs);
+  const program = await findFirstFile(path.join(dir, 'root'), programs);
   if (!program) throw new ColonnadeError('unavailable', `the packages do not contain ${name}`);
   await mkdir(path.join(dir, 'bin'), { recursive: true });
   const searchPath = libraries.map((lib) => `$here/root/${lib}`).join(':');
@@ -69,7 +69,7 @@ async function writeStarter(
   await writeFile(path.join(dir, 'bin', name), script, { mode: 0o755 });
 }
 
-async function firstFile(root: string, candidates: readonly string[]): Promise<string | undefined> {
+async function findFirstFile(root: string, candidates: readonly string[]): Promise<string | undefined> {
   for (const candidate of candidates) {
     const content = await readFile(path.join(root, candidate)).catch(() => undefined);
     if (content) return candidate;

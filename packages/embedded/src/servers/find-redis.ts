@@ -12,7 +12,7 @@ import { findMirror, type Mirror, nameRelease } from './mirror.ts';
 import { isOnPath, runCommand } from './tools.ts';
 
 const NAME = 'redis-server';
-const SOURCE = 'https://download.redis.io/releases/redis-7.2.11.tar.gz';
+const SOURCE_URL = 'https://download.redis.io/releases/redis-7.2.11.tar.gz';
 /** Maps each release whose Redis is too old to the next one with Redis 7, which is signed with a key that it knows. */
 const LATER_RELEASES: Record<string, string> = { bullseye: 'bookworm', focal: 'noble', jammy: 'noble' };
 
@@ -20,8 +20,8 @@ export const REDIS: ServerKind = {
   name: NAME,
   atLeast: [7, 0],
   variable: 'COLONNADE_REDIS_SERVER',
-  ways: (env) => [aptWay(env), condaWay(env), brewWay(NAME, env, 'redis')],
-  remedy: findRemedy,
+  ways: (env) => [createAptMethod(env), createCondaMethod(env), brewWay(NAME, env, 'redis')],
+  remedy: getManualInstall,
 };
 
 /** @throws ColonnadeError `unavailable` with the command that installs it */
@@ -29,22 +29,22 @@ export async function findRedisServer(options: FindOptions): Promise<FoundServer
   return (await findServers({ redis: REDIS }, options)).redis;
 }
 
-function aptWay(env: NodeJS.ProcessEnv): InstallMethod {
+function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
   return {
     folder: `${NAME}-debian-${process.arch}`,
     async offer() {
       if (!isOnPath('apt-get', env)) return false;
-      const from = await findLaterRelease(env);
-      const options = { from, dependencies: from ? 'all' : 'missing' } as const;
+      const mirror = await findLaterRelease(env);
+      const options = { from: mirror, dependencies: mirror ? 'all' : 'missing' } as const;
       return {
-        label: `${from ? nameRelease(from) : 'apt'} (unpacked into the cache)`,
+        label: `${mirror ? nameRelease(mirror) : 'apt'} (unpacked into the cache)`,
         install: (dir) => installDebian(NAME, [NAME, 'redis-tools'], dir, env, options),
       };
     },
   };
 }
 
-function condaWay(env: NodeJS.ProcessEnv): InstallMethod {
+function createCondaMethod(env: NodeJS.ProcessEnv): InstallMethod {
   const create = ['create', '--yes', '--quiet', '--override-channels', '--channel', 'conda-forge'];
   const install = (dir: string) =>
     runCommand('micromamba', [...create, '--prefix', dir, `${NAME}=7.2`], { env });
@@ -60,10 +60,10 @@ async function findLaterRelease(env: NodeJS.ProcessEnv): Promise<Mirror | undefi
   return mirror && release ? { ...mirror, release } : undefined;
 }
 
-async function findRemedy(env: NodeJS.ProcessEnv): Promise<Remedy> {
+async function getManualInstall(env: NodeJS.ProcessEnv): Promise<Remedy> {
   if (isOnPath('apt-get', env) && !(await findLaterRelease(env)))
     return { formula: 'redis', programs: [NAME] };
-  const build = `curl -fsSL ${SOURCE} | tar -xzf - --strip-components=1 && make MALLOC=libc ${NAME}`;
+  const build = `curl -fsSL ${SOURCE_URL} | tar -xzf - --strip-components=1 && make MALLOC=libc ${NAME}`;
   return {
     formula: 'redis',
     programs: ['curl', 'gcc', 'make'],

@@ -40,97 +40,97 @@ export type ServerKind = {
  * @throws ColonnadeError `unavailable` with every failure, and one command that installs all missing servers
  */
 export async function findServers<Key extends string>(
-  kinds: Record<Key, ServerKind>,
+  specs: Record<Key, ServerKind>,
   { report, env = process.env }: FindOptions,
 ): Promise<Record<Key, FoundServer>> {
-  const found: Record<string, FoundServer> = {};
+  const binaries: Record<string, FoundServer> = {};
   const lines: string[] = [];
-  const remedies: Remedy[] = [];
-  for (const [key, kind] of Object.entries<ServerKind>(kinds)) {
-    const result = (await findInstalled(kind, env)) ?? (await install(kind, env, report));
+  const manualInstalls: Remedy[] = [];
+  for (const [key, spec] of Object.entries<ServerKind>(specs)) {
+    const result = (await findInstalled(spec, env)) ?? (await install(spec, env, report));
     if ('path' in result) {
-      found[key] = result;
+      binaries[key] = result;
       continue;
     }
     lines.push(
-      `${kind.name} ${kind.atLeast.join('.')} or later was not found and could not be installed.`,
+      `${spec.name} ${spec.atLeast.join('.')} or later was not found and could not be installed.`,
       ...result.failures,
     );
-    remedies.push(await kind.remedy(env));
+    manualInstalls.push(await spec.remedy(env));
   }
-  if (remedies.length === 0) return found as Record<Key, FoundServer>;
-  lines.push('Run this command, and then try again:', `  ${suggestCommand(remedies, env)}`);
+  if (manualInstalls.length === 0) return binaries as Record<Key, FoundServer>;
+  lines.push('Run this command, and then try again:', `  ${suggestCommand(manualInstalls, env)}`);
   throw new ColonnadeError('unavailable', lines.join('\n'));
 }
 
-async function findInstalled(kind: ServerKind, env: NodeJS.ProcessEnv): Promise<FoundServer | undefined> {
-  const named = env[kind.variable];
-  if (named) return await useNamed(kind, named);
-  const cached = kind.ways(env).map((way) => path.join(toolsCache(env), way.folder, 'bin', kind.name));
-  for (const file of [...findOnPath(kind.name, env), path.join(manualFolder(env), kind.name), ...cached]) {
-    const version = await versionOf(file);
-    if (version && isEnough(version, kind.atLeast)) return { path: file, version };
+async function findInstalled(spec: ServerKind, env: NodeJS.ProcessEnv): Promise<FoundServer | undefined> {
+  const configuredPath = env[spec.variable];
+  if (configuredPath) return await useConfiguredBinary(spec, configuredPath);
+  const cached = spec.ways(env).map((method) => path.join(toolsCache(env), method.folder, 'bin', spec.name));
+  for (const file of [...findOnPath(spec.name, env), path.join(manualFolder(env), spec.name), ...cached]) {
+    const version = await readVersion(file);
+    if (version && meetsMinVersion(version, spec.atLeast)) return { path: file, version };
   }
   return undefined;
 }
 
 async function install(
-  kind: ServerKind,
+  spec: ServerKind,
   env: NodeJS.ProcessEnv,
   report: Report,
 ): Promise<FoundServer | { failures: string[] }> {
   const failures: string[] = [];
-  for (const way of kind.ways(installerEnv(env))) {
-    const installer = await way.offer();
+  for (const method of spec.ways(installerEnv(env))) {
+    const installer = await method.offer();
     if (!installer) continue;
-    const dir = path.join(toolsCache(env), way.folder);
-    const found = await runInstaller(kind, installer, dir, report).catch((error: Error) => error);
-    if (!(found instanceof Error)) return found;
-    report(`${kind.name}: could not install from ${installer.label}`);
-    failures.push(`  ${installer.label}: ${found.message.replaceAll('\n', '\n    ')}`);
+    const dir = path.join(toolsCache(env), method.folder);
+    const result = await runInstaller(spec, installer, dir, report).catch((error: Error) => error);
+    if (!(result instanceof Error)) return result;
+    report(`${spec.name}: could not install from ${installer.label}`);
+    failures.push(`  ${installer.label}: ${result.message.replaceAll('\n', '\n    ')}`);
   }
   return { failures };
 }
 
-async function useNamed(kind: ServerKind, file: string): Promise<FoundServer> {
-  const version = await versionOf(file);
-  if (version && isEnough(version, kind.atLeast)) return { path: file, version };
-  const fault = version ? `is version ${version}` : 'cannot be run';
+async function useConfiguredBinary(spec: ServerKind, file: string): Promise<FoundServer> {
+  const version = await readVersion(file);
+  if (version && meetsMinVersion(version, spec.atLeast)) return { path: file, version };
+  const problem = version ? `is version ${version}` : 'cannot be run';
   throw new ColonnadeError(
     'misconfigured',
-    `${kind.variable} points to a ${kind.name} that ${fault}: ${file}`,
+    `${spec.variable} points to a ${spec.name} that ${problem}: ${file}`,
   );
 }
 
 async function runInstaller(
-  kind: ServerKind,
+  spec: ServerKind,
   installer: Installer,
   dir: string,
   report: Report,
 ): Promise<FoundServer> {
   const build = async (partial: string) => {
     await installer.install(partial);
-    const version = await versionOf(path.join(partial, 'bin', kind.name));
+    const version = await readVersion(path.join(partial, 'bin', spec.name));
     if (!version)
       throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
-    if (!isEnough(version, kind.atLeast))
+    if (!meetsMinVersion(version, spec.atLeast))
       throw new ColonnadeError('unavailable', `version ${version} is too old`);
   };
-  const onWait = () => report(`${kind.name}: waiting for another process to finish installing it`);
-  await withProgress(`${kind.name} from ${installer.label}`, report, () => installOnce(dir, build, onWait));
-  const file = path.join(dir, 'bin', kind.name);
-  return { path: file, version: (await versionOf(file)) ?? '' };
+  const onWait = () => report(`${spec.name}: waiting for another process to finish installing it`);
+  await withProgress(`${spec.name} from ${installer.label}`, report, () => installOnce(dir, build, onWait));
+  const file = path.join(dir, 'bin', spec.name);
+  return { path: file, version: (await readVersion(file)) ?? '' };
 }
 
 /** Returns a version such as `7.0.15`, or undefined if the file is missing or cannot be run. */
-async function versionOf(file: string): Promise<string | undefined> {
+async function readVersion(file: string): Promise<string | undefined> {
   if (!existsSync(file)) return undefined;
   const out = await runCommand(file, ['--version'], { limitMs: 10_000 }).catch(() => '');
   // `nats-server: v2.15.1`, `Redis server v=7.0.15 sha=...`
   return /v=?(\d+\.\d+\.\d+)/.exec(out)?.[1];
 }
 
-function isEnough(version: string, [major, minor]: readonly [number, number]): boolean {
-  const [hasMajor = 0, hasMinor = 0] = version.split('.').map(Number);
-  return hasMajor > major || (hasMajor === major && hasMinor >= minor);
+function meetsMinVersion(version: string, [major, minor]: readonly [number, number]): boolean {
+  const [actualMajor = 0, actualMinor = 0] = version.split('.').map(Number);
+  return actualMajor > major || (actualMajor === major && actualMinor >= minor);
 }

@@ -6,7 +6,7 @@ import { holdPort } from './hold-port.ts';
 
 /** This range is above MongoDB's ports, and below both Kubernetes node ports and the system's ephemeral ports. */
 const [FIRST_PORT, LAST_PORT] = [28_100, 30_000];
-const TRIES = 1000;
+const MAX_ATTEMPTS = 1000;
 const HOST = '127.0.0.1';
 
 /**
@@ -16,7 +16,7 @@ const HOST = '127.0.0.1';
  * @throws ColonnadeError `unavailable` if no port is free
  */
 export async function freePort(): Promise<number> {
-  for (let tries = 0; tries < TRIES; tries += 1) {
+  for (let tries = 0; tries < MAX_ATTEMPTS; tries += 1) {
     const port = randomInt(FIRST_PORT, LAST_PORT);
     if ((await reserve(port)) && (await canListen(port))) return port;
   }

@@ -21,9 +21,9 @@ const DISTRIBUTIONS = {
 export async function findMirror(env: NodeJS.ProcessEnv): Promise<Mirror | undefined> {
   if (!isOnPath('apt-get', env)) return undefined;
   const query = ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(COMPONENT) $(REPO_URI)'];
-  const [listed] = await Promise.allSettled([runCommand('apt-get', query, { env })]);
+  const [result] = await Promise.allSettled([runCommand('apt-get', query, { env })]);
   // Broken sources must not rule out the other installers. An install with apt reports them.
-  return listed.status === 'fulfilled' ? pickMirror(listed.value.split('\n')) : undefined;
+  return result.status === 'fulfilled' ? pickMirror(result.value.split('\n')) : undefined;
 }
 
 /** @param sources lines of the form "RELEASE COMPONENT URL" */

@@ -21,11 +21,11 @@ export async function findPip(env: NodeJS.ProcessEnv): Promise<Pip | undefined> 
 }
 
 /** Unpacks the distribution's Python and pip into `dir`, whichever parts of them the system already has. */
-export async function unpackPip(dir: string, given: NodeJS.ProcessEnv): Promise<Pip> {
-  await installDebian('python3', ['python3-pip'], dir, given, { dependencies: 'all' });
+export async function unpackPip(dir: string, baseEnv: NodeJS.ProcessEnv): Promise<Pip> {
+  await installDebian('python3', ['python3-pip'], dir, baseEnv, { dependencies: 'all' });
   const home = path.join(dir, 'root', 'usr');
   const env: NodeJS.ProcessEnv = {
-    ...given,
+    ...baseEnv,
     PYTHONHOME: home,
     PYTHONPATH: `${home}/lib/python3/dist-packages`,
   };

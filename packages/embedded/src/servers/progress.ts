@@ -9,7 +9,7 @@ export async function withProgress(
   const start = performance.now();
   const seconds = () => ((performance.now() - start) / 1000).toFixed(1);
   report(`${text} ...`);
-  using _alive = setInterval(() => report(`${text} ... ${seconds()} s`), 10_000);
+  using _timer = setInterval(() => report(`${text} ... ${seconds()} s`), 10_000);
   await work();
   report(`${text}: done in ${seconds()} s`);
 }

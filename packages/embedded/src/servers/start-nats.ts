@@ -35,7 +35,7 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   await mkdir(storeDir, { recursive: true, mode: 0o700 });
   // Keep the file private, because a test's configuration may contain a password.
   await writeFile(path.join(dir, 'nats.conf'), configText, { mode: 0o600 });
-  const start = (wanted: number) => launch(options, storeDir, wanted);
+  const start = (requestedPort: number) => launch(options, storeDir, requestedPort);
   const { child, port, logFile } = await start(options.port || (await freePort()));
   const server = superviseServer(child, logFile, async () => (await start(port)).child);
   return Object.defineProperties(server, {
@@ -44,9 +44,13 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   }) as NatsServer;
 }
 
-async function launch({ binary, dir, report, stopSignal }: NatsOptions, storeDir: string, wanted: number) {
+async function launch(
+  { binary, dir, report, stopSignal }: NatsOptions,
+  storeDir: string,
+  requestedPort: number,
+) {
   const logFile = path.join(dir, 'nats.log');
-  const address = ['--addr', '127.0.0.1', '--port', String(wanted), '--ports_file_dir', dir];
+  const address = ['--addr', '127.0.0.1', '--port', String(requestedPort), '--ports_file_dir', dir];
   const store = ['--jetstream', '--store_dir', storeDir];
   const child = await startChild({
     command: binary,

@@ -72,19 +72,19 @@ async function launch(options: RedisOptions, port: number) {
   const text = redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, extra });
   await writeFile(configFile, text, { mode: 0o600 });
   const logFile = path.join(dir, 'redis.log');
-  const from = await sizeOf(logFile);
+  const logOffset = await readFileSize(logFile);
   const child = await startChild({ command: options.binary, args: [configFile], logFile });
-  await waitReady('redis-server', child, logFile, () => saysReady(logFile, from), options);
+  await waitReady('redis-server', child, logFile, () => hasLoggedReady(logFile, logOffset), options);
   return child;
 }
 
 /** Checks Redis's log, because a network probe could send the password to another process on that port. */
-async function saysReady(logFile: string, from: number): Promise<true | undefined> {
-  const text = (await readFile(logFile)).subarray(from).toString();
+async function hasLoggedReady(logFile: string, logOffset: number): Promise<true | undefined> {
+  const text = (await readFile(logFile)).subarray(logOffset).toString();
   return text.includes('Ready to accept connections') ? true : undefined;
 }
 
-async function sizeOf(file: string): Promise<number> {
+async function readFileSize(file: string): Promise<number> {
   return await stat(file).then(
     ({ size }) => size,
     () => 0,

@@ -18,29 +18,35 @@ export type RunningServer = AsyncDisposable & {
   endedByItself: () => Promise<Exit>;
 };
 
-const ending: ReadonlySet<NodeJS.Signals> = new Set(['SIGTERM', 'SIGKILL', 'SIGINT', 'SIGQUIT', 'SIGABRT']);
+const TERMINATING_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
+  'SIGTERM',
+  'SIGKILL',
+  'SIGINT',
+  'SIGQUIT',
+  'SIGABRT',
+]);
 
 /** Wraps a running child so that it can be restarted with `startAgain`. */
 export function superviseServer(
-  first: Child,
+  initialChild: Child,
   logFile: string,
   startAgain: () => Promise<Child>,
 ): RunningServer {
-  let child = first;
-  const asked = new WeakSet<Child>();
+  let child = initialChild;
+  const expectedExits = new WeakSet<Child>();
   return {
     get pid() {
       return child.pid;
     },
     logFile,
     kill: async (signal) => {
-      if (ending.has(signal)) asked.add(child);
+      if (TERMINATING_SIGNALS.has(signal)) expectedExits.add(child);
       child.signal(signal);
-      if (ending.has(signal)) await child.exited;
+      if (TERMINATING_SIGNALS.has(signal)) await child.exited;
       if (signal === 'SIGSTOP') await untilStopped(child.pid);
     },
     restart: async () => {
-      asked.add(child);
+      expectedExits.add(child);
       await child.stop();
       child = await startAgain();
     },
@@ -48,12 +54,12 @@ export function superviseServer(
       const watched = child;
       return new Promise((resolve) => {
         void watched.exited.then((exit) => {
-          if (!asked.has(watched)) resolve(exit);
+          if (!expectedExits.has(watched)) resolve(exit);
         });
       });
     },
     [Symbol.asyncDispose]: async () => {
-      asked.add(child);
+      expectedExits.add(child);
       await child.stop();
     },
   };
@@ -66,19 +72,19 @@ export type WaitOptions = {
   report?: Report | undefined;
 };
 
-const TELL_EVERY_MS = 10_000;
+const REPORT_INTERVAL_MS = 10_000;
 
 /**
- * Returns a function to call while polling. It passes the elapsed seconds to `tell`, at most once every ten seconds.
+ * Returns a function to call while polling. It passes the elapsed seconds to `onProgress`, at most once every ten seconds.
  */
-export function createProgressReporter(tell: (seconds: number) => void): () => void {
-  const beganMs = performance.now();
-  let nextMs = TELL_EVERY_MS;
+export function createProgressReporter(onProgress: (seconds: number) => void): () => void {
+  const startedMs = performance.now();
+  let nextMs = REPORT_INTERVAL_MS;
   return () => {
-    const passedMs = performance.now() - beganMs;
-    if (passedMs < nextMs) return;
-    nextMs = passedMs + TELL_EVERY_MS;
-    tell(Math.round(passedMs / 1000));
+    const elapsedMs = performance.now() - startedMs;
+    if (elapsedMs < nextMs) return;
+    nextMs = elapsedMs + REPORT_INTERVAL_MS;
+    onProgress(Math.round(elapsedMs / 1000));
   };
 }
 
@@ -93,26 +99,26 @@ export async function waitReady<T>(
   probe: () => Promise<T | undefined>,
   { limitMs = Number.POSITIVE_INFINITY, report = () => {} }: WaitOptions = {},
 ): Promise<T> {
-  const tell = createProgressReporter((seconds) =>
+  const reportProgress = createProgressReporter((seconds) =>
     report(`${name} is still starting after ${seconds} s; its log: ${logFile}`),
   );
   let result: T | undefined;
   await poll({ limitMs, pause: 20 }, async () => {
     if (child.exit) return true;
     result = await probe();
-    if (result === undefined) tell();
+    if (result === undefined) reportProgress();
     return result !== undefined;
   });
   if (result !== undefined) return result;
-  const fault = child.exit
+  const reason = child.exit
     ? `ended with ${child.exit.signal ?? `exit code ${child.exit.code}`}`
     : `was not ready after ${limitMs / 1000} s`;
   await child.stop();
   const log = await readFile(logFile, 'utf8').catch(() => '');
   const lines = log.trim().split('\n');
   // A misconfigured service prints the problem as plain text after its last line of JSON.
-  const plain =
+  const plainLines =
     child.exit?.code === 78 ? lines.slice(lines.findLastIndex((line) => line.startsWith('{')) + 1) : [];
-  const last = (plain.length > 0 ? plain : lines.slice(-5)).join('\n');
-  throw new ColonnadeError('unavailable', `${name} ${fault}; the end of ${logFile}:\n${last}`);
+  const logTail = (plainLines.length > 0 ? plainLines : lines.slice(-5)).join('\n');
+  throw new ColonnadeError('unavailable', `${name} ${reason}; the end of ${logFile}:\n${logTail}`);
 }

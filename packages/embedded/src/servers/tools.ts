@@ -8,7 +8,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock } from '@colonnade/service-kit/file-lock';
 
 /** A partial folder older than this has been abandoned, because no install takes this long. */
-const forgottenMs = 3_600_000;
+const ABANDONED_AFTER_MS = 3_600_000;
 
 /** Receives one human-readable line of progress. */
 export type Report = (text: string) => void;
@@ -76,14 +76,14 @@ export async function installOnce(
 ): Promise<void> {
   if (existsSync(dir)) return;
   await mkdir(path.dirname(dir), { recursive: true });
-  const never = new AbortController().signal;
+  const signal = new AbortController().signal;
   // On a file system without locks, both runs build and the slower one discards its copy.
-  using _lock = await acquireFileLock(`${dir}.install-lock`, never, onWait).catch(() => undefined);
+  using _lock = await acquireFileLock(`${dir}.install-lock`, signal, onWait).catch(() => undefined);
   if (existsSync(dir)) return;
   const partial = `${dir}.${randomUUID()}.partial`;
   try {
     await mkdir(partial, { recursive: true });
-    await dropForgotten(dir);
+    await removeAbandonedInstalls(dir);
     await build(partial);
     await rename(partial, dir).catch((error: unknown) => {
       if (!existsSync(dir)) throw error;
@@ -94,12 +94,12 @@ export async function installOnce(
 }
 
 /** Removes partial folders left by killed runs. Recent ones are kept, because they may still be in use. */
-async function dropForgotten(dir: string): Promise<void> {
+async function removeAbandonedInstalls(dir: string): Promise<void> {
   for (const name of await readdir(path.dirname(dir))) {
     if (!name.startsWith(`${path.basename(dir)}.`) || !name.endsWith('.partial')) continue;
     const file = path.join(path.dirname(dir), name);
     const { mtimeMs } = await stat(file).catch(() => ({ mtimeMs: Date.now() }));
-    if (Date.now() - mtimeMs > forgottenMs) await rm(file, { recursive: true, force: true });
+    if (Date.now() - mtimeMs > ABANDONED_AFTER_MS) await rm(file, { recursive: true, force: true });
   }
 }
 
@@ -116,23 +116,27 @@ export async function runCommand(
 ): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: limitMs });
-  let out = '';
-  let all = '';
+  let stdout = '';
+  let combinedOutput = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    out += text;
-    all += text;
+    stdout += text;
+    combinedOutput += text;
   });
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    all += text;
+    combinedOutput += text;
   });
   const fail = (reason: string, cause?: unknown) => {
-    const shown = [path.basename(command), ...args.slice(0, 3)].join(' ');
-    const last = all.trim().split('\n').slice(-5).join('\n');
-    reject(new ColonnadeError('unavailable', `"${shown}" ${reason}${last && `: ${last}`}`, { cause }));
+    const commandLine = [path.basename(command), ...args.slice(0, 3)].join(' ');
+    const outputTail = combinedOutput.trim().split('\n').slice(-5).join('\n');
+    reject(
+      new ColonnadeError('unavailable', `"${commandLine}" ${reason}${outputTail && `: ${outputTail}`}`, {
+        cause,
+      }),
+    );
   };
   child.on('error', (error) => fail('could not be run', error));
   child.on('close', (code, signal) => {
-    if (code === 0) resolve(out);
+    if (code === 0) resolve(stdout);
     else fail(signal ? `was killed by ${signal}` : `ended with exit code ${code}`);
   });
   return await promise;

@@ -10,13 +10,18 @@ const WEB = 'name: Web\npillars:\n  nginx:\n    workers: 8   # one for each core
 const CLEAN: Files = { 'estate.yaml': 'version: 1\nseen: 3\n', 'collections/web.yaml': WEB };
 
 const read = (files: Files) => readEstateFolder(new Map(Object.entries(files)));
-const recordsOf = (files: Files) => read(files).records.map(({ record }) => record);
-const linesOf = (files: Files) => recordsOf(files).map((record) => encodeOrdered(zFileRecord, record));
+const readRecords = (files: Files) => read(files).records.map(({ record }) => record);
+const readLines = (files: Files) => readRecords(files).map((record) => encodeOrdered(zFileRecord, record));
 
 /** Returns the changes that a pull from `estate` makes to `files`. */
 function pull(files: Files, estate: Files) {
   const state = { repository: undefined, seen: 3, drifted: false };
-  const { texts, problems } = pullInto(new Map(Object.entries(files)), read(files), recordsOf(estate), state);
+  const { texts, problems } = pullInto(
+    new Map(Object.entries(files)),
+    read(files),
+    readRecords(estate),
+    state,
+  );
   return problems.length > 0 ? problems : Object.fromEntries(texts);
 }
 
@@ -26,10 +31,15 @@ test('reads the same records despite CRLF, a byte order mark, a split scope or u
     { 'collections/web.yaml': 'name: Web\n', 'collections/web/nginx.yaml': WEB.replace('name: Web\n', '') },
     { ...CLEAN, 'README.md': '#', '.gitlab-ci.yml': 'a', 'collections/web.yaml.orig': '' },
   ] as Files[])
-    assert.deepEqual([read(files).problems, linesOf(files)], [[], linesOf(CLEAN)]);
+    assert.deepEqual([read(files).problems, readLines(files)], [[], readLines(CLEAN)]);
 });
 
-const WRONG: readonly (readonly [file: string, text: string, line: number | undefined, reason: RegExp])[] = [
+const INVALID_FILES: readonly (readonly [
+  file: string,
+  text: string,
+  line: number | undefined,
+  reason: RegExp,
+])[] = [
   ['collections/web.yml', WEB, undefined, /must end in \.yaml/u],
   ['collections/web.yaml.txt', WEB, undefined, /must end in \.yaml/u],
   ['collections/Web.yaml', WEB, undefined, /rename it to collections\/web\.yaml/u],
@@ -53,7 +63,7 @@ const WRONG: readonly (readonly [file: string, text: string, line: number | unde
   ['estate.yaml', 'version: 1\nmax_deletions: many\n', 2, /max_deletions/u],
 ];
 
-for (const [file, text, line, reason] of WRONG)
+for (const [file, text, line, reason] of INVALID_FILES)
   test(`rejects ${file}: ${reason.source}`, () => {
     const [problem, ...others] = read({ [file]: text }).problems;
     assert.deepEqual([problem?.file, problem?.line, others], [file, line, []]);
@@ -61,13 +71,13 @@ for (const [file, text, line, reason] of WRONG)
   });
 
 test('a pull changes only what differs, and keeps a byte order mark and CRLF', () => {
-  const saved = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;
+  const toWindowsText = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;
   const changed = WEB.replace('8', '16');
   assert.deepEqual(pull(CLEAN, CLEAN), {});
   assert.deepEqual(
-    pull({ ...CLEAN, 'collections/web.yaml': saved(WEB) }, { 'collections/web.yaml': changed }),
+    pull({ ...CLEAN, 'collections/web.yaml': toWindowsText(WEB) }, { 'collections/web.yaml': changed }),
     {
-      'collections/web.yaml': saved(changed),
+      'collections/web.yaml': toWindowsText(changed),
     },
   );
   assert.deepEqual(pull({ ...CLEAN, 'collections/db.yaml': 'name: DB' }, CLEAN), {
@@ -83,10 +93,10 @@ test('a no-break space may begin a line of a block or a quoted string', () => {
 });
 
 test('a merge key means the same with the tag that yamlfmt adds', () => {
-  const merging = (key: string) =>
-    linesOf({ 'base.yaml': `pillars:\n  a: &a {x: 1}\n  b:\n    ${key}: *a\n` });
-  assert.equal(merging('<<').length, 2);
-  assert.deepEqual(merging('!!merge <<'), merging('<<'));
+  const readWithMergeKey = (key: string) =>
+    readLines({ 'base.yaml': `pillars:\n  a: &a {x: 1}\n  b:\n    ${key}: *a\n` });
+  assert.equal(readWithMergeKey('<<').length, 2);
+  assert.deepEqual(readWithMergeKey('!!merge <<'), readWithMergeKey('<<'));
 });
 
 test('a pull writes no trailing spaces, and only styles on which formatters agree', () => {
@@ -111,9 +121,9 @@ test('pulling an empty estate leaves a file that plan accepts', () => {
 test('a pull preserves the order, defaults and comments of schemas', () => {
   const base = (text: string) => ({ ...CLEAN, 'base.yaml': text });
   const text = 'schemas:\n  b: {required: false}\n  a:\n    schema: {maximum: 8}   # cores\n';
-  const estateOf = (most: number) => base(`schemas: {a: {schema: {maximum: ${most}}}, b: {}}`);
-  assert.deepEqual(pull(base(text), estateOf(8)), {});
-  assert.deepEqual(pull(base(text), estateOf(9)), { 'base.yaml': text.replace('8', '9') });
+  const buildEstate = (maximum: number) => base(`schemas: {a: {schema: {maximum: ${maximum}}}, b: {}}`);
+  assert.deepEqual(pull(base(text), buildEstate(8)), {});
+  assert.deepEqual(pull(base(text), buildEstate(9)), { 'base.yaml': text.replace('8', '9') });
   assert.deepEqual(pull(base(text), CLEAN), { 'base.yaml': 'pillars: {}\n' });
   assert.deepEqual(pull(CLEAN, base('schemas: {a: {required: true}}')), {
     'base.yaml': 'schemas:\n  a:\n    required: true\n',
@@ -122,10 +132,12 @@ test('a pull preserves the order, defaults and comments of schemas', () => {
 
 test('an alias keeps its value when its anchor changes, and losing an anchor is reported with the pillar name', () => {
   const files = { ...CLEAN, 'base.yaml': 'pillars:\n  a: &n 1\n  b: *n\n' };
-  const estateOf = (pillars: string) => ({ ...CLEAN, 'base.yaml': `pillars: ${pillars}` });
-  assert.deepEqual(pull(files, estateOf('{a: 2, b: 1}')), { 'base.yaml': 'pillars:\n  a: &n 2\n  b: 1\n' });
+  const buildEstate = (pillars: string) => ({ ...CLEAN, 'base.yaml': `pillars: ${pillars}` });
+  assert.deepEqual(pull(files, buildEstate('{a: 2, b: 1}')), {
+    'base.yaml': 'pillars:\n  a: &n 2\n  b: 1\n',
+  });
   assert.match(
-    JSON.stringify(pull(files, estateOf('{b: 1}'))),
+    JSON.stringify(pull(files, buildEstate('{b: 1}'))),
     /cannot change a, probably because of an anchor/u,
   );
 });

@@ -30,7 +30,7 @@ type Section = (typeof SECTIONS)[number];
 type Members = Map<string, Value>;
 
 /** The desired contents of a scope's files. Fields with default values are omitted. */
-type Wanted = { scope: FileScope; fields: Members } & Record<Section, Members>;
+type DesiredScope = { scope: FileScope; fields: Members } & Record<Section, Members>;
 
 /** The new contents of each changed file, or undefined for a file to delete. */
 export type Pulled = { texts: Map<string, string | undefined>; problems: Problem[] };
@@ -46,40 +46,42 @@ export function pullInto(
   records: readonly FileRecord[],
   { repository, seen, drifted }: { repository: string | undefined; seen: number; drifted: boolean },
 ): Pulled {
-  const pulled: Pulled = { texts: new Map(), problems: [] };
-  const wanted = groupByScope(records);
-  for (const stem of new Set([...folder.scopes.keys(), ...wanted.keys()])) {
+  const result: Pulled = { texts: new Map(), problems: [] };
+  const desiredByStem = groupByScope(records);
+  for (const stem of new Set([...folder.scopes.keys(), ...desiredByStem.keys()])) {
     const { files = [], scope } =
-      folder.scopes.get(stem) ?? (wanted.get(stem) as Wanted & Partial<ScopeFiles>);
+      folder.scopes.get(stem) ?? (desiredByStem.get(stem) as DesiredScope & Partial<ScopeFiles>);
     // Remove the files of a deleted collection. Other scopes always exist, even when empty.
-    const want = wanted.get(stem) ?? (scope.kind === 'collection' ? undefined : nothingIn(scope));
-    const contents = want && distribute(stem, files, want);
-    for (const file of new Set([...files.map((one) => one.file), ...(contents?.keys() ?? [])])) {
-      const before = files.find((one) => one.file === file)?.content;
+    const desired =
+      desiredByStem.get(stem) ?? (scope.kind === 'collection' ? undefined : buildEmptyScope(scope));
+    const contents = desired && distribute(stem, files, desired);
+    for (const file of new Set([...files.map((scopeFile) => scopeFile.file), ...(contents?.keys() ?? [])])) {
+      const before = files.find((scopeFile) => scopeFile.file === file)?.content;
       const after = contents?.get(file);
-      if (after === undefined) pulled.texts.set(file, undefined);
-      else if (before === undefined) pulled.texts.set(file, outlineToFileYaml(after));
-      else if (!valuesIdentical(before, after)) rewrite(pulled, file, texts.get(file) ?? '', after);
+      if (after === undefined) result.texts.set(file, undefined);
+      else if (before === undefined) result.texts.set(file, outlineToFileYaml(after));
+      else if (!valuesIdentical(before, after)) rewrite(result, file, texts.get(file) ?? '', after);
     }
   }
   // A plan rejects a folder that contains only its settings, because that is what a failed checkout looks like.
-  const isLeft = (file: string) => !pulled.texts.has(file) || pulled.texts.get(file) !== undefined;
-  const present = [...folder.scopes.values()].flatMap(({ files }) => files.map(({ file }) => file));
-  if (![...present, ...pulled.texts.keys()].some(isLeft)) pulled.texts.set('base.yaml', 'pillars: {}\n');
-  const isBehind = pulled.texts.size > 0 || drifted || folder.settings?.repository !== repository;
+  const isRetained = (file: string) => !result.texts.has(file) || result.texts.get(file) !== undefined;
+  const existingFiles = [...folder.scopes.values()].flatMap(({ files }) => files.map(({ file }) => file));
+  if (![...existingFiles, ...result.texts.keys()].some(isRetained))
+    result.texts.set('base.yaml', 'pillars: {}\n');
+  const isBehind = result.texts.size > 0 || drifted || folder.settings?.repository !== repository;
   const settings = texts.get(SETTINGS_FILE) ?? FIRST_SETTINGS;
-  if (isBehind) rewrite(pulled, SETTINGS_FILE, settings, settingsWith(settings, repository, seen));
-  if (pulled.texts.get(SETTINGS_FILE) === texts.get(SETTINGS_FILE)) pulled.texts.delete(SETTINGS_FILE);
-  return pulled;
+  if (isBehind) rewrite(result, SETTINGS_FILE, settings, buildSettings(settings, repository, seen));
+  if (result.texts.get(SETTINGS_FILE) === texts.get(SETTINGS_FILE)) result.texts.delete(SETTINGS_FILE);
+  return result;
 }
 
-function settingsWith(text: string, repository: string | undefined, seen: number): ValueObject {
-  const named = repository === undefined ? {} : { repository };
-  const set = Object.entries({ version: BigInt(FOLDER_VERSION), ...named, seen: BigInt(seen) });
-  return objectOf([...entriesOf(readMapping(text)), ...set]);
+function buildSettings(text: string, repository: string | undefined, seen: number): ValueObject {
+  const repositoryField = repository === undefined ? {} : { repository };
+  const updates = Object.entries({ version: BigInt(FOLDER_VERSION), ...repositoryField, seen: BigInt(seen) });
+  return objectOf([...entriesOf(readMapping(text)), ...updates]);
 }
 
-function nothingIn(scope: FileScope): Wanted {
+function buildEmptyScope(scope: FileScope): DesiredScope {
   const id = statedIdOf(scope);
   return {
     scope,
@@ -89,49 +91,58 @@ function nothingIn(scope: FileScope): Wanted {
   };
 }
 
-function groupByScope(records: readonly FileRecord[]): Map<string, Wanted> {
-  const wanted = new Map<string, Wanted>();
+function groupByScope(records: readonly FileRecord[]): Map<string, DesiredScope> {
+  const desiredByStem = new Map<string, DesiredScope>();
   for (const record of records) {
     const scope = 'scope' in record ? record.scope : record;
     const stem = stemOf(scope);
-    const want = wanted.get(stem) ?? nothingIn(scope);
-    wanted.set(stem, want);
+    const desired = desiredByStem.get(stem) ?? buildEmptyScope(scope);
+    desiredByStem.set(stem, desired);
     if (record.kind === 'pillar')
-      want[record.hidden ? 'hidden' : 'pillars'].set(writeKey(record.name), record.form);
+      desired[record.hidden ? 'hidden' : 'pillars'].set(writeKey(record.name), record.form);
     if (record.kind === 'schema') {
-      const earlier = entriesOf((want.fields.get('schemas') ?? objectOf([])) as ValueObject);
-      want.fields.set('schemas', objectOf([...earlier, [writeKey(record.name), writeSchema(record)]]));
+      const existingSchemas = entriesOf((desired.fields.get('schemas') ?? objectOf([])) as ValueObject);
+      desired.fields.set(
+        'schemas',
+        objectOf([...existingSchemas, [writeKey(record.name), writeSchema(record)]]),
+      );
     }
-    if (record.kind === 'minion') want.fields.set('collections', [...record.collections]);
+    if (record.kind === 'minion') desired.fields.set('collections', [...record.collections]);
     if (record.kind !== 'collection') continue;
-    if (record.name !== record.id) want.fields.set('name', record.name);
-    if (record.parent !== undefined) want.fields.set('parent', record.parent);
-    if (record.rule !== undefined) want.fields.set('rule', encodeTree(zCollectionRule, record.rule));
+    if (record.name !== record.id) desired.fields.set('name', record.name);
+    if (record.parent !== undefined) desired.fields.set('parent', record.parent);
+    if (record.rule !== undefined) desired.fields.set('rule', encodeTree(zCollectionRule, record.rule));
   }
-  return wanted;
+  return desiredByStem;
 }
 
 /**
  * Distributes a scope's contents among its files. A file that the pull empties is dropped, unless the scope needs it.
  */
-function distribute(stem: string, files: ScopeFiles['files'], want: Wanted): Map<string, ValueObject> {
-  const left = { pillars: new Map(want.pillars), hidden: new Map(want.hidden) };
-  const main = files.find((one) => isMainFile(stem, one));
+function distribute(
+  stem: string,
+  files: ScopeFiles['files'],
+  desired: DesiredScope,
+): Map<string, ValueObject> {
+  const remaining = { pillars: new Map(desired.pillars), hidden: new Map(desired.hidden) };
+  const main = files.find((scopeFile) => isMainFile(stem, scopeFile));
   const contents = new Map<string, ValueObject>();
-  for (const { file, content } of files.filter((one) => one !== main)) {
-    const after = withSections(content, content, (section) => takeKept(content, left, section));
+  for (const { file, content } of files.filter((scopeFile) => scopeFile !== main)) {
+    const after = withSections(content, content, (section) =>
+      takeExistingPillars(content, remaining, section),
+    );
     if (countPillars(after) > 0 || countPillars(content) === 0) contents.set(file, after);
   }
   const before = main?.content ?? objectOf([]);
-  const after = withSections(withFields(before, want), before, (section) => [
-    ...takeKept(before, left, section),
-    ...left[section],
+  const after = withSections(withFields(before, desired), before, (section) => [
+    ...takeExistingPillars(before, remaining, section),
+    ...remaining[section],
   ]);
-  const saysSomething =
-    countPillars(after) > 0 || want.fields.has('collections') || want.fields.has('schemas');
-  const isNeeded = want.scope.kind === 'collection' || (want.fields.has('id') && contents.size > 0);
-  const stays = main !== undefined && (stem === 'base' || valuesIdentical(before, after));
-  if (saysSomething || isNeeded || stays)
+  const hasContent =
+    countPillars(after) > 0 || desired.fields.has('collections') || desired.fields.has('schemas');
+  const isNeeded = desired.scope.kind === 'collection' || (desired.fields.has('id') && contents.size > 0);
+  const shouldKeep = main !== undefined && (stem === 'base' || valuesIdentical(before, after));
+  if (hasContent || isNeeded || shouldKeep)
     contents.set(
       `${stem}.yaml`,
       entriesOf(after).length === 0 ? objectOf([['pillars', objectOf([])]]) : after,
@@ -139,11 +150,15 @@ function distribute(stem: string, files: ScopeFiles['files'], want: Wanted): Map
   return contents;
 }
 
-/** Takes the pillars that this section of the file already defines out of `left`, and returns them in file order. */
-function takeKept(content: ValueObject, left: Record<Section, Members>, section: Section): [string, Value][] {
+/** Takes the pillars that this section of the file already defines out of `remaining`, and returns them in file order. */
+function takeExistingPillars(
+  content: ValueObject,
+  remaining: Record<Section, Members>,
+  section: Section,
+): [string, Value][] {
   return sectionOf(content, section).flatMap(([key]) => {
-    const form = left[section].get(key);
-    left[section].delete(key);
+    const form = remaining[section].get(key);
+    remaining[section].delete(key);
     return form === undefined ? [] : [[key, form]];
   });
 }
@@ -155,11 +170,11 @@ function countPillars(content: ValueObject): number {
 function withSections(
   content: ValueObject,
   before: ValueObject,
-  pillarsOf: (section: Section) => [string, Value][],
+  getPillars: (section: Section) => [string, Value][],
 ): ValueObject {
   const members = new Map(entriesOf(content));
   for (const section of SECTIONS) {
-    const pillars = pillarsOf(section);
+    const pillars = getPillars(section);
     if (pillars.length > 0) members.set(section, objectOf(pillars));
     else if (sectionOf(before, section).length > 0) members.delete(section);
   }
@@ -167,43 +182,43 @@ function withSections(
 }
 
 /** Keeps the spelling of fields whose meaning hasn't changed, and inserts new fields before the pillars. */
-function withFields(content: ValueObject, { scope, fields }: Wanted): ValueObject {
+function withFields(content: ValueObject, { scope, fields }: DesiredScope): ValueObject {
   const defaults: Readonly<Record<string, Value | undefined>> = {
     id: content.id,
     name: scope.id,
     collections: [],
     schemas: objectOf([]),
   };
-  const members = entriesOf(content).flatMap(([key, written]): [string, Value][] => {
-    if (!FIELDS[scope.kind].includes(key)) return [[key, written]];
-    const wanted = fields.get(key);
-    if (key === 'schemas' && wanted !== undefined)
-      return [[key, keepWritten(written, wanted as ValueObject)]];
-    const meant = wanted ?? defaults[key] ?? null;
-    if (valuesEqual(written ?? defaults[key] ?? null, meant)) return [[key, written]];
-    return wanted === undefined ? [] : [[key, wanted]];
+  const members = entriesOf(content).flatMap(([key, current]): [string, Value][] => {
+    if (!FIELDS[scope.kind].includes(key)) return [[key, current]];
+    const desired = fields.get(key);
+    if (key === 'schemas' && desired !== undefined)
+      return [[key, keepWritten(current, desired as ValueObject)]];
+    const effectiveValue = desired ?? defaults[key] ?? null;
+    if (valuesEqual(current ?? defaults[key] ?? null, effectiveValue)) return [[key, current]];
+    return desired === undefined ? [] : [[key, desired]];
   });
   const added = [...fields].filter(([key]) => content[key] === undefined);
-  const pillarsAt = members.findIndex(([key]) => !FIELDS[scope.kind].includes(key));
-  return objectOf(members.toSpliced(pillarsAt < 0 ? members.length : pillarsAt, 0, ...added));
+  const pillarsIndex = members.findIndex(([key]) => !FIELDS[scope.kind].includes(key));
+  return objectOf(members.toSpliced(pillarsIndex < 0 ? members.length : pillarsIndex, 0, ...added));
 }
 
 /** Changing an anchor also changes its aliases, so a second edit is needed to restore their values. */
-function rewrite({ texts, problems }: Pulled, file: string, saved: string, after: ValueObject): void {
-  const mark = saved.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : '';
-  const edited = editTwice(saved.slice(mark.length), after);
-  if (edited !== undefined) return void texts.set(file, mark + edited);
-  const before = readMapping(saved);
+function rewrite({ texts, problems }: Pulled, file: string, rawText: string, after: ValueObject): void {
+  const bom = rawText.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : '';
+  const edited = editTwice(rawText.slice(bom.length), after);
+  if (edited !== undefined) return void texts.set(file, bom + edited);
+  const before = readMapping(rawText);
   const names = SECTIONS.flatMap((section) => {
-    const wanted = new Map(sectionOf(after, section));
+    const desired = new Map(sectionOf(after, section));
     return sectionOf(before, section).filter(
-      ([key, form]) => !wanted.has(key) || !valuesIdentical(form, wanted.get(key) ?? null),
+      ([key, form]) => !desired.has(key) || !valuesIdentical(form, desired.get(key) ?? null),
     );
   }).map(([key]) => showPath([key]));
-  const what = names.join(', ') || 'it';
+  const subject = names.join(', ') || 'it';
   problems.push({
     file,
-    reason: `the pull cannot change ${what}, probably because of an anchor (&); replace the aliases (*) with their values`,
+    reason: `the pull cannot change ${subject}, probably because of an anchor (&); replace the aliases (*) with their values`,
   });
 }
 
@@ -212,12 +227,12 @@ function editTwice(text: string, after: ValueObject): string | undefined {
   try {
     const edited = editOutlineYaml(editOutlineYaml(text, after), after);
     return valuesIdentical(readMapping(edited), after) ? edited : undefined;
-  } catch (thrown) {
-    if (thrown instanceof ValueError) return undefined;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ValueError) return undefined;
+    throw error;
   }
 }
 
-function readMapping(saved: string): ValueObject {
-  return asOutlineYaml(saved.replace(BYTE_ORDER_MARK, '')).value as ValueObject;
+function readMapping(rawText: string): ValueObject {
+  return asOutlineYaml(rawText.replace(BYTE_ORDER_MARK, '')).value as ValueObject;
 }

@@ -23,39 +23,43 @@ export type ReadFile = {
 export type Findings = { problems: Problem[]; notes: Note[] };
 
 /** Returns undefined after adding a problem if the file is invalid. Problems and notes never quote a value. */
-export function readFile(file: string, saved: string, { problems, notes }: Findings): ReadFile | undefined {
-  const text = saved.startsWith(BYTE_ORDER_MARK) ? saved.slice(1) : saved;
-  const refuse = (line: number | undefined, reason: string) => void problems.push({ file, line, reason });
-  const marked = text.split('\n').findIndex((line) => CONFLICT_MARKER.test(line));
-  if (marked >= 0) return refuse(marked + 1, 'found a git conflict marker; finish the merge first');
+export function readFile(file: string, rawText: string, { problems, notes }: Findings): ReadFile | undefined {
+  const text = rawText.startsWith(BYTE_ORDER_MARK) ? rawText.slice(1) : rawText;
+  const addProblem = (line: number | undefined, reason: string) => void problems.push({ file, line, reason });
+  const markerIndex = text.split('\n').findIndex((line) => CONFLICT_MARKER.test(line));
+  if (markerIndex >= 0)
+    return addProblem(markerIndex + 1, 'found a git conflict marker; finish the merge first');
   try {
     const { value, respellings, isEmpty } = readTyped(text, asOutlineYaml, { maxDepth: LIMITS.messageDepth });
     // A crashed editor can leave an empty file, which must not delete the file's pillars.
     if (isEmpty)
-      return refuse(undefined, 'it is empty; write "pillars: {}" if that is intended, or delete the file');
-    if (!hasKeys(value)) return refuse(1, 'it must be a mapping, such as "pillars: {}"');
-    for (const one of respellings)
+      return addProblem(
+        undefined,
+        'it is empty; write "pillars: {}" if that is intended, or delete the file',
+      );
+    if (!hasKeys(value)) return addProblem(1, 'it must be a mapping, such as "pillars: {}"');
+    for (const respelling of respellings)
       notes.push({
         file,
-        line: one.line,
-        reason: `warning: ${describeRespelling(one, 'perhaps')}`,
-        respelling: one,
+        line: respelling.line,
+        reason: `warning: ${describeRespelling(respelling, 'perhaps')}`,
+        respelling,
       });
     return { file, content: value, lineOf: createLineFinder(text) };
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    return refuse(thrown.line, thrown.message.replace(/ \(line \d+, (column \d+)\)$/u, ' ($1)'));
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    return addProblem(error.line, error.message.replace(/ \(line \d+, (column \d+)\)$/u, ' ($1)'));
   }
 }
 
 /** Line numbers are needed only for messages, so the second parse is deferred until one is requested. */
 function createLineFinder(text: string): ReadFile['lineOf'] {
   let find: ReturnType<typeof createKeyFinder> | undefined;
-  const lineOf: ReadFile['lineOf'] = (path) => {
+  const findLine: ReadFile['lineOf'] = (path) => {
     find ??= createKeyFinder(text);
-    return path.length === 0 ? undefined : (find(path) ?? lineOf(path.slice(0, -1)));
+    return path.length === 0 ? undefined : (find(path) ?? findLine(path.slice(0, -1)));
   };
-  return lineOf;
+  return findLine;
 }
 
 /**
@@ -70,9 +74,9 @@ export function checked<T>(
 ): T | undefined {
   try {
     return check();
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    problems.push({ file, line: lineOf(path ?? thrown.field?.split('.') ?? []), reason: thrown.message });
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    problems.push({ file, line: lineOf(path ?? error.field?.split('.') ?? []), reason: error.message });
     return undefined;
   }
 }

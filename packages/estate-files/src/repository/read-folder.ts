@@ -55,17 +55,17 @@ export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFold
   const unreadable = new Set<string>();
   let settings: Settings | undefined;
   for (const [file, text] of texts) {
-    const place = placeOfFile(file);
-    if (place.kind === 'wrong') problems.push({ file, reason: place.reason });
-    if (place.kind === 'wrong' || place.kind === 'ignored') continue;
-    const read = readFile(file, text, findings);
-    if (place.kind === 'settings')
-      settings = read && checked(read, problems, () => decodeTree(zSettings, read.content));
-    else if (read === undefined) unreadable.add(place.stem);
+    const classification = placeOfFile(file);
+    if (classification.kind === 'wrong') problems.push({ file, reason: classification.reason });
+    if (classification.kind === 'wrong' || classification.kind === 'ignored') continue;
+    const parsedFile = readFile(file, text, findings);
+    if (classification.kind === 'settings')
+      settings = parsedFile && checked(parsedFile, problems, () => decodeTree(zSettings, parsedFile.content));
+    else if (parsedFile === undefined) unreadable.add(classification.stem);
     else {
-      const files = byStem.get(place.stem) ?? [];
-      byStem.set(place.stem, files);
-      files[place.isMain ? 'unshift' : 'push'](read);
+      const files = byStem.get(classification.stem) ?? [];
+      byStem.set(classification.stem, files);
+      files[classification.isMain ? 'unshift' : 'push'](parsedFile);
     }
   }
   const scopes = new Map<string, ScopeFiles>();
@@ -76,7 +76,7 @@ export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFold
       : checked(first, problems, () => findScope(stem, first), ['id']);
     if (scope !== undefined) scopes.set(stem, { scope, files });
   }
-  const records = [...scopes].flatMap(([stem, one]) => recordsOf(stem, one, findings));
+  const records = [...scopes].flatMap(([stem, scopeFiles]) => buildRecords(stem, scopeFiles, findings));
   return { ...findings, settings, scopes, records };
 }
 
@@ -86,62 +86,63 @@ export function isMainFile(stem: string, { file }: Pick<ReadFile, 'file'>): bool
 
 function findScope(stem: string, first: ReadFile): FileScope {
   const hasMain = isMainFile(stem, first);
-  const stated = hasMain ? first.content.id : undefined;
-  if (stated !== undefined && typeof stated !== 'string')
-    throw refuse('id: must be a string; put it in quotes');
+  const declaredId = hasMain ? first.content.id : undefined;
+  if (declaredId !== undefined && typeof declaredId !== 'string')
+    throw createRefusal('id: must be a string; put it in quotes');
   if (!hasMain && (isDerived(stem) || stem.startsWith('collections/')))
-    throw refuse(`its folder needs the main file ${stem}.yaml`);
-  if (stated === undefined && isDerived(stem))
-    throw refuse('the scope cannot be derived from the file name; add "id"');
-  const scope = decodeTree(zFileScope, scopeAt(stem, stated));
+    throw createRefusal(`its folder needs the main file ${stem}.yaml`);
+  if (declaredId === undefined && isDerived(stem))
+    throw createRefusal('the scope cannot be derived from the file name; add "id"');
+  const scope = decodeTree(zFileScope, scopeAt(stem, declaredId));
   if (stemOf(scope) === stem) return scope;
-  const proper = `the file for ${nameScope(scope)} is ${stemOf(scope)}.yaml`;
-  if (stated !== undefined || stem === 'envs/base') throw refuse(proper);
-  const lower =
+  const pathHint = `the file for ${nameScope(scope)} is ${stemOf(scope)}.yaml`;
+  if (declaredId !== undefined || stem === 'envs/base') throw createRefusal(pathHint);
+  const lowercaseHint =
     stem.toLowerCase() === stem
       ? ''
       : `file names must be lowercase; rename it to ${stem.toLowerCase()}.yaml. Otherwise, `;
-  throw refuse(`${lower}${proper}, and it must declare its "id"`);
+  throw createRefusal(`${lowercaseHint}${pathHint}, and it must declare its "id"`);
 }
 
-function recordsOf(
+function buildRecords(
   stem: string,
   { scope, files }: ScopeFiles,
   { problems, notes }: Findings,
 ): PlacedRecord[] {
   const records: PlacedRecord[] = [];
-  const holders = new Map<string, string>();
-  for (const read of files) {
-    const { file, content, lineOf } = read;
+  const fileByKey = new Map<string, string>();
+  for (const parsedFile of files) {
+    const { file, content, lineOf } = parsedFile;
     const warn = (path: readonly string[], warnings: readonly string[]) => {
-      for (const one of warnings) notes.push({ file, line: lineOf(path), reason: `warning: ${one}` });
+      for (const warning of warnings) notes.push({ file, line: lineOf(path), reason: `warning: ${warning}` });
     };
-    const isMain = isMainFile(stem, read);
-    const known = [...(isMain ? FIELDS[scope.kind] : []), ...SECTIONS];
-    for (const key of keysOf(content).filter((one) => !known.includes(one))) {
-      const reason = `${showPath([key])} is not one of ${known.join(', ')}; put pillars under "pillars"`;
+    const isMain = isMainFile(stem, parsedFile);
+    const knownKeys = [...(isMain ? FIELDS[scope.kind] : []), ...SECTIONS];
+    for (const key of keysOf(content).filter((candidate) => !knownKeys.includes(candidate))) {
+      const reason = `${showPath([key])} is not one of ${knownKeys.join(', ')}; put pillars under "pillars"`;
       problems.push({ file, line: lineOf([key]), reason });
     }
-    const own =
-      read === files[0]
-        ? checked(read, problems, () => recordOfScope(scope, isMain ? content : {}))
+    const scopeRecord =
+      parsedFile === files[0]
+        ? checked(parsedFile, problems, () => buildScopeRecord(scope, isMain ? content : {}))
         : undefined;
-    if (own !== undefined) records.push({ record: own, file, line: () => undefined });
-    if (own?.kind === 'collection' && own.rule) warn(['rule'], warnAboutRule(own.rule));
-    if (known.includes('schemas')) records.push(...schemaRecordsOf(scope, read, problems));
+    if (scopeRecord !== undefined) records.push({ record: scopeRecord, file, line: () => undefined });
+    if (scopeRecord?.kind === 'collection' && scopeRecord.rule)
+      warn(['rule'], warnAboutRule(scopeRecord.rule));
+    if (knownKeys.includes('schemas')) records.push(...buildSchemaRecords(scope, parsedFile, problems));
     for (const section of SECTIONS) {
-      const pillars = checked(read, problems, () => sectionOf(content, section), [section]) ?? [];
+      const pillars = checked(parsedFile, problems, () => sectionOf(content, section), [section]) ?? [];
       for (const [key, form] of pillars) {
         const path = [section, String(readKey(key))];
-        const name = checked(read, problems, () => checkPillar(key, form, holders.get(key)), path);
-        holders.set(key, file);
+        const name = checked(parsedFile, problems, () => checkPillar(key, form, fileByKey.get(key)), path);
+        fileByKey.set(key, file);
         if (name === undefined) continue;
         warn(path, warnAboutMergeOptions({ name, value: form }));
         const record = { kind: 'pillar', scope, name, form, hidden: section === 'hidden' } as const;
         records.push({
           record,
           file,
-          line: (field = []) => lineOf([...path, ...field.map((one) => String(readKey(one)))]),
+          line: (field = []) => lineOf([...path, ...field.map((segment) => String(readKey(segment)))]),
         });
       }
     }
@@ -149,12 +150,17 @@ function recordsOf(
   return records;
 }
 
-function schemaRecordsOf(scope: FileScope, read: ReadFile, problems: Findings['problems']): PlacedRecord[] {
-  const members = checked(read, problems, () => schemasIn(scope, read.content), ['schemas']) ?? [];
-  return members.flatMap(([key, written]) => {
+function buildSchemaRecords(
+  scope: FileScope,
+  parsedFile: ReadFile,
+  problems: Findings['problems'],
+): PlacedRecord[] {
+  const members =
+    checked(parsedFile, problems, () => schemasIn(scope, parsedFile.content), ['schemas']) ?? [];
+  return members.flatMap(([key, definition]) => {
     const path = ['schemas', String(readKey(key))];
-    const record = checked(read, problems, () => readSchema(scope, key, written), path);
-    return record === undefined ? [] : { record, file: read.file, line: () => read.lineOf(path) };
+    const record = checked(parsedFile, problems, () => readSchema(scope, key, definition), path);
+    return record === undefined ? [] : { record, file: parsedFile.file, line: () => parsedFile.lineOf(path) };
   });
 }
 
@@ -162,15 +168,15 @@ function schemaRecordsOf(scope: FileScope, read: ReadFile, problems: Findings['p
  * Returns undefined for an environment, which has no record of its own.
  * @throws ColonnadeError
  */
-function recordOfScope(scope: FileScope, content: ValueObject): FileRecord | undefined {
+function buildScopeRecord(scope: FileScope, content: ValueObject): FileRecord | undefined {
   if (scope.kind === 'env') return undefined;
-  const said = entriesOf(content).filter(
+  const declaredFields = entriesOf(content).filter(
     ([key, value]) => value !== null && key !== 'schemas' && FIELDS[scope.kind].includes(key),
   );
   const defaults = scope.kind === 'minion' ? { collections: [] } : { name: scope.id };
   return decodeTree(
     zFileRecord,
-    objectOf([...Object.entries(defaults), ...said, ...Object.entries(scope)]),
+    objectOf([...Object.entries(defaults), ...declaredFields, ...Object.entries(scope)]),
   ) as FileRecord;
 }
 
@@ -179,23 +185,24 @@ export function sectionOf(content: ValueObject, section: (typeof SECTIONS)[numbe
   const pillars = content[section] ?? null;
   if (pillars === null) return [];
   if (hasKeys(pillars)) return entriesOf(pillars);
-  throw refuse(`${section}: must be a mapping from names to values`);
+  throw createRefusal(`${section}: must be a mapping from names to values`);
 }
 
 /**
- * @param holder the file that already defines this name, if any
+ * @param definingFile the file that already defines this name, if any
  * @returns the pillar's name
  * @throws ColonnadeError
  */
-function checkPillar(key: string, form: Value, holder: string | undefined): string {
+function checkPillar(key: string, form: Value, definingFile: string | undefined): string {
   const name = readKey(key);
-  if (typeof name !== 'string') throw refuse(`the name ${name} is a number; put it in quotes`);
-  if (holder !== undefined) throw refuse(`${showPath([], name)} is already defined in ${holder}`);
+  if (typeof name !== 'string') throw createRefusal(`the name ${name} is a number; put it in quotes`);
+  if (definingFile !== undefined)
+    throw createRefusal(`${showPath([], name)} is already defined in ${definingFile}`);
   if (canonicalBytes(form).length > LIMITS.valueBytes)
-    throw refuse(`${showPath([], name)} is larger than ${LIMITS.valueBytes} bytes`);
+    throw createRefusal(`${showPath([], name)} is larger than ${LIMITS.valueBytes} bytes`);
   return decodeTree(zPillarName, name);
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', why);
+function createRefusal(reason: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', reason);
 }

@@ -22,20 +22,23 @@ const DEFAULTS: Readonly<Record<string, Value>> = { required: false, schema: tru
 export function schemasIn(scope: FileScope, { schemas = null }: ValueObject): [string, Value][] {
   if (schemas === null) return [];
   if (scope.kind === 'env' && scope.id !== 'base')
-    throw refuse('schemas: only base and collections have schemas; those in base apply to every environment');
+    throw createRefusal(
+      'schemas: only base and collections have schemas; those in base apply to every environment',
+    );
   if (hasKeys(schemas)) return entriesOf(schemas);
-  throw refuse('schemas: must be a mapping from pillar names to {required, schema}');
+  throw createRefusal('schemas: must be a mapping from pillar names to {required, schema}');
 }
 
 /** @throws ColonnadeError */
-export function readSchema(scope: FileScope, key: string, written: Value): FileRecord {
+export function readSchema(scope: FileScope, key: string, definition: Value): FileRecord {
   const name = readKey(key);
-  if (typeof name !== 'string') throw refuse(`the name ${name} is a number; put it in quotes`);
-  const wrong = (why: string) => refuse(`the schema of ${showPath([], name)}: ${why}`);
-  const plain = plainOf(written);
-  if (plain === undefined) throw wrong('it has a tag or a numeric key; put it in quotes');
+  if (typeof name !== 'string') throw createRefusal(`the name ${name} is a number; put it in quotes`);
+  const createSchemaError = (reason: string) =>
+    createRefusal(`the schema of ${showPath([], name)}: ${reason}`);
+  const plain = plainOf(definition);
+  if (plain === undefined) throw createSchemaError('it has a tag or a numeric key; put it in quotes');
   if (!hasKeys(plain) || Object.keys(plain).some((field) => !Object.hasOwn(DEFAULTS, field)))
-    throw wrong('it may have only "required" and "schema"; put the JSON Schema under "schema"');
+    throw createSchemaError('it may have only "required" and "schema"; put the JSON Schema under "schema"');
   return {
     kind: 'schema',
     scope,
@@ -49,21 +52,28 @@ export function writeSchema({ required = false, schema = true }: SchemaRequireme
   return withoutDefaults(objectOf(Object.entries({ required, schema: outlineOf(schema) })));
 }
 
-/** Returns `wanted` in the key order of `written`, keeping the spelling of entries whose meaning hasn't changed. */
-export function keepWritten(written: Value, wanted: ValueObject): ValueObject {
-  const kept = (hasKeys(written) ? entriesOf(written) : []).flatMap(([key, member]): [string, Value][] => {
-    const meant = wanted[key];
-    if (meant === undefined) return [];
-    return [[key, hasKeys(member) && valuesEqual(withoutDefaults(member), meant) ? member : meant]];
-  });
-  const known = new Set(kept.map(([key]) => key));
-  return objectOf([...kept, ...entriesOf(wanted).filter(([key]) => !known.has(key))]);
+/** Returns `desired` in the key order of `current`, keeping the spelling of entries whose meaning hasn't changed. */
+export function keepWritten(current: Value, desired: ValueObject): ValueObject {
+  const existingEntries = (hasKeys(current) ? entriesOf(current) : []).flatMap(
+    ([key, member]): [string, Value][] => {
+      const desiredMember = desired[key];
+      if (desiredMember === undefined) return [];
+      return [
+        [
+          key,
+          hasKeys(member) && valuesEqual(withoutDefaults(member), desiredMember) ? member : desiredMember,
+        ],
+      ];
+    },
+  );
+  const existingKeys = new Set(existingEntries.map(([key]) => key));
+  return objectOf([...existingEntries, ...entriesOf(desired).filter(([key]) => !existingKeys.has(key))]);
 }
 
 function withoutDefaults(member: ValueObject): ValueObject {
   return objectOf(entriesOf(member).filter(([field, value]) => value !== DEFAULTS[field]));
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', why);
+function createRefusal(reason: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', reason);
 }

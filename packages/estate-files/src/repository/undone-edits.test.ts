@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { undoesEdits } from './undone-edits.ts';
 
-const undoes = (applied?: string, current?: string, pulled?: string, exceptSealed = false) => {
+const wouldOverwrite = (applied?: string, current?: string, pulled?: string, exceptSealed = false) => {
   const text = (fields?: string) => fields && `pillars: {db: {${fields} }}\n`;
   return undoesEdits('base.yaml', [text(applied), text(current), text(pulled)], { exceptSealed });
 };
 
 test('a pull can follow an earlier pull that was never applied', () => {
-  assert.equal(undoes('user: ann, old: 1', 'user: ann', 'user: !secret'), false);
-  assert.equal(undoes('a: 1, b: 1', 'a: 2, b: 1', 'a: 2, b: 3, c: 4'), false);
-  assert.equal(undoes('a: 1', 'a: 1', undefined), false);
+  assert.equal(wouldOverwrite('user: ann, old: 1', 'user: ann', 'user: !secret'), false);
+  assert.equal(wouldOverwrite('a: 1, b: 1', 'a: 2, b: 1', 'a: 2, b: 3, c: 4'), false);
+  assert.equal(wouldOverwrite('a: 1', 'a: 1', undefined), false);
 });
 
 test('a pull must not undo a change that the estate does not have', () => {
@@ -26,17 +26,17 @@ test('a pull must not undo a change that the estate does not have', () => {
     ['a: 1', undefined],
     [undefined, 'a: 1'],
   ])
-    assert.equal(undoes(applied, current, applied), true, `${applied} -> ${current}`);
+    assert.equal(wouldOverwrite(applied, current, applied), true, `${applied} -> ${current}`);
 });
 
 test('a new plain value where the estate has a secret is an edit, unless the caller says that it was sealed', () => {
-  for (const [applied, current, pulled, mayBeSealed] of [
+  for (const [applied, current, pulled, canBeSealed] of [
     ['a: 1', 'a: 1, user: ann', 'a: 1, user: !secret', true],
     ['user: ann', 'user: bob', 'user: !secret', true],
     [undefined, 'a: [1, ann]', 'a: [1, !sealed 89b8207d6f38 ]', true],
     ['user: !secret', 'user: bob', 'user: !secret', false],
   ] as const) {
-    assert.equal(undoes(applied, current, pulled), true, current);
-    assert.equal(undoes(applied, current, pulled, true), !mayBeSealed, current);
+    assert.equal(wouldOverwrite(applied, current, pulled), true, current);
+    assert.equal(wouldOverwrite(applied, current, pulled, true), !canBeSealed, current);
   }
 });

@@ -17,24 +17,24 @@ export function undoesEdits(
 ): boolean {
   const read = (text: string | undefined) =>
     text === undefined ? undefined : (readFile(file, text, { problems: [], notes: [] })?.content ?? null);
-  return undoes([read(applied), read(current), read(pulled)], exceptSealed);
+  return wouldOverwrite([read(applied), read(current), read(pulled)], exceptSealed);
 }
 
-function undoes([applied, current, pulled]: Versions<Value>, exceptSealed: boolean): boolean {
+function wouldOverwrite([applied, current, pulled]: Versions<Value>, exceptSealed: boolean): boolean {
   if (isSame(applied, current) || isSame(current, pulled)) return false;
   if (current === undefined || pulled === undefined) return true;
   if (typeof current !== 'object') return !(exceptSealed && isSealed(pulled) && !isMarker(applied ?? null));
   if (Array.isArray(current) && Array.isArray(pulled) && current.length === pulled.length)
     return current.some((item, i) =>
-      undoes([Array.isArray(applied) ? applied[i] : undefined, item, pulled[i]], exceptSealed),
+      wouldOverwrite([Array.isArray(applied) ? applied[i] : undefined, item, pulled[i]], exceptSealed),
     );
-  const [before = new Map<string, Value>(), now, after] = [applied, current, pulled].map((one) =>
-    membersOf(one),
+  const [before = new Map<string, Value>(), now, after] = [applied, current, pulled].map((version) =>
+    toMemberMap(version),
   );
   if (now === undefined || after === undefined) return true;
   if (isReordered(now, before) && isReordered(now, after)) return true;
   return [...new Set([...now.keys(), ...after.keys()])].some((key) =>
-    undoes([before.get(key), now.get(key), after.get(key)], exceptSealed),
+    wouldOverwrite([before.get(key), now.get(key), after.get(key)], exceptSealed),
   );
 }
 
@@ -46,7 +46,7 @@ function isSame(a: Value | undefined, b: Value | undefined): boolean {
   return a === undefined || b === undefined ? a === b : valuesIdentical(a, b);
 }
 
-function membersOf(value: Value = null): Map<string, Value> | undefined {
+function toMemberMap(value: Value = null): Map<string, Value> | undefined {
   return isMapping(value) && !isMarker(value) ? new Map(entriesOf(value)) : undefined;
 }
 

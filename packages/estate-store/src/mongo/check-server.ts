@@ -20,21 +20,21 @@ export async function checkServer(db: Db, options: MongoOptions, role?: RoleComm
   const hello = await db.command({ hello: 1 });
   const { onWarning, user } = options;
   if (onWarning !== undefined) {
-    const lacks = role && user ? await checkPrivileges(db, user, role) : [];
-    for (const warning of [...listRisks(hello, db.client.options.directConnection), ...lacks])
+    const privilegeWarnings = role && user ? await checkPrivileges(db, user, role) : [];
+    for (const warning of [...listRisks(hello, db.client.options.directConnection), ...privilegeWarnings])
       onWarning(warning);
   }
-  const faults = listFaults(hello);
-  if (faults.length > 0) throw new ColonnadeError('misconfigured', faults.join('; '));
+  const problems = listProblems(hello);
+  if (problems.length > 0) throw new ColonnadeError('misconfigured', problems.join('; '));
 }
 
-function listFaults({ setName, msg, maxWireVersion }: Document): string[] {
+function listProblems({ setName, msg, maxWireVersion }: Document): string[] {
   return [
     Number(maxWireVersion) < MIN_WIRE_VERSION && 'the MongoDB server is older than 5.0: upgrade it',
     setName === undefined &&
       msg !== 'isdbgrid' &&
       'the MongoDB server is not a member of a replica set, which transactions need: set replication.replSetName and run rs.initiate()',
-  ].filter((fault) => fault !== false);
+  ].filter((problem) => problem !== false);
 }
 
 function listRisks({ arbiters = [], hosts = [], maxBsonObjectSize }: Document, isDirect: boolean): string[] {
@@ -54,7 +54,7 @@ async function checkPrivileges(db: Db, user: string, role: RoleCommand): Promise
   if (missing.length === 0) return [];
   const groups = Array.from(
     Map.groupBy(missing, ({ actions }) => actions.join(', ')),
-    ([actions, all]) => `${actions} on ${all.map(({ on }) => on).join(', ')}`,
+    ([actions, privileges]) => `${actions} on ${privileges.map(({ on }) => on).join(', ')}`,
   );
   return [
     `the MongoDB user ${user} lacks ${groups.join('; ')}. Give it the role ${role.createRole}, as "node lib/provision.cjs mongo-roles ${db.databaseName}" prints it`,

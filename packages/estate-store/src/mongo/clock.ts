@@ -15,8 +15,11 @@ export type ReadClock = AnyClock & ClaimMarks & { closedKids: readonly string[];
  * Reads the clock in a session. As a transaction's first read, this fixes the transaction's snapshot.
  * @throws ColonnadeError
  */
-export async function readClock(tables: Tables, within: { session: ClientSession }): Promise<ReadClock> {
-  return toClock(await tables.meta.findOne({ _id: 'clock' }, within));
+export async function readClock(
+  tables: Tables,
+  queryOptions: { session: ClientSession },
+): Promise<ReadClock> {
+  return toClock(await tables.meta.findOne({ _id: 'clock' }, queryOptions));
 }
 
 /**
@@ -37,9 +40,9 @@ export async function readNewestClock({ tables, limit }: Connection): Promise<Re
   return toClock(await tables.meta.findOne({ _id: 'clock' }, options));
 }
 
-function toClock(found: unknown): ReadClock {
-  if (found === null) throw new ColonnadeError('unavailable', 'the database holds no estate yet');
-  const document = found as ClockDocument;
+function toClock(raw: unknown): ReadClock {
+  if (raw === null) throw new ColonnadeError('unavailable', 'the database holds no estate yet');
+  const document = raw as ClockDocument;
   checkNotNewer(document.schema_version, SCHEMA_VERSION);
   if (document.schema_version < SCHEMA_VERSION) {
     throw new ColonnadeError(

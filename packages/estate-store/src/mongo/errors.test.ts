@@ -12,13 +12,16 @@ import {
 import { duplicateKeyFields, isConflict, isWorthRetrying, outdated, toMongoStoreError } from './errors.ts';
 
 /** The error that the driver throws when it loses the primary during `insertMany`. */
-const brokenBulk = new MongoBulkWriteError(new MongoNetworkError('connection closed') as never, {} as never);
+const bulkNetworkError = new MongoBulkWriteError(
+  new MongoNetworkError('connection closed') as never,
+  {} as never,
+);
 
-const server = (code: number, more: object = {}) =>
-  new MongoServerError({ message: 'E11000 dup key: { name: "a secret name" }', code, ...more });
+const serverError = (code: number, overrides: object = {}) =>
+  new MongoServerError({ message: 'E11000 dup key: { name: "a secret name" }', code, ...overrides });
 
 test("tells Atlas's errors apart by their text, because they share a code", () => {
-  const explain = (message: string) => toMongoStoreError(server(8000, { message })).message;
+  const explain = (message: string) => toMongoStoreError(serverError(8000, { message })).message;
   assert.match(explain('bad auth : authentication failed'), /password/u);
   assert.match(explain('user is not allowed to do action [find] on [db.pillars]'), /lacks a privilege/u);
   assert.match(explain('anything else'), /its console/u);
@@ -26,17 +29,17 @@ test("tells Atlas's errors apart by their text, because they share a code", () =
 
 test('converts anything thrown into a ColonnadeError', () => {
   const cases: readonly (readonly [unknown, ErrorCode])[] = [
-    [server(112), 'unavailable'],
-    [server(50), 'unavailable'],
-    [server(10107), 'unavailable'],
-    [server(99999, { errorLabels: ['TransientTransactionError'] }), 'unavailable'],
-    [server(11000), 'already_exists'],
-    [server(10334), 'too_large'],
-    [server(13), 'misconfigured'],
-    [server(18), 'misconfigured'],
-    [server(2), 'internal'],
+    [serverError(112), 'unavailable'],
+    [serverError(50), 'unavailable'],
+    [serverError(10107), 'unavailable'],
+    [serverError(99999, { errorLabels: ['TransientTransactionError'] }), 'unavailable'],
+    [serverError(11000), 'already_exists'],
+    [serverError(10334), 'too_large'],
+    [serverError(13), 'misconfigured'],
+    [serverError(18), 'misconfigured'],
+    [serverError(2), 'internal'],
     [new MongoNetworkError('connection closed'), 'unavailable'],
-    [brokenBulk, 'unavailable'],
+    [bulkNetworkError, 'unavailable'],
     [new MongoServerSelectionError('nobody there', {} as never), 'unavailable'],
     [new MongoInvalidArgumentError('x'), 'internal'],
     [Object.assign(new Error('x'), { code: 'ENOENT' }), 'misconfigured'],
@@ -49,27 +52,27 @@ test('converts anything thrown into a ColonnadeError', () => {
     [undefined, 'internal'],
     [new ColonnadeError('conflict', 'x'), 'conflict'],
   ];
-  for (const [thrown, code] of cases) assert.equal(toMongoStoreError(thrown).code, code, String(thrown));
+  for (const [error, code] of cases) assert.equal(toMongoStoreError(error).code, code, String(error));
 });
 
 test('neither the message nor the cause quotes what the server said about a document', () => {
-  const error = toMongoStoreError(server(11000, { keyValue: { name: 'a secret name' } }));
+  const error = toMongoStoreError(serverError(11000, { keyValue: { name: 'a secret name' } }));
   assert.doesNotMatch(`${error.message} ${String(error.cause)} ${JSON.stringify(error.cause)}`, /secret/u);
 });
 
 test('distinguishes retryable errors from permanent ones', () => {
   const transient = { errorLabels: ['TransientTransactionError'] };
-  for (const thrown of [server(112, transient), server(11601), outdated(), brokenBulk])
-    assert.ok(isWorthRetrying(thrown));
-  for (const thrown of [server(11000), new ColonnadeError('unavailable', 'x'), undefined]) {
-    assert.ok(!isWorthRetrying(thrown));
+  for (const error of [serverError(112, transient), serverError(11601), outdated(), bulkNetworkError])
+    assert.ok(isWorthRetrying(error));
+  for (const error of [serverError(11000), new ColonnadeError('unavailable', 'x'), undefined]) {
+    assert.ok(!isWorthRetrying(error));
   }
-  assert.ok(isConflict(server(112)) && !isConflict(server(11000)));
+  assert.ok(isConflict(serverError(112)) && !isConflict(serverError(11000)));
 });
 
 test('a duplicate key error identifies its index', () => {
   const keyPattern = { pid: 1 };
-  assert.deepEqual(duplicateKeyFields(server(11000, { keyPattern })), ['pid']);
+  assert.deepEqual(duplicateKeyFields(serverError(11000, { keyPattern })), ['pid']);
   assert.deepEqual(duplicateKeyFields(new MongoServerError({ code: new Int32(11000), keyPattern })), ['pid']);
-  assert.equal(duplicateKeyFields(server(112)), undefined);
+  assert.equal(duplicateKeyFields(serverError(112)), undefined);
 });

@@ -4,30 +4,31 @@ import type { StateReads } from '../reads/minion-states.ts';
 import type { Connection } from './connection.ts';
 import { addEvidence } from './schema.ts';
 
-type Evidence = StateReads & Pick<EstateStore, 'noteMinions'>;
+type EvidenceStore = StateReads & Pick<EstateStore, 'noteMinions'>;
 
 /** Until the user's role covers the evidence about minions, reads find nothing and writes are put off. */
 export function guardEvidence(
   connection: Connection,
-  store: Evidence,
-): Evidence & Pick<EstateStore, 'canKeepEvidence'> {
+  store: EvidenceStore,
+): EvidenceStore & Pick<EstateStore, 'canKeepEvidence'> {
   const { rights } = connection;
-  const none = async (keys: readonly unknown[]) => keys.map(() => undefined);
+  const findNothing = async (keys: readonly unknown[]) => keys.map(() => undefined);
   return {
     async canKeepEvidence() {
       rights.toEvidence = await connection.use(() => addEvidence(connection.db));
       return rights.toEvidence;
     },
-    getMinionStates: (of, minions) =>
-      rights.toEvidence ? store.getMinionStates(of, minions) : none(minions),
-    getMasterReports: (of, masters) =>
-      rights.toEvidence ? store.getMasterReports(of, masters) : none(masters),
-    getCredentials: (of, ids) => (rights.toEvidence ? store.getCredentials(of, ids) : none(ids)),
-    getRefusedMinions: async (...asked) => (rights.toEvidence ? await store.getRefusedMinions(...asked) : []),
-    countMinionStates: async (...asked) => (rights.toEvidence ? await store.countMinionStates(...asked) : 0),
-    findMinionStates: async (...asked) => (rights.toEvidence ? await store.findMinionStates(...asked) : []),
-    getReportedGeneration: async (of) =>
-      rights.toEvidence ? await store.getReportedGeneration(of) : undefined,
+    getMinionStates: (incarnation, minions) =>
+      rights.toEvidence ? store.getMinionStates(incarnation, minions) : findNothing(minions),
+    getMasterReports: (incarnation, masters) =>
+      rights.toEvidence ? store.getMasterReports(incarnation, masters) : findNothing(masters),
+    getCredentials: (incarnation, ids) =>
+      rights.toEvidence ? store.getCredentials(incarnation, ids) : findNothing(ids),
+    getRefusedMinions: async (...args) => (rights.toEvidence ? await store.getRefusedMinions(...args) : []),
+    countMinionStates: async (...args) => (rights.toEvidence ? await store.countMinionStates(...args) : 0),
+    findMinionStates: async (...args) => (rights.toEvidence ? await store.findMinionStates(...args) : []),
+    getReportedGeneration: async (incarnation) =>
+      rights.toEvidence ? await store.getReportedGeneration(incarnation) : undefined,
     async noteMinions(notes) {
       if (rights.toEvidence) return await store.noteMinions(notes);
       throw new ColonnadeError(

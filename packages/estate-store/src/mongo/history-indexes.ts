@@ -28,9 +28,9 @@ export async function addHistoryIndexes(db: Db): Promise<void> {
         // By default, a build would wait for a member that is down.
         await db.collection(name).createIndexes(indexes, { commitQuorum: 'majority' });
         break;
-      } catch (thrown) {
+      } catch (error) {
         // A long history takes more time than one request may, but the server keeps building.
-        if (!(thrown instanceof MongoNetworkTimeoutError)) throw thrown;
+        if (!(error instanceof MongoNetworkTimeoutError)) throw error;
       }
     }
   }
@@ -40,12 +40,12 @@ export async function addHistoryIndexes(db: Db): Promise<void> {
 async function areReady(db: Db, name: string, indexes: readonly Index[]): Promise<boolean> {
   try {
     for (const { key: hint, partialFilterExpression } of indexes) {
-      const nothing = Object.fromEntries(Object.keys(hint).map((field) => [field, '']));
-      await db.collection(name).findOne({ ...nothing, ...partialFilterExpression }, { hint });
+      const probeFilter = Object.fromEntries(Object.keys(hint).map((field) => [field, '']));
+      await db.collection(name).findOne({ ...probeFilter, ...partialFilterExpression }, { hint });
     }
     return true;
-  } catch (thrown) {
-    if (thrown instanceof MongoServerError && thrown.code === BAD_VALUE) return false;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof MongoServerError && error.code === BAD_VALUE) return false;
+    throw error;
   }
 }

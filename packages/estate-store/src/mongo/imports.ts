@@ -17,11 +17,11 @@ import { fieldsToUnset, packStoredValue, readStoredValue, type StoredValue } fro
 import { flush, type Group } from './transaction.ts';
 
 /** The number of staged documents applied per step. Only one step is held in memory at a time. */
-const STEP = 500;
+const BATCH_SIZE = 500;
 
 /** Staged changes hold their values in the same form as a stored pillar. */
-type Create = { kind: 'pillar.create'; record: Omit<PillarDraft, 'value'> & { value: StoredValue } };
-type Update = {
+type StagedCreate = { kind: 'pillar.create'; record: Omit<PillarDraft, 'value'> & { value: StoredValue } };
+type StagedUpdate = {
   kind: 'pillar.update';
   pid: string;
   expectTick?: number;
@@ -29,7 +29,7 @@ type Update = {
   isSecret: boolean;
 };
 /** All other changes are stored as JSON text, because the driver cannot store `undefined`. */
-type Other = { kind: string; body: string };
+type StagedJsonChange = { kind: string; body: string };
 
 type Database = Pick<Connection, 'tables' | 'limit'>;
 
@@ -40,29 +40,32 @@ export async function stageImport(
   changes: readonly ImportChange[],
 ): Promise<void> {
   const packed = packChanges(changes, packStoredValue);
-  const head = await tables.imports.findOneAndUpdate(
+  const header = await tables.imports.findOneAndUpdate(
     { import_id: id, seq: 0 },
     { $set: { touched_at: new Date() }, $inc: { staged: packed.length } },
     { ...limit, upsert: true, returnDocument: 'after', hint: INDEX.importRow },
   );
-  const first = toNumber(head?.staged ?? 0) - packed.length;
+  const offset = toNumber(header?.staged ?? 0) - packed.length;
   const documents = packed.map((packedChange, i) => {
     const change = toDocument(packedChange, changes[i] as ImportChange);
     const kid = kidOf(pillarValueOf(changes[i] as ImportChange) ?? null);
-    const sealed = kid === undefined ? {} : { kid };
-    return { _id: new ObjectId(), import_id: id, seq: first + i + 1, change, ...sealed } as ImportDocument;
+    const kidField = kid === undefined ? {} : { kid };
+    return { _id: new ObjectId(), import_id: id, seq: offset + i + 1, change, ...kidField } as ImportDocument;
   });
   if (documents.length > 0) await tables.imports.insertMany(documents, limit);
 }
 
-function toDocument(change: PackedMutation, unpacked: ImportChange): Create | Update | Other {
+function toDocument(
+  change: PackedMutation,
+  unpacked: ImportChange,
+): StagedCreate | StagedUpdate | StagedJsonChange {
   if (change.kind === 'pillar.move' || change.kind === 'pillar.restore')
     return { kind: change.kind, body: JSON.stringify(packMutation(unpacked, packText)) };
-  if (change.kind === 'pillar.create') return change as Create;
+  if (change.kind === 'pillar.create') return change as StagedCreate;
   if (change.kind !== 'pillar.update') return { kind: change.kind, body: JSON.stringify(change) };
   const { expectTick, ...rest } = change;
   const expected = expectTick === undefined ? {} : { expectTick: Long.fromNumber(expectTick) };
-  return { ...rest, ...expected } as Update;
+  return { ...rest, ...expected } as StagedUpdate;
 }
 
 /** A move or restore has its value as text, because BSON's types would not survive JSON. */
@@ -76,48 +79,50 @@ function fromBody(change: PackedMutation): PackedMutation {
 /** Gives access to the staged changes, so that they can be applied in one transaction. */
 export function stagedImport(group: Group, id: string): Staged {
   const { tables, within } = group;
-  const byRow = { ...within, hint: INDEX.importRow };
-  async function* read(which: Document): AsyncGenerator<Document[]> {
+  const rowOptions = { ...within, hint: INDEX.importRow };
+  async function* readChanges(condition: Document): AsyncGenerator<Document[]> {
     for (let after = 0; ; ) {
-      const options = { ...byRow, sort: INDEX.importRow, limit: STEP };
-      const wanted = { import_id: id, seq: { $gt: after }, ...which };
-      const found = await tables.imports.find(wanted, options).toArray();
-      if (found.length > 0) yield found.map(({ change }) => change ?? {});
-      if (found.length < STEP) return;
-      after = toNumber(found.at(-1)?.seq ?? after);
+      const options = { ...rowOptions, sort: INDEX.importRow, limit: BATCH_SIZE };
+      const filter = { import_id: id, seq: { $gt: after }, ...condition };
+      const documents = await tables.imports.find(filter, options).toArray();
+      if (documents.length > 0) yield documents.map(({ change }) => change ?? {});
+      if (documents.length < BATCH_SIZE) return;
+      after = toNumber(documents.at(-1)?.seq ?? after);
     }
   }
   return {
     async count() {
-      const head = await tables.imports.findOne({ import_id: id, seq: 0 }, byRow);
-      const staged = { import_id: id, seq: { $gt: 0 } };
-      return head === null ? undefined : Number(await tables.imports.countDocuments(staged, byRow));
+      const header = await tables.imports.findOne({ import_id: id, seq: 0 }, rowOptions);
+      const stagedFilter = { import_id: id, seq: { $gt: 0 } };
+      return header === null
+        ? undefined
+        : Number(await tables.imports.countDocuments(stagedFilter, rowOptions));
     },
     async findKid(kids) {
-      const found = await tables.imports.findOne({ import_id: id, kid: { $in: [...kids] } }, byRow);
-      return found?.kid;
+      const document = await tables.imports.findOne({ import_id: id, kid: { $in: [...kids] } }, rowOptions);
+      return document?.kid;
     },
     async *readOthers() {
-      for await (const changes of read({ 'change.body': { $exists: true } }))
+      for await (const changes of readChanges({ 'change.body': { $exists: true } }))
         yield changes.map(({ body }) => fromBody(JSON.parse(body)));
     },
     putMinions: (tx, puts) => putMinions(group, tx, puts),
     async movePillars(tx) {
       const targets = new Set<string>();
-      for await (const changes of read({ 'change.body': { $exists: false } })) {
-        await createPillars(group, tx, changes as Create[], targets);
-        await updatePillars(group, tx, changes as Update[]);
+      for await (const changes of readChanges({ 'change.body': { $exists: false } })) {
+        await createPillars(group, tx, changes as StagedCreate[], targets);
+        await updatePillars(group, tx, changes as StagedUpdate[]);
         await flush(group);
       }
     },
-    forget: async () => void (await tables.imports.deleteOne({ import_id: id, seq: 0 }, byRow)),
+    forget: async () => void (await tables.imports.deleteOne({ import_id: id, seq: 0 }, rowOptions)),
   };
 }
 
 async function createPillars(
   { tables, within, appended }: Group,
   tx: Tx,
-  changes: readonly Create[],
+  changes: readonly StagedCreate[],
   targets: Set<string>,
 ): Promise<void> {
   const records = changes.filter(({ kind }) => kind === 'pillar.create').map(({ record }) => record);
@@ -127,12 +132,14 @@ async function createPillars(
   checkPidUnused((await tables.versions.findOne({ pid: { $in: pids } }, within)) !== null);
   await checkTargets(tx, records, targets);
   for (const { pillarenv } of records) tx.change(`scope:${pillarenv}`);
-  const written = { createdBy: by, updatedBy: by, createdAtMs: atMs, updatedAtMs: atMs, tick };
-  const documents = records.map((record) => fromPillar({ ...record, ...written }, restored(record.value)));
+  const writeMetadata = { createdBy: by, updatedBy: by, createdAtMs: atMs, updatedAtMs: atMs, tick };
+  const documents = records.map((record) =>
+    fromPillar({ ...record, ...writeMetadata }, repackValue(record.value)),
+  );
   try {
     await tables.pillars.insertMany(documents, within);
-  } catch (thrown) {
-    throw duplicateKeyFields(thrown) === undefined ? thrown : estateChanged();
+  } catch (error) {
+    throw duplicateKeyFields(error) === undefined ? error : estateChanged();
   }
   for (const { _id, ...rest } of documents) {
     appended.versions.push({ ...rest, op: 'create', purged: false } as never);
@@ -141,17 +148,21 @@ async function createPillars(
 
 /**
  * Checks that the targets exist. Minions are checked with a single query, because there can be many.
- * @param checked the other targets that earlier steps have already found
+ * @param checkedKeys the other targets that earlier steps have already found
  */
-async function checkTargets(tx: Tx, targets: readonly ResolvedTarget[], checked: Set<string>): Promise<void> {
+async function checkTargets(
+  tx: Tx,
+  targets: readonly ResolvedTarget[],
+  checkedKeys: Set<string>,
+): Promise<void> {
   const minions = new Set<string>();
   for (const target of targets) {
-    const needed = neededTarget(target);
+    const requiredTarget = neededTarget(target);
     const key = `${target.tgtType}:${target.tgtId}:${target.pillarenv}`;
-    if (needed?.kind === 'minion') minions.add(minionCursor(needed));
-    else if (!checked.has(key)) {
+    if (requiredTarget?.kind === 'minion') minions.add(minionCursor(requiredTarget));
+    else if (!checkedKeys.has(key)) {
       await checkTarget(tx, target, { newSince: tx.tick });
-      checked.add(key);
+      checkedKeys.add(key);
     }
   }
   for (const minion of (await tx.rows.getAll('minions', [...minions])).values())
@@ -161,23 +172,26 @@ async function checkTargets(tx: Tx, targets: readonly ResolvedTarget[], checked:
 async function updatePillars(
   { tables, within, appended }: Group,
   tx: Tx,
-  changes: readonly Update[],
+  changes: readonly StagedUpdate[],
 ): Promise<void> {
   const updates = changes.filter(({ kind }) => kind === 'pillar.update');
   if (updates.length === 0) return;
-  const now = { updated_by: tx.by, updated_at: new Date(tx.atMs), tick: Long.fromNumber(tx.tick) };
-  const values = new Map(updates.map(({ pid, value }) => [pid, restored(value)]));
+  const updateMetadata = { updated_by: tx.by, updated_at: new Date(tx.atMs), tick: Long.fromNumber(tx.tick) };
+  const values = new Map(updates.map(({ pid, value }) => [pid, repackValue(value)]));
   const operations = updates.map(({ pid, expectTick, isSecret }) => {
     const value = values.get(pid) as StoredValue;
     const expected = expectTick === undefined ? {} : { tick: Long.fromNumber(toNumber(expectTick)) };
-    const change = { $set: { ...value, is_secret: isSecret, ...now }, $unset: fieldsToUnset(value) };
+    const change = {
+      $set: { ...value, is_secret: isSecret, ...updateMetadata },
+      $unset: fieldsToUnset(value),
+    };
     return { updateOne: { filter: { pid, ...expected }, update: change as object, hint: INDEX.pillarPid } };
   });
   const { matchedCount } = await tables.pillars.bulkWrite(operations, within);
   if (Number(matchedCount) !== updates.length) throw estateChanged();
   const options = { ...within, hint: INDEX.pillarPid };
-  const found = await tables.pillars.find({ pid: { $in: [...values.keys()] } }, options).toArray();
-  for (const { _id, ...document } of found) {
+  const documents = await tables.pillars.find({ pid: { $in: [...values.keys()] } }, options).toArray();
+  for (const { _id, ...document } of documents) {
     const stored = values.get(document.pid) as StoredValue;
     const rest = Object.entries(document).filter(
       ([field]) => !Object.hasOwn(fieldsToUnset({} as never), field),
@@ -188,7 +202,7 @@ async function updatePillars(
 }
 
 /** Repacks a value before it is written, because the driver treats some object keys specially. */
-function restored(stored: StoredValue): StoredValue {
+function repackValue(stored: StoredValue): StoredValue {
   return packStoredValue(readStoredValue(stored as Document));
 }
 
@@ -200,8 +214,10 @@ export async function dropImport({ tables, limit }: Database, id: string): Promi
 
 /** @returns the number of idle imports that were deleted */
 export async function sweepImports({ tables, limit }: Database, idleMs: number): Promise<number> {
-  const idle = { touched_at: { $lt: new Date(Date.now() - idleMs) } };
-  const found = await tables.imports.find(idle, { ...limit, hint: INDEX.importTouched }).toArray();
-  for (const { import_id } of found) await dropImport({ tables, limit }, import_id);
-  return found.length;
+  const idleFilter = { touched_at: { $lt: new Date(Date.now() - idleMs) } };
+  const idleImports = await tables.imports
+    .find(idleFilter, { ...limit, hint: INDEX.importTouched })
+    .toArray();
+  for (const { import_id } of idleImports) await dropImport({ tables, limit }, import_id);
+  return idleImports.length;
 }

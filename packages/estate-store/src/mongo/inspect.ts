@@ -23,18 +23,21 @@ export type MongoInspection = {
  */
 export async function inspectMongo(
   options: MongoOptions,
-  wanted: RoleCommand,
+  requiredRole: RoleCommand,
 ): Promise<MongoInspection | undefined> {
   await using connection = openConnection(options);
   // `use` reports all other connection errors.
   if (await atLogin(connection.client.connect()).catch(isLoginRefused)) return undefined;
   return await connection.use(async () => {
-    const { roles, missing } = await readPrivileges(connection.db, wanted);
-    const lacks = missing.flatMap(({ on, actions }) => actions.map((action) => `${action} on ${on}`));
-    if (lacks.length > 0) return { roles, lacks, hasEstate: false, foreignUse: undefined };
+    const { roles, missing } = await readPrivileges(connection.db, requiredRole);
+    const missingPrivileges = missing.flatMap(({ on, actions }) =>
+      actions.map((action) => `${action} on ${on}`),
+    );
+    if (missingPrivileges.length > 0)
+      return { roles, lacks: missingPrivileges, hasEstate: false, foreignUse: undefined };
     const hasEstate = (await connection.tables.meta.findOne({ _id: 'clock' }, connection.limit)) !== null;
     // pillar-merger's role may not list collections.
     const foreignUse = hasEstate ? undefined : await findForeignUse(connection).catch(ignoreRefusal);
-    return { roles, lacks, hasEstate, foreignUse };
+    return { roles, lacks: missingPrivileges, hasEstate, foreignUse };
   });
 }

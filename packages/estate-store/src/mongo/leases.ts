@@ -14,23 +14,23 @@ import { flush, type Group } from './transaction.ts';
  */
 export async function acquireLease(
   leases: Collection<LeaseDocument>,
-  within: object,
+  queryOptions: object,
   { name, holder, ttlMs }: { name: string; holder: string; ttlMs: number },
 ): Promise<Lease | undefined> {
   checkTtl(ttlMs);
   // Compare as numbers, because MongoDB-compatible servers compare a stored date with $$NOW incorrectly.
   const isAlive = { $gt: [{ $toLong: '$expires_at' }, { $toLong: '$$NOW' }] };
   const isRefused = { $and: [isAlive, { $ne: ['$holder', { $literal: holder }] }] };
-  const end = { $add: ['$$NOW', ttlMs] };
-  const endsSooner = { $lte: [{ $toLong: '$expires_at' }, { $toLong: end }] };
-  const next = { $add: [{ $ifNull: ['$fence', 0] }, 1] };
+  const newExpiry = { $add: ['$$NOW', ttlMs] };
+  const expiresSooner = { $lte: [{ $toLong: '$expires_at' }, { $toLong: newExpiry }] };
+  const nextFence = { $add: [{ $ifNull: ['$fence', 0] }, 1] };
   const change = {
     holder: { $cond: [isRefused, '$holder', { $literal: holder }] },
-    fence: { $cond: [isAlive, '$fence', next] },
+    fence: { $cond: [isAlive, '$fence', nextFence] },
     // Cap the expiry, so that nobody waits longer than one TTL after the server's clock is set back.
-    expires_at: { $cond: [{ $and: [isRefused, endsSooner] }, '$expires_at', end] },
+    expires_at: { $cond: [{ $and: [isRefused, expiresSooner] }, '$expires_at', newExpiry] },
   };
-  const options = { ...within, upsert: true, returnDocument: 'after' } as const;
+  const options = { ...queryOptions, upsert: true, returnDocument: 'after' } as const;
   const lease = await leases.findOneAndUpdate({ _id: name }, [{ $set: change }], options);
   if (lease === null || lease.holder !== holder) return undefined;
   return { name, holder, fence: lease.fence, expiresAtMs: lease.expires_at.getTime() };
@@ -39,11 +39,11 @@ export async function acquireLease(
 /** Makes the lease available immediately. The document is kept because its fence must never decrease. */
 export async function releaseLease(
   leases: Collection<LeaseDocument>,
-  within: object,
+  queryOptions: object,
   { name, holder }: { name: string; holder: string },
 ): Promise<void> {
   const change = { $set: { expires_at: new Date(0) } };
-  await leases.updateOne({ _id: name, holder }, change, { ...within, hint: INDEX.id });
+  await leases.updateOne({ _id: name, holder }, change, { ...queryOptions, hint: INDEX.id });
 }
 
 /**
@@ -56,13 +56,16 @@ export async function dropOutbox(
   { tick, index }: Parameters<EstateStore['dropOutbox']>[0],
   lease: Parameters<EstateStore['dropOutbox']>[1],
 ): Promise<void> {
-  const { tables, within } = group;
+  const { tables, within: queryOptions } = group;
   await flush(group);
   const upTo = Long.fromNumber(tick);
   const published = { $or: [{ tick: { $lt: upTo } }, { tick: upTo, index: { $lte: index } }] };
-  await tables.outbox.deleteMany({ tick: { $lte: upTo }, ...published }, { ...within, hint: INDEX.outbox });
-  const newest = { _id: lease.name, fence: lease.fence };
-  const options = { ...within, hint: INDEX.id };
-  const { matchedCount } = await tables.leases.updateOne(newest, { $inc: { drops: 1 } }, options);
+  await tables.outbox.deleteMany(
+    { tick: { $lte: upTo }, ...published },
+    { ...queryOptions, hint: INDEX.outbox },
+  );
+  const leaseFilter = { _id: lease.name, fence: lease.fence };
+  const options = { ...queryOptions, hint: INDEX.id };
+  const { matchedCount } = await tables.leases.updateOne(leaseFilter, { $inc: { drops: 1 } }, options);
   checkFence(matchedCount === 1);
 }

@@ -14,12 +14,12 @@ import type { Group } from './transaction.ts';
  * group.
  */
 export function createTransaction(group: Group): Transaction {
-  const all = createRows(group.tables, group.within);
-  const rows: typeof all = {
-    ...all,
+  const baseRows = createRows(group.tables, group.within);
+  const rows: typeof baseRows = {
+    ...baseRows,
     // A refused operation would abort the transaction that deletes a minion or a master.
     async delete(table, key) {
-      if (group.rights.toEvidence || !isEvidence(table)) await all.delete(table, key);
+      if (group.rights.toEvidence || !isEvidence(table)) await baseRows.delete(table, key);
     },
   };
   const { incarnation } = group.clock;
@@ -33,23 +33,36 @@ export function createTransaction(group: Group): Transaction {
       if (basis !== undefined) await checkBasis(basis, group.clock, (since) => readClaims(group, since));
       group.tick += 1;
       const { appended, tick } = group;
-      const changed = new Set<ChangeKey>();
-      const change: Tx['change'] = (key) => void changed.add(key);
-      await run({ tick, by, atMs, change, rows, pillars: createPillars(group, { tick, by, atMs }) });
-      const stored = Long.fromNumber(tick);
+      const changedKeys = new Set<ChangeKey>();
+      const markChanged: Tx['change'] = (key) => void changedKeys.add(key);
+      await run({
+        tick,
+        by,
+        atMs,
+        change: markChanged,
+        rows,
+        pillars: createPillars(group, { tick, by, atMs }),
+      });
+      const storedTick = Long.fromNumber(tick);
       const claims = claimsOf(basis);
       if (claims.length > 0) group.clock = { ...group.clock, ...markClaims(group.clock, claims, tick) };
-      // A list this long would be reported as `all` anyway, and might not fit in one document.
-      if (changed.size > MAX_CHANGED) group.clock = { ...group.clock, changesFloor: tick };
-      else if (changed.size + claims.length > 0)
+      // A list this long would be reported as `baseRows` anyway, and might not fit in one document.
+      if (changedKeys.size > MAX_CHANGED) group.clock = { ...group.clock, changesFloor: tick };
+      else if (changedKeys.size + claims.length > 0)
         appended.changes.push({
           _id: new ObjectId(),
-          tick: stored,
-          keys: [...changed],
+          tick: storedTick,
+          keys: [...changedKeys],
           ...(claims.length > 0 && { claims }),
         });
       for (const [index, event] of events.entries())
-        appended.outbox.push({ _id: new ObjectId(), tick: stored, index, time: new Date(atMs), ...event });
+        appended.outbox.push({
+          _id: new ObjectId(),
+          tick: storedTick,
+          index,
+          time: new Date(atMs),
+          ...event,
+        });
       return { incarnation, tick };
     },
   };

@@ -22,12 +22,12 @@ export function watchMembers(client: MongoClient): () => StoreMember[] {
       .filter(({ type, error }) => type !== 'Unknown' || error)
       .map(({ address, type }) => ({
         address,
-        fault: FAULTS[type] ?? null,
+        fault: PROBLEMS_BY_SERVER_TYPE[type] ?? null,
         ...(roles.has(address) && { role: roles.get(address) }),
       }));
 }
 
-const FAULTS: Partial<Record<ServerDescription['type'], string>> = {
+const PROBLEMS_BY_SERVER_TYPE: Partial<Record<ServerDescription['type'], string>> = {
   Unknown: 'does not answer',
   RSOther: 'is starting or recovering',
   RSGhost: 'has not joined the replica set',

@@ -11,7 +11,7 @@ import { findForeignUse } from './ownership.ts';
 import { addCollections, addEvidence, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
 import type { Group } from './transaction.ts';
 
-const LOOK_AGAIN_MS = 100;
+const LOCK_POLL_MS = 100;
 
 export type MigrateOptions = {
   /** Allows creating an estate in a database that already holds another program's pillars. Only adoption sets this. */
@@ -27,7 +27,7 @@ export type MigrateOptions = {
 export async function migrate(connection: Connection, options: MigrateOptions): Promise<void> {
   while ((await readSchemaVersion(connection, options)) < SCHEMA_VERSION) {
     await using lock = await acquireMigrationLock(connection);
-    if (lock === undefined) await delay(LOOK_AGAIN_MS);
+    if (lock === undefined) await delay(LOCK_POLL_MS);
     else await runMigrations(connection, options);
   }
   await addCollections(connection.db);
@@ -37,16 +37,16 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
 }
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
-  const from = await readSchemaVersion(connection, options);
-  if (from < SCHEMA_VERSION) options.onMigrate?.(SCHEMA_VERSION);
+  const fromVersion = await readSchemaVersion(connection, options);
+  if (fromVersion < SCHEMA_VERSION) options.onMigrate?.(SCHEMA_VERSION);
   for (const [index, step] of MIGRATIONS.entries()) {
-    if (index >= from) await step(connection.db);
+    if (index >= fromVersion) await step(connection.db);
   }
   const zero = Long.fromNumber(0);
-  const first = { incarnation: randomUUID(), tick: zero, changes_floor: zero };
+  const initialClock = { incarnation: randomUUID(), tick: zero, changes_floor: zero };
   await connection.tables.meta.updateOne(
     { _id: 'clock' },
-    { $max: { schema_version: SCHEMA_VERSION }, $setOnInsert: first },
+    { $max: { schema_version: SCHEMA_VERSION }, $setOnInsert: initialClock },
     { upsert: true, ...connection.limit },
   );
 }
@@ -57,18 +57,18 @@ async function runMigrations(connection: Connection, options: MigrateOptions): P
  */
 async function readSchemaVersion(connection: Connection, options: MigrateOptions): Promise<number> {
   const { meta } = connection.tables;
-  const found = await meta.find({}, { hint: INDEX.id, ...connection.limit }).toArray();
-  if (found.some(({ _id }) => _id === 'copy')) {
+  const documents = await meta.find({}, { hint: INDEX.id, ...connection.limit }).toArray();
+  if (documents.some(({ _id }) => _id === 'copy')) {
     throw new ColonnadeError('misconfigured', 'a copy into this database did not finish: copy again');
   }
-  const clock = found.find(({ _id }) => _id === 'clock') as ClockDocument | undefined;
+  const clock = documents.find(({ _id }) => _id === 'clock') as ClockDocument | undefined;
   if (clock !== undefined) {
     checkNotNewer(clock.schema_version, SCHEMA_VERSION);
     return clock.schema_version;
   }
-  const foreign = await findForeignUse(connection, options.overForeignPillars);
-  if (foreign === undefined) return 0;
-  throw new ColonnadeError('misconfigured', foreign);
+  const foreignUse = await findForeignUse(connection, options.overForeignPillars);
+  if (foreignUse === undefined) return 0;
+  throw new ColonnadeError('misconfigured', foreignUse);
 }
 
 /** Invalidates all caches and leases from before a restore. */

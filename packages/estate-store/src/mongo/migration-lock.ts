@@ -4,7 +4,7 @@ import { acquireLease, releaseLease } from './leases.ts';
 
 export const MIGRATION_LOCK = 'colonnade:migration';
 
-const LOCK_MS = 30_000;
+const LOCK_TTL_MS = 30_000;
 
 /**
  * Takes the lock for creating, migrating, filling or adopting an estate. The work continues if the lock expires,
@@ -19,5 +19,5 @@ export async function acquireMigrationLock({
     acquireLease: (name, holder, ttlMs) => acquireLease(tables.leases, limit, { name, holder, ttlMs }),
     releaseLease: (name, holder) => releaseLease(tables.leases, limit, { name, holder }),
   };
-  return await holdLease({ store, name: MIGRATION_LOCK, ttlMs: LOCK_MS });
+  return await holdLease({ store, name: MIGRATION_LOCK, ttlMs: LOCK_TTL_MS });
 }

@@ -4,10 +4,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { MongoClient } from 'mongodb';
 import { clientOptions } from './options.ts';
 
-const plain = { url: 'mongodb://a:1,b:2/?replicaSet=rs0', database: 'colonnade' };
+const baseOptions = { url: 'mongodb://a:1,b:2/?replicaSet=rs0', database: 'colonnade' };
 
 test('writes are durable on a majority, and every wait has a timeout', () => {
-  const options = clientOptions(plain);
+  const options = clientOptions(baseOptions);
   assert.deepEqual(options.writeConcern, { w: 'majority', journal: true, wtimeoutMS: 5000 });
   assert.deepEqual(options.readConcern, { level: 'majority' });
   assert.equal(options.readPreference, 'primary');
@@ -23,14 +23,14 @@ test('writes are durable on a majority, and every wait has a timeout', () => {
 
 test('passes on the user and password, and enables TLS', () => {
   const tls = { caFile: '/ca.pem', certificateKeyFile: '/me.pem' };
-  const options = clientOptions({ ...plain, user: 'u', password: 'p', tls });
+  const options = clientOptions({ ...baseOptions, user: 'u', password: 'p', tls });
   assert.deepEqual(options.auth, { username: 'u', password: 'p' });
   assert.equal(options.authSource, 'admin');
   assert.equal(options.tls, true);
 });
 
 test('rejects a URL that weakens a guarantee or contains a password, without quoting it', () => {
-  const refused = [
+  const invalidUrls = [
     ...['mongodb://h/?w=1', 'mongodb://h/?journal=false', 'mongodb://h/?readPreference=secondary'],
     ...['mongodb://h/?tlsInsecure=true', 'mongodb://h/?tlsAllowInvalidCertificates=true'],
     ...[
@@ -41,9 +41,9 @@ test('rejects a URL that weakens a guarantee or contains a password, without quo
       'mongodb://',
     ],
   ];
-  for (const url of refused) {
+  for (const url of invalidUrls) {
     assert.throws(
-      () => clientOptions({ ...plain, url }),
+      () => clientOptions({ ...baseOptions, url }),
       (error) => {
         assert.ok(error instanceof ColonnadeError && error.code === 'misconfigured', url);
         assert.doesNotMatch(error.message, /hidden/u);
@@ -51,22 +51,23 @@ test('rejects a URL that weakens a guarantee or contains a password, without quo
       },
     );
   }
-  for (const url of ['mongodb://h', 'mongodb+srv://h/db?tls=true&authSource=admin', plain.url]) {
-    assert.ok(clientOptions({ ...plain, url }));
+  for (const url of ['mongodb://h', 'mongodb+srv://h/db?tls=true&authSource=admin', baseOptions.url]) {
+    assert.ok(clientOptions({ ...baseOptions, url }));
   }
   for (const database of ['', 'a b', 'a.b', '$x', 'x'.repeat(64)]) {
-    assert.throws(() => clientOptions({ ...plain, database }), { code: 'misconfigured' }, database);
+    assert.throws(() => clientOptions({ ...baseOptions, database }), { code: 'misconfigured' }, database);
   }
 });
 
 test("passes the URL's authSource to the driver, and allows options that match the enforced values", () => {
   const url = 'mongodb://h/?authSource=colonnade&retryWrites=true&w=majority&ssl=true';
-  const settled = (more: object) =>
-    new MongoClient(url, clientOptions({ ...plain, url, user: 'u', password: 'p', ...more })).options;
-  const { credentials, tls, writeConcern } = settled({});
+  const resolveOptions = (overrides: object) =>
+    new MongoClient(url, clientOptions({ ...baseOptions, url, user: 'u', password: 'p', ...overrides }))
+      .options;
+  const { credentials, tls, writeConcern } = resolveOptions({});
   assert.deepEqual(
     [credentials?.source, tls, writeConcern.w, writeConcern.journal],
     ['colonnade', true, 'majority', true],
   );
-  assert.equal(settled({ authDatabase: 'other' }).credentials?.source, 'other');
+  assert.equal(resolveOptions({ authDatabase: 'other' }).credentials?.source, 'other');
 });

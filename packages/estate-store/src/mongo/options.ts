@@ -38,13 +38,13 @@ const POOL_SIZE = 50;
 export const WRITE_CONCERN = { w: 'majority', journal: true, wtimeoutMS: OPERATION_TIMEOUT_MS } as const;
 
 /** `ssl` is the old name of `tls`. */
-const URL_OPTIONS: ReadonlySet<string> = new Set([
+const ALLOWED_URL_OPTIONS: ReadonlySet<string> = new Set([
   ...['replicaset', 'authsource', 'authmechanism', 'tls', 'ssl', 'directconnection', 'compressors'],
   ...['srvmaxhosts', 'srvservicename', 'appname'],
 ]);
 
 /** Options that a URL may set only to the value that is enforced anyway. */
-const URL_VALUES: ReadonlyMap<string, string> = new Map([
+const FIXED_URL_OPTIONS: ReadonlyMap<string, string> = new Map([
   ['w', 'majority'],
   ['journal', 'true'],
   ['retrywrites', 'true'],
@@ -58,11 +58,11 @@ const URL_VALUES: ReadonlyMap<string, string> = new Map([
  * @throws ColonnadeError `misconfigured`, without quoting the URL
  */
 export function clientOptions(options: MongoOptions): MongoClientOptions {
-  const inUrl = readUrlOptions(options.url);
+  const urlOptions = readUrlOptions(options.url);
   if (!/^[A-Za-z0-9_-]{1,63}$/u.test(options.database)) {
     throw new ColonnadeError('misconfigured', 'a database name must be 1–63 characters from A–Z a–z 0–9 _ -');
   }
-  if (options.tls !== undefined && (inUrl.get('tls') ?? inUrl.get('ssl')) === 'false') {
+  if (options.tls !== undefined && (urlOptions.get('tls') ?? urlOptions.get('ssl')) === 'false') {
     throw new ColonnadeError(
       'misconfigured',
       'the MongoDB URL turns TLS off, but a CA or client certificate is set: remove one of them',
@@ -83,7 +83,7 @@ export function clientOptions(options: MongoOptions): MongoClientOptions {
     retryReads: true,
     retryWrites: true,
     monitorCommands: options.onCommand !== undefined,
-    ...credentials(options, inUrl.get('authsource')),
+    ...buildCredentials(options, urlOptions.get('authsource')),
     ...(options.tls === undefined ? {} : { tls: true }),
   };
 }
@@ -93,7 +93,7 @@ export function withoutSnappy(url: string): string {
   return url.replace(/(?<=[?&]compressors=[^&]*)snappy/giu, 'none');
 }
 
-function credentials(
+function buildCredentials(
   { user, password, authDatabase }: MongoOptions,
   sourceInUrl: string | undefined,
 ): MongoClientOptions {
@@ -123,7 +123,8 @@ function readUrlOptions(url: string): ReadonlyMap<string, string> {
   }
   const options = [...new URLSearchParams(match[2] ?? '')];
   for (const [key, value] of options) {
-    if (URL_OPTIONS.has(key.toLowerCase()) || URL_VALUES.get(key.toLowerCase()) === value) continue;
+    if (ALLOWED_URL_OPTIONS.has(key.toLowerCase()) || FIXED_URL_OPTIONS.get(key.toLowerCase()) === value)
+      continue;
     const name = key.replace(/[^A-Za-z]/gu, '?').slice(0, 40);
     throw new ColonnadeError('misconfigured', `the MongoDB URL may not set "${name}"`);
   }

@@ -11,7 +11,7 @@ import { createWriteQueue } from './write-queue.ts';
  * Simulates a primary that does not yet know it has been replaced, which a single real server cannot do. Its
  * transactions see older clocks, while the linearizable read goes to the majority.
  */
-function staleConnection({
+function createStaleConnection({
   newest,
   inTransactions,
 }: {
@@ -34,18 +34,18 @@ function staleConnection({
     commitTransaction: async () => {},
     endSession: async () => {},
   };
-  const next = () => (inTransactions.length > 1 ? inTransactions.shift() : inTransactions[0]) as number;
-  const done = async () => ({ matchedCount: 1 });
+  const nextTick = () => (inTransactions.length > 1 ? inTransactions.shift() : inTransactions[0]) as number;
+  const succeed = async () => ({ matchedCount: 1 });
   return {
     client: { startSession: () => session },
     limit: { maxTimeMS: 1000 },
     use: (run: () => Promise<unknown>) => run(),
     tables: {
       meta: {
-        findOne: async (_: object, options: object) => clockAt('session' in options ? next() : newest),
-        updateOne: done,
+        findOne: async (_: object, options: object) => clockAt('session' in options ? nextTick() : newest),
+        updateOne: succeed,
       },
-      writers: { updateOne: done, deleteOne: done },
+      writers: { updateOne: succeed, deleteOne: succeed },
       changes: { find: () => ({ toArray: async () => [] }) },
       masters: { find: () => ({ toArray: async () => [] }) },
     },
@@ -60,17 +60,17 @@ const refuseAt = (tick: number) => async (group: { clock: { tick: number } }) =>
 };
 
 test('reruns a job that was refused on the basis of stale data', async () => {
-  const queue = createWriteQueue(staleConnection({ newest: 2, inTransactions: [1, 1, 2] }), OPTIONS);
+  const queue = createWriteQueue(createStaleConnection({ newest: 2, inTransactions: [1, 1, 2] }), OPTIONS);
   assert.equal(await queue.run(refuseAt(1)), 2);
 });
 
 test('returns a refusal immediately if it is based on the newest data', async () => {
-  const queue = createWriteQueue(staleConnection({ newest: 2, inTransactions: [2, 3] }), OPTIONS);
+  const queue = createWriteQueue(createStaleConnection({ newest: 2, inTransactions: [2, 3] }), OPTIONS);
   await assert.rejects(queue.run(refuseAt(2)), { code: 'precondition_failed' });
 });
 
 test('returns neither refusals nor snapshots when only stale data is available', async () => {
-  const connection = staleConnection({ newest: 2, inTransactions: [1] });
+  const connection = createStaleConnection({ newest: 2, inTransactions: [1] });
   const queue = createWriteQueue(connection, { ...OPTIONS, writeTimeoutMs: 200 });
   await assert.rejects(queue.run(refuseAt(1)), { code: 'unavailable' });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
@@ -78,13 +78,13 @@ test('returns neither refusals nor snapshots when only stale data is available',
 });
 
 test('rereads a snapshot until it is as new as the clock that was read first', async () => {
-  const connection = staleConnection({ newest: 5, inTransactions: [3, 4, 6] });
+  const connection = createStaleConnection({ newest: 5, inTransactions: [3, 4, 6] });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   assert.equal((await createSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
 });
 
 /** Warms up a reader until it reads rows without a transaction, and returns its next read. */
-async function quietRead(connection: Connection) {
+async function warmUpReader(connection: Connection) {
   const read = createSnapshotReader(connection, 30_000);
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   const { clock: since } = await read(query);
@@ -93,20 +93,20 @@ async function quietRead(connection: Connection) {
 }
 
 test('discards rows read without a transaction if a write came after the newest clock', async () => {
-  const read = await quietRead(staleConnection({ newest: 5, inTransactions: [5, 6] }));
+  const read = await warmUpReader(createStaleConnection({ newest: 5, inTransactions: [5, 6] }));
   assert.equal((await read()).clock.tick, 6);
 });
 
 test('discards rows read without a transaction if they are older than the newest clock', async () => {
-  const connection = staleConnection({ newest: 5, inTransactions: [5] });
-  const read = await quietRead(connection);
-  Object.assign(connection, staleConnection({ newest: 6, inTransactions: [5, 6] }));
+  const connection = createStaleConnection({ newest: 5, inTransactions: [5] });
+  const read = await warmUpReader(connection);
+  Object.assign(connection, createStaleConnection({ newest: 6, inTransactions: [5, 6] }));
   assert.equal((await read()).clock.tick, 6);
 });
 
 test('if the read without a transaction fails, a transaction reads the rows', async (t) => {
-  const connection = staleConnection({ newest: 5, inTransactions: [5] });
-  const read = await quietRead(connection);
+  const connection = createStaleConnection({ newest: 5, inTransactions: [5] });
+  const read = await warmUpReader(connection);
   const find = t.mock.method(connection.tables.masters, 'find');
   find.mock.mockImplementationOnce(() => {
     throw new MongoNetworkError('the primary is gone');

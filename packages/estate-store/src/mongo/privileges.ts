@@ -3,7 +3,7 @@ import type { RoleCommand } from './roles.ts';
 
 type Privilege = { resource: { db?: string; collection?: string; anyResource?: boolean }; actions: string[] };
 
-type Comparison = {
+type PrivilegeComparison = {
   /** The user's roles, as `DATABASE.ROLE`. */
   roles: string[];
   /** `on` is a collection, or the database. */
@@ -11,23 +11,30 @@ type Comparison = {
 };
 
 /** Compares the privileges of the connection's user with a role. */
-export async function readPrivileges(db: Db, wanted: RoleCommand): Promise<Comparison> {
+export async function readPrivileges(db: Db, requiredRole: RoleCommand): Promise<PrivilegeComparison> {
   const { authInfo } = await db.command({ connectionStatus: 1, showPrivileges: true });
   const granted: Privilege[] = authInfo?.authenticatedUserPrivileges ?? [];
   const roles: { db: string; role: string }[] = authInfo?.authenticatedUserRoles ?? [];
-  const missing = wanted.privileges.map(({ resource, actions }) => ({
+  const missing = requiredRole.privileges.map(({ resource, actions }) => ({
     on: resource.collection || resource.db,
-    actions: actions.filter((action) => !granted.some((one) => allows(one, resource, action))),
+    actions: actions.filter(
+      (action) => !granted.some((privilege) => allowsAction(privilege, resource, action)),
+    ),
   }));
   return {
-    roles: roles.map((one) => `${one.db}.${one.role}`),
+    roles: roles.map((role) => `${role.db}.${role.role}`),
     missing: missing.filter(({ actions }) => actions.length > 0),
   };
 }
 
 /** An empty name in a granted resource matches every database or collection. */
-function allows({ resource, actions }: Privilege, wanted: Privilege['resource'], action: string): boolean {
-  const covers = (key: 'db' | 'collection') => resource[key] === '' || resource[key] === wanted[key];
+function allowsAction(
+  { resource, actions }: Privilege,
+  requiredResource: Privilege['resource'],
+  action: string,
+): boolean {
+  const covers = (key: 'db' | 'collection') =>
+    resource[key] === '' || resource[key] === requiredResource[key];
   const applies = resource.anyResource === true || (covers('db') && covers('collection'));
   return applies && (actions.includes(action) || actions.includes('anyAction'));
 }

@@ -29,33 +29,33 @@ export async function putMinions(
   ]);
   const collections = await tx.rows.getAll('collections', [...memberships]);
   const notAccepted: Document = { _id: { $in: keys }, accepted: false };
-  const found = await collectionOf(tables, 'inventories')
+  const pendingInventories = await collectionOf(tables, 'inventories')
     .find(notAccepted, { ...within, hint: INDEX.id, projection: { _id: 1 } })
     .toArray();
-  const pending = new Set(found.map(({ _id }) => String(_id)));
+  const pending = new Set(pendingInventories.map(({ _id }) => String(_id)));
 
-  const known: Partial<Record<Table, Map<string, unknown>>> = { masters, minions, collections };
+  const prefetched: Partial<Record<Table, Map<string, unknown>>> = { masters, minions, collections };
   const read = (table: Table, key: string) => {
-    if (!known[table]?.has(key)) throw new Error(`a row of ${table} was not prefetched`);
-    return known[table]?.get(key) as never;
+    if (!prefetched[table]?.has(key)) throw new Error(`a row of ${table} was not prefetched`);
+    return prefetched[table]?.get(key) as never;
   };
   const documents: Document[] = [];
-  const former: Document[] = [];
+  const previousStates: Document[] = [];
   const rows: Rows = {
     ...tx.rows,
     get: read,
     getTick: read,
     getAll: (table, ids) => new Map(ids.map((id) => [id, read(table, id)] as const)),
     async put(table, record) {
-      if (table === 'former') return void former.push(toDocument(table, record));
+      if (table === 'former') return void previousStates.push(toDocument(table, record));
       if (table !== 'minions') throw new Error(`a row of ${table} cannot be written with minions`);
       const document = toDocument(table, record);
-      known.minions?.set(document._id, record);
+      prefetched.minions?.set(document._id, record);
       documents.push(document);
     },
     async set(table, key, change, where) {
-      const isNeedless = table === 'inventories' && !pending.has(key);
-      if (!isNeedless) await tx.rows.set(table, key, change, where);
+      const canSkip = table === 'inventories' && !pending.has(key);
+      if (!canSkip) await tx.rows.set(table, key, change, where);
     },
   };
   for (const change of changes) await applyMutation({ ...tx, rows }, change);
@@ -63,5 +63,5 @@ export async function putMinions(
     replaceOne: { filter: { _id: replacement._id }, replacement, upsert: true },
   }));
   await collectionOf(tables, 'minions').bulkWrite(writes, within);
-  if (former.length > 0) await collectionOf(tables, 'former').insertMany(former, within);
+  if (previousStates.length > 0) await collectionOf(tables, 'former').insertMany(previousStates, within);
 }

@@ -9,7 +9,7 @@ import { INDEX } from './schema.ts';
 
 export type Keys = Readonly<Record<string, 1>>;
 
-const READ: { readonly [K in Kind]?: (found: never) => unknown } = {
+const FIELD_READERS: { readonly [K in Kind]?: (raw: never) => unknown } = {
   number: toNumber,
   count: toNumber,
   time: (date: Date) => date.getTime(),
@@ -17,7 +17,7 @@ const READ: { readonly [K in Kind]?: (found: never) => unknown } = {
   json: readText,
 };
 
-const WRITE: { readonly [K in Kind]?: (field: never) => unknown } = {
+const FIELD_WRITERS: { readonly [K in Kind]?: (field: never) => unknown } = {
   number: Long.fromNumber,
   time: (ms: number) => new Date(ms),
   list: (items: readonly string[]) => [...items],
@@ -25,10 +25,10 @@ const WRITE: { readonly [K in Kind]?: (field: never) => unknown } = {
 };
 
 /** Whether the table uses its key as `_id`. A `master/id` key is also stored as two separate fields. */
-const isNamed = (table: Table) => !['pillars', 'versions', 'marks', 'outbox'].includes(table);
+const usesKeyAsId = (table: Table) => !['pillars', 'versions', 'marks', 'outbox'].includes(table);
 
 export function nameOf(table: Table, name: string): string {
-  if (isNamed(table) && keyFieldsOf(table)[0] === name && name !== 'master') return '_id';
+  if (usesKeyAsId(table) && keyFieldsOf(table)[0] === name && name !== 'master') return '_id';
   return snakeCase(name).replace(/_ms$/u, '');
 }
 
@@ -60,8 +60,8 @@ export const ownIndex = (table: Table): Keys =>
 
 export function indexFor(table: Table, where: Where): Keys {
   if (where.hasOutline && where.pillarenv) return INDEX.pillarOutlineEnv;
-  const found = Object.entries(INDEXES[table] ?? {}).find(([name]) => where[name] !== undefined);
-  return found?.[1] ?? ownIndex(table);
+  const match = Object.entries(INDEXES[table] ?? {}).find(([name]) => where[name] !== undefined);
+  return match?.[1] ?? ownIndex(table);
 }
 
 export function toRow<T extends Table>(table: T, document: Document): RowOf[T] {
@@ -69,21 +69,21 @@ export function toRow<T extends Table>(table: T, document: Document): RowOf[T] {
   if (table === 'versions') return toVersion(document as never) as RowOf[T];
   const row: Record<string, unknown> = {};
   for (const { name, kind, missing } of FIELDS[table]) {
-    const found = document[nameOf(table, name)] ?? undefined;
-    const read = READ[kind];
-    if (found !== undefined) row[name] = read === undefined ? found : read(found as never);
+    const raw = document[nameOf(table, name)] ?? undefined;
+    const read = FIELD_READERS[kind];
+    if (raw !== undefined) row[name] = read === undefined ? raw : read(raw as never);
     // Documents written by earlier releases lack the lists that were added later.
     else if (missing !== 'left out') row[name] = kind === 'plain' ? [] : undefined;
   }
   return row as RowOf[T];
 }
 
-export function fieldsOf(table: Table, row: object, isWanted: (name: string) => boolean): Document {
+export function fieldsOf(table: Table, row: object, shouldInclude: (name: string) => boolean): Document {
   const document: Document = {};
   for (const { name, kind, missing } of FIELDS[table]) {
     const field = (row as Record<string, unknown>)[name];
-    const write = WRITE[kind];
-    if (!isWanted(name) || (field === undefined && missing === 'left out')) continue;
+    const write = FIELD_WRITERS[kind];
+    if (!shouldInclude(name) || (field === undefined && missing === 'left out')) continue;
     document[nameOf(table, name)] =
       field === undefined ? null : write === undefined ? field : write(field as never);
   }
@@ -102,33 +102,33 @@ const OPERATORS: { readonly [O in keyof Range]-?: string } = {
 
 export function filterOf(table: Table, where: Where): Document {
   const filter: Document = {};
-  for (const [name, wanted] of Object.entries(where)) {
-    if (wanted === undefined) continue;
+  for (const [name, condition] of Object.entries(where)) {
+    if (condition === undefined) continue;
     const field = nameOf(table, name);
-    const pack = (one: unknown) => packCondition(table, name, one);
-    if (Array.isArray(wanted)) filter[field] = { $in: wanted };
-    else if (typeof wanted !== 'object') filter[field] = pack(wanted);
+    const pack = (operand: unknown) => packCondition(table, name, operand);
+    if (Array.isArray(condition)) filter[field] = { $in: condition };
+    else if (typeof condition !== 'object') filter[field] = pack(condition);
     else {
-      const limits = Object.entries(wanted).flatMap(([operator, limit]) => {
-        if (limit === undefined || operator === 'contains') return [];
-        if (operator === 'like') return [[OPERATORS.like, inEitherCase(escaped(String(limit)))]];
-        const begins = operator === 'begins' ? `^${escaped(String(limit))}` : pack(limit);
-        return [[OPERATORS[operator as keyof Range], begins]];
+      const bounds = Object.entries(condition).flatMap(([operator, bound]) => {
+        if (bound === undefined || operator === 'contains') return [];
+        if (operator === 'like') return [[OPERATORS.like, toCaseInsensitive(escapeRegExp(String(bound)))]];
+        const operand = operator === 'begins' ? `^${escapeRegExp(String(bound))}` : pack(bound);
+        return [[OPERATORS[operator as keyof Range], operand]];
       });
-      if (limits.length > 0) filter[field] = Object.fromEntries(limits);
+      if (bounds.length > 0) filter[field] = Object.fromEntries(bounds);
     }
   }
   return filter;
 }
 
-function packCondition(table: Table, name: string, wanted: unknown): unknown {
+function packCondition(table: Table, name: string, operand: unknown): unknown {
   const kind = FIELDS[table].find((field) => field.name === name)?.kind;
-  if (kind === 'number') return Long.fromNumber(wanted as number);
-  return kind === 'time' ? new Date(wanted as number) : wanted;
+  if (kind === 'number') return Long.fromNumber(operand as number);
+  return kind === 'time' ? new Date(operand as number) : operand;
 }
 
-const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&');
-const inEitherCase = (pattern: string) =>
+const escapeRegExp = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&');
+const toCaseInsensitive = (pattern: string) =>
   pattern.replace(/[A-Za-z]/gu, (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`);
 
 /** Restricts the filter to keys that sort after `after`. */

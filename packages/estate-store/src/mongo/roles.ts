@@ -11,43 +11,43 @@ export type RoleCommand = {
 
 type Actions = Partial<Record<keyof typeof TABLE_NAMES, readonly string[]>>;
 
-const ALL = ['find', 'insert', 'update', 'remove'];
-const QUEUE = ['find', 'insert', 'remove'];
-const KEEP = ['find', 'insert', 'update'];
+const ALL_ACTIONS = ['find', 'insert', 'update', 'remove'];
+const QUEUE_ACTIONS = ['find', 'insert', 'remove'];
+const NO_REMOVE_ACTIONS = ['find', 'insert', 'update'];
 
-const API: Actions = {
-  ...ofEach(RECORD_TABLES, () => ALL),
-  pillars: ALL,
-  versions: ALL,
-  imports: ALL,
-  writers: ALL,
-  outbox: QUEUE,
-  changes: QUEUE,
-  notes: KEEP,
-  proposals: ALL,
-  answers: KEEP,
-  leases: KEEP,
-  meta: KEEP,
+const API_ACTIONS: Actions = {
+  ...ofEach(RECORD_TABLES, () => ALL_ACTIONS),
+  pillars: ALL_ACTIONS,
+  versions: ALL_ACTIONS,
+  imports: ALL_ACTIONS,
+  writers: ALL_ACTIONS,
+  outbox: QUEUE_ACTIONS,
+  changes: QUEUE_ACTIONS,
+  notes: NO_REMOVE_ACTIONS,
+  proposals: ALL_ACTIONS,
+  answers: NO_REMOVE_ACTIONS,
+  leases: NO_REMOVE_ACTIONS,
+  meta: NO_REMOVE_ACTIONS,
 };
 
-const READ = ['find'];
+const READ_ACTIONS = ['find'];
 
 /** pillar-merger has no access to API tokens, history or the outbox. */
-const MERGER: Actions = {
-  pillars: READ,
-  collections: READ,
-  masters: READ,
-  minions: READ,
-  inventories: READ,
-  changes: READ,
-  meta: READ,
-  tasks: READ,
+const MERGER_ACTIONS: Actions = {
+  pillars: READ_ACTIONS,
+  collections: READ_ACTIONS,
+  masters: READ_ACTIONS,
+  minions: READ_ACTIONS,
+  inventories: READ_ACTIONS,
+  changes: READ_ACTIONS,
+  meta: READ_ACTIONS,
+  tasks: READ_ACTIONS,
 };
 
 /** The minimum privileges for `openMongoStore` (pillar-api), which also creates collections and indexes. */
 export function apiRole(database: string): RoleCommand {
-  const make = ['createCollection', 'createIndex', 'listIndexes'];
-  const command = roleCommand('colonnade_api', database, API, make);
+  const setupActions = ['createCollection', 'createIndex', 'listIndexes'];
+  const command = buildRoleCommand('colonnade_api', database, API_ACTIONS, setupActions);
   // `dbStats` reveals only sizes and counts. The health check needs it to report disk space.
   const actions = ['listCollections', 'dbStats'];
   command.privileges.push({ resource: { db: database, collection: '' }, actions });
@@ -56,13 +56,18 @@ export function apiRole(database: string): RoleCommand {
 
 /** The minimum privileges for `openMongoReader` (pillar-merger). */
 export function mergerRole(database: string): RoleCommand {
-  return roleCommand('colonnade_merger', database, MERGER, []);
+  return buildRoleCommand('colonnade_merger', database, MERGER_ACTIONS, []);
 }
 
-function roleCommand(name: string, db: string, tables: Actions, more: readonly string[]): RoleCommand {
+function buildRoleCommand(
+  name: string,
+  db: string,
+  tables: Actions,
+  extraActions: readonly string[],
+): RoleCommand {
   const privileges = Object.entries(tables).map(([table, actions]) => ({
     resource: { db, collection: TABLE_NAMES[table as keyof typeof TABLE_NAMES] },
-    actions: [...actions, ...more],
+    actions: [...actions, ...extraActions],
   }));
   return { createRole: name, privileges, roles: [] };
 }

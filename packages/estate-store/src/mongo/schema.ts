@@ -7,7 +7,7 @@ import { isUnauthorized, OTHER_INDEX } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
 import { EVIDENCE_TABLES, isEvidence, TABLE_NAMES } from './table-names.ts';
 
-type Keys = Record<string, 1 | -1>;
+type IndexKeys = Record<string, 1 | -1>;
 
 /**
  * Every query with more than one equality or list condition passes one of these indexes as a hint. If the index is
@@ -50,17 +50,17 @@ export const INDEX = {
   inventoryState: { accepted: 1, master: 1, id: 1 },
   sealed: { is_secret: 1, kid: 1, pid: 1, tick: 1 },
   importKid: { kid: 1 },
-} as const satisfies Record<string, Keys>;
+} as const satisfies Record<string, IndexKeys>;
 
 /** Matches `move` and `restore`. It is a range because a partial index in MongoDB 5.0 cannot have a list. */
 export const IS_RELOCATION = { op: { $gte: 'move', $lte: 'restore' } };
 
 /** How long the record of an unclosed writer session is kept. A running writer keeps renewing its record. */
-const WRITER_KEPT_S = 24 * 60 * 60;
+const WRITER_TTL_SECONDS = 24 * 60 * 60;
 
-type IndexPlan = { table: keyof Tables; keys: Keys; options?: CreateIndexesOptions };
+type IndexPlan = { table: keyof Tables; keys: IndexKeys; options?: CreateIndexesOptions };
 
-const FIRST_INDEXES: readonly IndexPlan[] = [
+const INITIAL_INDEXES: readonly IndexPlan[] = [
   { table: 'pillars', keys: INDEX.pillarKey, options: { unique: true } },
   // Sparse, because another program's pillars have no pid until they are adopted.
   { table: 'pillars', keys: INDEX.pillarPid, options: { unique: true, sparse: true } },
@@ -73,7 +73,7 @@ const FIRST_INDEXES: readonly IndexPlan[] = [
   { table: 'changes', keys: INDEX.change, options: { unique: true } },
   { table: 'outbox', keys: INDEX.outbox, options: { unique: true } },
   { table: 'answers', keys: INDEX.answerExpiry, options: { expireAfterSeconds: 0 } },
-  { table: 'writers', keys: INDEX.writerSeen, options: { expireAfterSeconds: WRITER_KEPT_S } },
+  { table: 'writers', keys: INDEX.writerSeen, options: { expireAfterSeconds: WRITER_TTL_SECONDS } },
 ];
 
 const TASK_INDEXES: readonly IndexPlan[] = [
@@ -105,7 +105,7 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
     for (const table of Object.keys(TABLE_NAMES) as (keyof Tables)[])
       if (!isEvidence(table)) await ensureCollection(db, table);
-    for (const plan of FIRST_INDEXES) await ensureIndex(db, plan);
+    for (const plan of INITIAL_INDEXES) await ensureIndex(db, plan);
   },
   async (db) => {
     for (const table of ['templates', 'tasks'] as const) await ensureCollection(db, table);
@@ -122,7 +122,7 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
     await ensureIndex(db, { table: 'versions', keys: INDEX.versionEnv });
     await ensureIndex(db, { table: 'pillars', keys: INDEX.pillarMaster, options: { sparse: true } });
-    await fillInMasters(db);
+    await backfillMasters(db);
   },
   async (db) => {
     for (const table of ['pillars', 'versions'] as const) {
@@ -160,10 +160,10 @@ export async function addCollections(db: Db): Promise<void> {
     try {
       await ensureCollection(db, table);
       await db.collection(name).findOne({ _id: '' as never });
-    } catch (thrown) {
-      if (!isUnauthorized(thrown)) throw thrown;
-      const how = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole instead of createRole`;
-      throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${how}`);
+    } catch (error) {
+      if (!isUnauthorized(error)) throw error;
+      const advice = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole instead of createRole`;
+      throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${advice}`);
     }
   }
 }
@@ -182,8 +182,8 @@ export async function addEvidence(db: Db): Promise<boolean> {
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRejected });
     await ensureIndex(db, { table: 'minion_states', keys: INDEX.minionRekeyed });
     return true;
-  } catch (thrown) {
-    if (!isUnauthorized(thrown)) throw thrown;
+  } catch (error) {
+    if (!isUnauthorized(error)) throw error;
     return false;
   }
 }
@@ -192,8 +192,8 @@ export async function addEvidence(db: Db): Promise<boolean> {
 export async function addIndexes(db: Db): Promise<void> {
   await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
   const pillars = db.collection(TABLE_NAMES.pillars);
-  const all = await pillars.indexes();
-  if (all.some(({ key }) => 'has_outline' in key)) return;
+  const indexes = await pillars.indexes();
+  if (indexes.some(({ key }) => 'has_outline' in key)) return;
   await pillars.createIndex(INDEX.pillarOutline, { partialFilterExpression: { has_outline: true } });
 }
 
@@ -204,49 +204,49 @@ export async function addIndexes(db: Db): Promise<void> {
 export async function fillInKids(table: Collection<Document>, limit: object = {}): Promise<void> {
   for (;;) {
     const options = { ...limit, hint: INDEX.sealed, limit: BACKFILL_CHUNK } as const;
-    const found = await table.find({ is_secret: true, kid: null }, options).toArray();
-    const updates = found.map((document) => {
+    const documents = await table.find({ is_secret: true, kid: null }, options).toArray();
+    const updates = documents.map((document) => {
       const kid = kidOf(readStoredValue(document as Document)) ?? NO_KID;
       return { updateOne: { filter: { _id: document._id, kid: null }, update: { $set: { kid } } } };
     });
     if (updates.length > 0) await table.bulkWrite(updates, limit);
-    if (found.length < BACKFILL_CHUNK) return;
+    if (documents.length < BACKFILL_CHUNK) return;
   }
 }
 
 /** Backfills `of_master` on pillars written before the field existed. Skips unadopted pillars, which have no pid. */
-async function fillInMasters(db: Db): Promise<void> {
+async function backfillMasters(db: Db): Promise<void> {
   const pillars = db.collection(TABLE_NAMES.pillars);
   let after = '';
   for (;;) {
-    const found = await pillars
+    const documents = await pillars
       .find({ pid: { $gt: after } }, { hint: INDEX.pillarPid, sort: { pid: 1 }, limit: BACKFILL_CHUNK })
       .toArray();
-    const updates = found.flatMap(({ _id, tgt_type, tgt_id, pillarenv }) => {
+    const updates = documents.flatMap(({ _id, tgt_type, tgt_id, pillarenv }) => {
       const master = masterOf(tgt_type, tgt_id, pillarenv);
       return master === undefined
         ? []
         : [{ updateOne: { filter: { _id }, update: { $set: { of_master: master } } } }];
     });
     if (updates.length > 0) await pillars.bulkWrite(updates);
-    if (found.length < BACKFILL_CHUNK) return;
-    after = String(found.at(-1)?.pid);
+    if (documents.length < BACKFILL_CHUNK) return;
+    after = String(documents.at(-1)?.pid);
   }
 }
 
 async function ensureCollection(db: Db, table: keyof Tables): Promise<void> {
   const name = TABLE_NAMES[table];
-  const isThere = await db.listCollections({ name }, { nameOnly: true }).hasNext();
-  if (!isThere) await db.createCollection(name).catch(ignoreNamespaceExists);
+  const exists = await db.listCollections({ name }, { nameOnly: true }).hasNext();
+  if (!exists) await db.createCollection(name).catch(ignoreNamespaceExists);
 }
 
-function ignoreNamespaceExists(thrown: { code?: unknown }): void {
+function ignoreNamespaceExists(error: { code?: unknown }): void {
   const NAMESPACE_EXISTS = 48;
-  if (thrown.code !== NAMESPACE_EXISTS) throw thrown;
+  if (error.code !== NAMESPACE_EXISTS) throw error;
 }
 
 /** The index options that affect which documents a query finds. */
-type FoundIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> &
+type ExistingIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> &
   Pick<CreateIndexesOptions, 'partialFilterExpression' | 'collation'> & { key: object };
 
 /**
@@ -256,26 +256,30 @@ type FoundIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> &
  */
 async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Promise<void> {
   const collection = db.collection(TABLE_NAMES[table]);
-  const all = (await collection.indexes()) as unknown as FoundIndex[];
-  const found = all.find((index) => JSON.stringify(index.key) === JSON.stringify(keys));
-  if (found === undefined) await collection.createIndex(keys as IndexSpecification, options);
-  else if (!isSame(found, options)) throw new ColonnadeError('misconfigured', OTHER_INDEX);
+  const indexes = (await collection.indexes()) as unknown as ExistingIndex[];
+  const existing = indexes.find((index) => JSON.stringify(index.key) === JSON.stringify(keys));
+  if (existing === undefined) await collection.createIndex(keys as IndexSpecification, options);
+  else if (!hasSameOptions(existing, options)) throw new ColonnadeError('misconfigured', OTHER_INDEX);
 }
 
 /** Whether an index on `pillars` would keep the first migration from creating one of ours. */
-export function conflictsWithOurs(found: FoundIndex): boolean {
-  return FIRST_INDEXES.some(
+export function conflictsWithOurs(existing: ExistingIndex): boolean {
+  return INITIAL_INDEXES.some(
     ({ table, keys, options = {} }) =>
-      table === 'pillars' && JSON.stringify(found.key) === JSON.stringify(keys) && !isSame(found, options),
+      table === 'pillars' &&
+      JSON.stringify(existing.key) === JSON.stringify(keys) &&
+      !hasSameOptions(existing, options),
   );
 }
 
-function isSame(found: FoundIndex, options: CreateIndexesOptions): boolean {
-  const isPlain = [found.partialFilterExpression, found.collation].every((one) => one === undefined);
-  const [unique, sparse] = [found.unique === true, found.sparse === true];
+function hasSameOptions(existing: ExistingIndex, options: CreateIndexesOptions): boolean {
+  const isPlain = [existing.partialFilterExpression, existing.collation].every(
+    (option) => option === undefined,
+  );
+  const [unique, sparse] = [existing.unique === true, existing.sparse === true];
   return (
     isPlain &&
-    found.hidden !== true &&
+    existing.hidden !== true &&
     unique === (options.unique ?? false) &&
     sparse === (options.sparse ?? false)
   );

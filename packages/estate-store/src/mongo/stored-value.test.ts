@@ -7,12 +7,12 @@ import { BSON, Decimal128, Int32, Long, ObjectId } from 'mongodb';
 import { fc } from '../../../../test/support/property.ts';
 import { packStoredValue, readStoredValue } from './stored-value.ts';
 
-const asDriverReads = (document: object) =>
+const roundTripBson = (document: object) =>
   BSON.deserialize(BSON.serialize(document), { promoteValues: false });
 
 const roundTrip = (text: string) => {
   const stored = packStoredValue(parseValue(text, { maxDepth: 512 }));
-  return { stored, text: canonicalText(readStoredValue(asDriverReads(stored))) };
+  return { stored, text: canonicalText(readStoredValue(roundTripBson(stored))) };
 };
 
 test('stores integers, floats and strings as ordinary BSON and preserves their types', () => {
@@ -30,8 +30,8 @@ test('stores integers, floats and strings as ordinary BSON and preserves their t
   ];
   const edges = ['2147483647', '2147483648', '-2147483649', '9223372036854775807', '-9223372036854775808'];
   for (const text of [...texts, ...edges]) {
-    const { stored, text: back } = roundTrip(text);
-    assert.equal(back, text);
+    const { stored, text: roundTripped } = roundTrip(text);
+    assert.equal(roundTripped, text);
     assert.ok('value' in stored, text);
   }
   const small = packStoredValue(7n) as { value: unknown };
@@ -54,8 +54,8 @@ test('keys that are special to MongoDB, its driver or JavaScript are treated as 
   ];
   for (const key of keys) {
     const text = `{${JSON.stringify(key)}:{${JSON.stringify(key)}:"ObjectId"}}`;
-    const { stored, text: back } = roundTrip(text);
-    assert.equal(back, text);
+    const { stored, text: roundTripped } = roundTrip(text);
+    assert.equal(roundTripped, text);
     assert.ok('value' in stored, key);
   }
 });
@@ -63,8 +63,8 @@ test('keys that are special to MongoDB, its driver or JavaScript are treated as 
 test('a value that BSON would alter is stored as text, without a value field', () => {
   const deep = `${'['.repeat(120)}1${']'.repeat(120)}`;
   for (const text of ['{"a\\u0000b":1}', '{"$id":1,"$ref":"a.b"}', '[{"$db":1}]', deep]) {
-    const { stored, text: back } = roundTrip(text);
-    assert.equal(back, text);
+    const { stored, text: roundTripped } = roundTrip(text);
+    assert.equal(roundTripped, text);
     assert.deepEqual(Object.keys(stored), ['value_json'], text);
   }
 });
@@ -81,7 +81,7 @@ test('every value survives a round trip', () => {
 test('rejects non-JSON types and NaN', () => {
   const foreign = [new ObjectId(), new Date(0), Decimal128.fromString('1'), Number.NaN, /a/u, undefined];
   for (const value of foreign) {
-    const read = () => readStoredValue(asDriverReads({ value }));
+    const read = () => readStoredValue(roundTripBson({ value }));
     // BSON has no undefined. The driver writes it as null only inside a list.
     if (value === undefined) assert.throws(() => readStoredValue({}), ColonnadeError);
     else assert.throws(read, { code: 'internal' }, String(value));

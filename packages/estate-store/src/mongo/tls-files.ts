@@ -4,7 +4,7 @@ import { checkAuthorities } from '@colonnade/service-kit/watch-files';
 import type { MongoClient, MongoClientOptions } from 'mongodb';
 import type { MongoOptions } from './options.ts';
 
-type Material = { ca: Buffer[]; cert: Buffer[]; key: Buffer[] };
+type TlsMaterial = { ca: Buffer[]; cert: Buffer[]; key: Buffer[] };
 type TlsFiles = NonNullable<MongoOptions['tls']>;
 
 /**
@@ -20,15 +20,15 @@ export function readTlsFiles(files: TlsFiles): {
    */
   follow(client: MongoClient): void;
 } {
-  const lists: Material = { ca: [], cert: [], key: [] };
-  let seen = stampOf(files);
-  fill(lists, read(files));
+  const lists: TlsMaterial = { ca: [], cert: [], key: [] };
+  let lastStamp = readFileStamp(files);
+  replaceMaterial(lists, read(files));
   const refresh = () => {
     try {
-      const stamp = stampOf(files);
-      if (stamp === seen) return;
-      fill(lists, read(files));
-      seen = stamp;
+      const stamp = readFileStamp(files);
+      if (stamp === lastStamp) return;
+      replaceMaterial(lists, read(files));
+      lastStamp = stamp;
     } catch {
       // The file is being replaced or is invalid. The next connection checks again.
     }
@@ -46,7 +46,7 @@ export function readTlsFiles(files: TlsFiles): {
   };
 }
 
-function read({ caFile, certificateKeyFile }: TlsFiles): Material {
+function read({ caFile, certificateKeyFile }: TlsFiles): TlsMaterial {
   const [ca, pair] = [caFile, certificateKeyFile].map((file) =>
     file === undefined ? [] : [readFileSync(file)],
   ) as [Buffer[], Buffer[]];
@@ -56,12 +56,13 @@ function read({ caFile, certificateKeyFile }: TlsFiles): Material {
   return { ca, cert: pair, key: pair };
 }
 
-function fill(lists: Material, now: Material): void {
-  for (const name of ['ca', 'cert', 'key'] as const) lists[name].splice(0, lists[name].length, ...now[name]);
+function replaceMaterial(lists: TlsMaterial, current: TlsMaterial): void {
+  for (const name of ['ca', 'cert', 'key'] as const)
+    lists[name].splice(0, lists[name].length, ...current[name]);
 }
 
 /** Returns a stamp that changes whenever a file is written or replaced. */
-function stampOf({ caFile, certificateKeyFile }: TlsFiles): string {
+function readFileStamp({ caFile, certificateKeyFile }: TlsFiles): string {
   const stamps = [caFile, certificateKeyFile].map((file) => {
     if (file === undefined) return '';
     const { ino, size, mtimeNs } = statSync(file, { bigint: true });

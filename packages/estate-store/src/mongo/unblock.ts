@@ -12,8 +12,8 @@ import { ignoreRefusal } from './errors.ts';
 
 const RENEW_AFTER_MS = 60 * 60 * 1000;
 /** How long a long transaction stays protected after its process's last heartbeat. */
-const HELD_MS = 8000;
-const HOLD_EVERY_MS = 2000;
+const HOLD_TTL_MS = 8000;
+const HOLD_RENEW_INTERVAL_MS = 2000;
 
 export type WriterEntry = {
   /** Registers this session, or refreshes a registration that is getting old. */
@@ -26,44 +26,44 @@ export type WriterEntry = {
 };
 
 export function createWriterEntry({ db, tables, limit }: Connection, session: ClientSession): WriterEntry {
-  const own = toUuid(session.id?.id);
+  const sessionId = toUuid(session.id?.id);
   let renewedAtMs: number | undefined;
   return {
     async renew() {
       if (renewedAtMs !== undefined && performance.now() - renewedAtMs < RENEW_AFTER_MS) return;
       const now = performance.now();
       const options = { upsert: true, ...limit };
-      await tables.writers.updateOne({ _id: own }, { $currentDate: { seen_at: true } }, options);
+      await tables.writers.updateOne({ _id: sessionId }, { $currentDate: { seen_at: true } }, options);
       renewedAtMs = now;
     },
     async hold() {
-      const held = async (ms: number) => {
+      const holdFor = async (ms: number) => {
         const change = { $set: { held_until: new Date(Date.now() + ms) }, $currentDate: { seen_at: true } };
-        await tables.writers.updateOne({ _id: own }, change as object, { upsert: true, ...limit });
+        await tables.writers.updateOne({ _id: sessionId }, change as object, { upsert: true, ...limit });
       };
-      await held(HELD_MS);
+      await holdFor(HOLD_TTL_MS);
       // Errors can be ignored here, because the transaction itself reports an unreachable database.
       return startJob({
-        everyMs: HOLD_EVERY_MS,
+        everyMs: HOLD_RENEW_INTERVAL_MS,
         waitsFirst: true,
-        run: () => held(HELD_MS),
-        finish: () => held(0),
+        run: () => holdFor(HOLD_TTL_MS),
+        finish: () => holdFor(0),
       });
     },
     async unblock() {
       const entries = await tables.writers.find({}, { hint: { _id: 1 }, ...limit }).toArray();
       const now = Date.now();
       const others = entries
-        .filter(({ held_until: until }) => until === undefined || until.getTime() <= now)
+        .filter(({ held_until: heldUntil }) => heldUntil === undefined || heldUntil.getTime() <= now)
         .map(({ _id }) => toUuid(_id))
-        .filter((id) => !id.equals(own));
+        .filter((id) => !id.equals(sessionId));
       // A user may kill their own sessions, and all writers connect as the same user. Where a provider has disabled the
       // command, the write keeps waiting for the other transaction to end.
       if (others.length > 0)
         await db.command({ killSessions: others.map((id) => ({ id })) }).catch(ignoreRefusal);
     },
     async remove() {
-      await tables.writers.deleteOne({ _id: own }, limit);
+      await tables.writers.deleteOne({ _id: sessionId }, limit);
     },
   };
 }

@@ -21,11 +21,11 @@ export async function openView(connection: Connection, cache: CollectionCache): 
   const session = connection.client.startSession();
   try {
     session.startTransaction(TRANSACTION);
-    const within = { session, ...connection.limit };
-    const clock = await readClock(connection.tables, within);
+    const queryOptions = { session, ...connection.limit };
+    const clock = await readClock(connection.tables, queryOptions);
     if (!isAsNew(clock, newest)) throw outdated();
     const { incarnation, tick } = clock;
-    const rows = createRows(connection.tables, within);
+    const rows = createRows(connection.tables, queryOptions);
     return {
       ...createPickReads((run) => connection.use(async () => await run(rows))),
       clock: { incarnation, tick },
@@ -42,15 +42,15 @@ export async function openView(connection: Connection, cache: CollectionCache): 
           batchSize: PAGE_ROWS,
           ...(table === 'pillars' ? { key: INDEX.pillarKey } : {}),
         }),
-      [Symbol.asyncDispose]: () => end(session),
+      [Symbol.asyncDispose]: () => closeSession(session),
     };
-  } catch (thrown) {
-    await end(session);
-    throw thrown;
+  } catch (error) {
+    await closeSession(session);
+    throw error;
   }
 }
 
-async function end(session: ClientSession): Promise<void> {
+async function closeSession(session: ClientSession): Promise<void> {
   if (session.inTransaction()) await session.abortTransaction().catch(() => undefined);
   await session.endSession();
 }

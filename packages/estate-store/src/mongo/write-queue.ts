@@ -31,22 +31,22 @@ export type WriteQueue = {
   close(): Promise<void>;
 };
 
-type Waiting = {
+type QueuedJob = {
   job: WriteJob<unknown>;
   long: boolean;
-  resolve: (answer: never) => void;
+  resolve: (result: never) => void;
   reject: (error: unknown) => void;
 };
 
 /** The queue limit, which bounds memory use. Further jobs fail with `overloaded`. */
-const MAX_WAITING = 4096;
-/** A transaction stops taking jobs after `GROUP_JOBS` jobs or `GROUP_MS`, whichever comes first. */
-const GROUP_JOBS = 64;
-const GROUP_MS = 50;
+const MAX_QUEUED_JOBS = 4096;
+/** A transaction stops taking jobs after `MAX_GROUP_JOBS` jobs or `MAX_GROUP_MS`, whichever comes first. */
+const MAX_GROUP_JOBS = 64;
+const MAX_GROUP_MS = 50;
 /** After this long with nothing but conflicts, assume that another writer died during its transaction. */
-const STUCK_MS = 1000;
+const STUCK_AFTER_MS = 1000;
 /** A long job is not retried after this time. */
-const LONG_MS = 180_000;
+const LONG_JOB_TIMEOUT_MS = 180_000;
 
 /**
  * Runs a process's writes one transaction at a time. They all update the clock, so running them in parallel would only
@@ -57,52 +57,56 @@ export function createWriteQueue(
   options: { changeTicksKept: number; writeTimeoutMs: number },
 ): WriteQueue {
   const session = connection.client.startSession();
-  const entry = createWriterEntry(connection, session);
-  const waiting: Waiting[] = [];
+  const registration = createWriterEntry(connection, session);
+  const queue: QueuedJob[] = [];
   let pumping: Promise<void> | undefined;
   let closed = false;
 
-  const commitGroup = (jobs: readonly Waiting[]): Promise<unknown[]> =>
+  const commitGroup = (jobs: readonly QueuedJob[]): Promise<unknown[]> =>
     connection.use(async () => {
       const long = jobs[0]?.long === true;
-      using limit = createCommitLimit(long ? LONG_MS : options.writeTimeoutMs, jobs, waiting);
-      await entry.renew();
-      await using _held = long ? await entry.hold() : undefined;
-      const deadlineMs = performance.now() + (long ? LONG_MS : options.writeTimeoutMs);
-      return await retryWrite({ deadlineMs, long }, entry.unblock, (attempt) =>
+      using commitTimeout = createCommitTimeout(
+        long ? LONG_JOB_TIMEOUT_MS : options.writeTimeoutMs,
+        jobs,
+        queue,
+      );
+      await registration.renew();
+      await using _hold = long ? await registration.hold() : undefined;
+      const deadlineMs = performance.now() + (long ? LONG_JOB_TIMEOUT_MS : options.writeTimeoutMs);
+      return await retryWrite({ deadlineMs, long }, registration.unblock, (attempt) =>
         runTransaction(
           connection,
           session,
-          { ...options, deadlineMs, claim: long && attempt > 0, onCommit: limit.begin },
+          { ...options, deadlineMs, claim: long && attempt > 0, onCommit: commitTimeout.begin },
           (group) =>
             jobs.length === 1
               ? runAlone(connection, group, jobs)
-              : runJobs(group, jobs, GROUP_MS / 2 ** attempt),
+              : runJobs(group, jobs, MAX_GROUP_MS / 2 ** attempt),
         ),
-      ).catch(limit.fail);
+      ).catch(commitTimeout.fail);
     });
 
   const pump = async () => {
-    while (waiting.length > 0) {
-      waiting.splice(0, await settle(nextGroup(waiting), commitGroup));
+    while (queue.length > 0) {
+      queue.splice(0, await settleJobs(getNextGroup(queue), commitGroup));
     }
     pumping = undefined;
   };
   return {
     async run(job, { long } = { long: false }) {
       if (closed) throw new ColonnadeError('unavailable', 'the estate store is closed');
-      if (waiting.length >= MAX_WAITING) {
+      if (queue.length >= MAX_QUEUED_JOBS) {
         throw new ColonnadeError('overloaded', 'too many writes are waiting for the estate store');
       }
       const { promise, resolve, reject } = Promise.withResolvers<never>();
-      waiting.push({ job: long ? refuseTooMuch(job) : job, long, resolve, reject });
+      queue.push({ job: long ? rejectIfTooLarge(job) : job, long, resolve, reject });
       pumping ??= Promise.resolve().then(pump);
       return promise;
     },
     async close() {
       closed = true;
       await pumping;
-      await entry.remove().catch(() => undefined);
+      await registration.remove().catch(() => undefined);
       await session.endSession();
     },
   };
@@ -112,24 +116,24 @@ export function createWriteQueue(
  * Puts a time limit on a commit. When it expires, the jobs in the commit and those queued behind them are rejected,
  * even if the driver is still looking for a server that knows the outcome.
  */
-function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
+function createCommitTimeout(limitMs: number, jobs: readonly QueuedJob[], queue: QueuedJob[]) {
   let timer: NodeJS.Timeout | undefined;
-  const refuseBehind = (): void => {
-    const stuck = new ColonnadeError('unavailable', 'the database is not confirming writes: try again later');
-    for (const { reject } of waiting.splice(jobs.length)) reject(stuck);
+  const rejectQueuedJobs = (): void => {
+    const error = new ColonnadeError('unavailable', 'the database is not confirming writes: try again later');
+    for (const { reject } of queue.splice(jobs.length)) reject(error);
   };
   return {
-    begin(answers: readonly unknown[]): void {
+    begin(results: readonly unknown[]): void {
       clearInterval(timer);
       timer = setInterval(() => {
-        for (const { reject } of jobs.slice(0, answers.length)) reject(undecided());
-        refuseBehind();
+        for (const { reject } of jobs.slice(0, results.length)) reject(undecided());
+        rejectQueuedJobs();
       }, limitMs);
     },
     /** Rethrows the error that ended the transaction. */
-    fail(thrown: unknown): never {
-      if (timer !== undefined && toMongoStoreError(thrown).code === 'unavailable') refuseBehind();
-      throw thrown;
+    fail(error: unknown): never {
+      if (timer !== undefined && toMongoStoreError(error).code === 'unavailable') rejectQueuedJobs();
+      throw error;
     },
     [Symbol.dispose]: () => clearInterval(timer),
   };
@@ -139,74 +143,82 @@ function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: W
  * Rejects a long job as too large if the server aborts it for running too long, or aborts it twice without a conflict
  * with another writer. Further retries would only keep the other writers waiting.
  */
-function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
+function rejectIfTooLarge<T>(job: WriteJob<T>): WriteJob<T> {
   let failures = 0;
   let lastTick: number | undefined;
   return (group) => {
     const startedMs = performance.now();
-    const isAlone = group.clock.tick === lastTick;
+    const isOnlyWriter = group.clock.tick === lastTick;
     lastTick = group.clock.tick;
-    return job(group).catch((thrown: unknown) => {
+    return job(group).catch((error: unknown) => {
       // MongoDB also reports a full cache as a conflict. A conflict with a dead writer is resolved by `unblock`.
-      const isFull = isConflict(thrown) && isAlone && performance.now() - startedMs > STUCK_MS;
-      throw isOverdue(thrown) || ((isFull || isAborted(thrown)) && ++failures > 1)
+      const isCacheFull = isConflict(error) && isOnlyWriter && performance.now() - startedMs > STUCK_AFTER_MS;
+      throw isOverdue(error) || ((isCacheFull || isAborted(error)) && ++failures > 1)
         ? new ColonnadeError('too_large', TOO_MUCH)
-        : thrown;
+        : error;
     });
   };
 }
 
 /** Returns the jobs at the front of the queue that can share a transaction. A long job always runs alone. */
-function nextGroup(waiting: readonly Waiting[]): Waiting[] {
-  if (waiting[0]?.long === true) return waiting.slice(0, 1);
-  const end = waiting.findIndex(({ long }) => long);
-  return waiting.slice(0, Math.min(GROUP_JOBS, end < 0 ? waiting.length : end));
+function getNextGroup(queue: readonly QueuedJob[]): QueuedJob[] {
+  if (queue[0]?.long === true) return queue.slice(0, 1);
+  const end = queue.findIndex(({ long }) => long);
+  return queue.slice(0, Math.min(MAX_GROUP_JOBS, end < 0 ? queue.length : end));
 }
 
 /**
  * Runs as many jobs from the front of the queue as fit in one transaction, or runs them individually if one is refused.
  * Returns the number of jobs that were resolved or rejected.
  */
-async function settle(
-  jobs: readonly Waiting[],
-  commitGroup: (jobs: readonly Waiting[]) => Promise<unknown[]>,
+async function settleJobs(
+  jobs: readonly QueuedJob[],
+  commitGroup: (jobs: readonly QueuedJob[]) => Promise<unknown[]>,
 ): Promise<number> {
   try {
-    const answers = await commitGroup(jobs);
-    for (const [i, answer] of answers.entries()) jobs[i]?.resolve(answer as never);
-    return answers.length;
-  } catch (thrown) {
-    if (jobs.length === 1 || (thrown as ColonnadeError).code === 'unavailable') {
-      for (const { reject } of jobs) reject(thrown);
+    const results = await commitGroup(jobs);
+    for (const [i, result] of results.entries()) jobs[i]?.resolve(result as never);
+    return results.length;
+  } catch (error) {
+    if (jobs.length === 1 || (error as ColonnadeError).code === 'unavailable') {
+      for (const { reject } of jobs) reject(error);
       return jobs.length;
     }
   }
-  for (const one of jobs) await settle([one], commitGroup);
+  for (const job of jobs) await settleJobs([job], commitGroup);
   return jobs.length;
 }
 
 /**
- * @param longestMs the time after which no further job is started. It shrinks with each conflict, because otherwise two
+ * @param maxDurationMs the time after which no further job is started. It shrinks with each conflict, because otherwise two
  * busy writers might never commit
  */
-async function runJobs(group: Group, jobs: readonly Waiting[], longestMs = GROUP_MS): Promise<unknown[]> {
-  const deadlineMs = performance.now() + longestMs;
-  const answers: unknown[] = [];
+async function runJobs(
+  group: Group,
+  jobs: readonly QueuedJob[],
+  maxDurationMs = MAX_GROUP_MS,
+): Promise<unknown[]> {
+  const deadlineMs = performance.now() + maxDurationMs;
+  const results: unknown[] = [];
   for (const { job } of jobs) {
-    answers.push(await job(group));
+    results.push(await job(group));
     if (performance.now() > deadlineMs) break;
   }
-  return answers;
+  return results;
 }
 
 /** Runs a single job. A refusal is final only if the job saw every acknowledged write. */
-async function runAlone(connection: Connection, group: Group, jobs: readonly Waiting[]): Promise<unknown[]> {
+async function runAlone(
+  connection: Connection,
+  group: Group,
+  jobs: readonly QueuedJob[],
+): Promise<unknown[]> {
   try {
     return await runJobs(group, jobs);
-  } catch (thrown) {
-    const isRefusal = thrown instanceof ColonnadeError && thrown.code !== 'unavailable';
+  } catch (error) {
+    const isRefusal = error instanceof ColonnadeError && error.code !== 'unavailable';
     if (isRefusal && !isAsNew(group.clock, await readNewestClock(connection))) throw outdated();
-    throw thrown;
+    throw error;
   }
 }
 
@@ -217,22 +229,22 @@ async function retryWrite<T>(
   run: (attempt: number) => Promise<T>,
 ): Promise<T> {
   let stuckSinceMs: number | undefined;
-  const onFailure = async (thrown: unknown): Promise<void> => {
-    stuckSinceMs = isConflict(thrown) ? (stuckSinceMs ?? performance.now()) : undefined;
-    if (stuckSinceMs === undefined || performance.now() - stuckSinceMs <= STUCK_MS) return;
+  const onFailure = async (error: unknown): Promise<void> => {
+    stuckSinceMs = isConflict(error) ? (stuckSinceMs ?? performance.now()) : undefined;
+    if (stuckSinceMs === undefined || performance.now() - stuckSinceMs <= STUCK_AFTER_MS) return;
     await unblock();
     stuckSinceMs = undefined;
   };
   try {
-    const terms = { ...until(deadlineMs), isTransient: isWorthRetrying, onFailure };
-    return await retry(terms, (_, attempt) => run(attempt));
-  } catch (thrown) {
-    throw long && isWorthRetrying(thrown) && isConflict(thrown) ? crowdedOut(thrown) : thrown;
+    const retryOptions = { ...until(deadlineMs), isTransient: isWorthRetrying, onFailure };
+    return await retry(retryOptions, (_, attempt) => run(attempt));
+  } catch (error) {
+    throw long && isWorthRetrying(error) && isConflict(error) ? writeContentionError(error) : error;
   }
 }
 
-function crowdedOut(cause: unknown): ColonnadeError {
-  const why =
+function writeContentionError(cause: unknown): ColonnadeError {
+  const message =
     'the write kept conflicting with other writes to the estate, so nothing was written: try again later';
-  return new ColonnadeError('unavailable', why, { cause });
+  return new ColonnadeError('unavailable', message, { cause });
 }

@@ -68,11 +68,11 @@ export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknow
 export async function applyBatch(transaction: Transaction, batch: PackedBatch): Promise<WriteResult> {
   const { rows } = transaction;
   const { answer, mutations, kids } = batch;
-  const kept = answer && (await rows.get('answers', answer.scope));
-  if (kept !== undefined && kept.expiresAtMs > Date.now()) {
-    if (kept.fingerprint !== answer?.fingerprint)
+  const savedResponse = answer && (await rows.get('answers', answer.scope));
+  if (savedResponse !== undefined && savedResponse.expiresAtMs > Date.now()) {
+    if (savedResponse.fingerprint !== answer?.fingerprint)
       throw new ColonnadeError('idempotency_mismatch', 'the idempotency key was used for another request');
-    const { response, tick } = kept;
+    const { response, tick } = savedResponse;
     return { replayed: true, clock: await transaction.readClock(), response, tick };
   }
   checkShape(batch);

@@ -5,17 +5,17 @@ import type { Tx } from './tx.ts';
 /**
  * Saves the previous state of a record that this tick changes or deletes. Every change to a record needs such a row,
  * because readers treat a missing row as a gap in the history.
- * @param found undefined for a new record, which needs no row
+ * @param previous undefined for a new record, which needs no row
  */
 export async function keepFormer<T extends keyof RecordsWithHistory>(
   { rows, tick, by: endedBy, atMs: endedAtMs }: Tx,
   table: T,
-  found: Records[T] | undefined,
+  previous: Records[T] | undefined,
   { isDeleted = false } = {},
 ): Promise<void> {
-  if (found === undefined || found.tick === tick) return;
-  const id = formerPrefix(table, keyOf(table, found)) + tickKey(tick);
-  const was = JSON.stringify({ ...found, tokenIds: undefined });
+  if (previous === undefined || previous.tick === tick) return;
+  const id = formerPrefix(table, keyOf(table, previous)) + tickKey(tick);
+  const was = JSON.stringify({ ...previous, tokenIds: undefined });
   await rows.put('former', { id, was, isDeleted, endedBy, endedAtMs, tick });
 }
 

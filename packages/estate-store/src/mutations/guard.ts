@@ -17,7 +17,7 @@ import type { BatchHead, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';
 
 /** The changes that the guard has observed during a tick. */
-type Seen = {
+type ObservedChanges = {
   keys: Set<string>;
   /** All collections, as they were before the first change to any of them. */
   collections?: readonly CollectionRecord[];
@@ -35,119 +35,132 @@ type Seen = {
  */
 export async function makeGuardedTick(
   transaction: Transaction,
-  head: BatchHead,
+  header: BatchHead,
   run: (tx: WatchedTx) => Promise<void>,
 ): Promise<Clock> {
-  const { passes = [], isAutomatic, isTrial } = head.clearance ?? {};
+  const { passes = [], isAutomatic, isTrial } = header.clearance ?? {};
   // Read the protections first, so that a change to a protection is checked against its old settings.
   const protections = isAutomatic ? [] : await transaction.readProtections();
-  const isPassed = ({ protection: { id, tick }, routines }: Hit) =>
+  const hasPass = ({ protection: { id, tick }, routines }: Hit) =>
     passes.some(
       ({ only, ...pass }) =>
         pass.id === id &&
         pass.tick === tick &&
-        (only === undefined || routines?.every((one) => only.includes(one))),
+        (only === undefined || routines?.every((routine) => only.includes(routine))),
     );
-  return await transaction.makeTick(head, async (tx) => {
-    const seen: Seen = { keys: new Set(), inventories: [], advanced: new Set(), settings: new Set() };
-    const change = (key: ChangeKey) => {
+  return await transaction.makeTick(header, async (tx) => {
+    const observed: ObservedChanges = {
+      keys: new Set(),
+      inventories: [],
+      advanced: new Set(),
+      settings: new Set(),
+    };
+    const markChanged = (key: ChangeKey) => {
       // An inventory counts only if `watch` has found that it is not harmless.
-      if (!key.startsWith('inventory:')) seen.keys.add(key);
+      if (!key.startsWith('inventory:')) observed.keys.add(key);
       tx.change(key);
     };
-    await run({ ...tx, change, watch: (mutation) => watch(tx, seen, mutation) });
+    await run({ ...tx, change: markChanged, watch: (mutation) => watch(tx, observed, mutation) });
     const { rows } = tx;
-    if (seen.settings.size > 0 || (protections.length > 0 && seen.keys.has('collections')))
+    if (observed.settings.size > 0 || (protections.length > 0 && observed.keys.has('collections')))
       checkProtectedRules(await rows.find('protections'), await rows.find('collections'));
-    const hits = protections.length === 0 ? [] : await judge(tx, protections, seen);
-    const held = hits.filter((hit) => !isPassed(hit)).map(({ protection }) => protection.id);
-    if (isTrial || held.length > 0) throw new HeldError(held);
+    const hits = protections.length === 0 ? [] : await evaluateProtections(tx, protections, observed);
+    const blockingIds = hits.filter((hit) => !hasPass(hit)).map(({ protection }) => protection.id);
+    if (isTrial || blockingIds.length > 0) throw new HeldError(blockingIds);
   });
 
   /** Records the details that the change keys do not reveal. */
-  async function watch({ rows }: Tx, seen: Seen, mutation: PackedMutation): Promise<void> {
+  async function watch({ rows }: Tx, observed: ObservedChanges, mutation: PackedMutation): Promise<void> {
     const [table = ''] = mutation.kind.split('.');
-    if (table === 'collection' && protections.length > 0) seen.collections ??= await rows.find('collections');
+    if (table === 'collection' && protections.length > 0)
+      observed.collections ??= await rows.find('collections');
     switch (mutation.kind) {
       case 'inventory.put':
-        if (!mutation.isHarmless) seen.inventories.push(minionCursor(mutation.record));
+        if (!mutation.isHarmless) observed.inventories.push(minionCursor(mutation.record));
         return;
       case 'task.setState':
-        return void seen.advanced.add(mutation.id);
+        return void observed.advanced.add(mutation.id);
       case 'authority.rotate':
-        for (const scope of mutation.scopes) seen.keys.add(`scope:${scope}`);
+        for (const scope of mutation.scopes) observed.keys.add(`scope:${scope}`);
         return;
       case 'protection.put':
       case 'repository.put':
-        return void seen.settings.add(`${table} ${mutation.record.id}`);
+        return void observed.settings.add(`${table} ${mutation.record.id}`);
       case 'protection.delete':
       case 'repository.delete':
-        return void seen.settings.add(`${table} ${mutation.id}`);
+        return void observed.settings.add(`${table} ${mutation.id}`);
     }
   }
 }
 
-async function judge(tx: Tx, protections: readonly ProtectionRecord[], seen: Seen): Promise<Hit[]> {
+async function evaluateProtections(
+  tx: Tx,
+  protections: readonly ProtectionRecord[],
+  observed: ObservedChanges,
+): Promise<Hit[]> {
   const { rows } = tx;
-  const { keys, inventories, settings } = seen;
+  const { keys, inventories, settings } = observed;
   const isChanged = ({ id, via }: ProtectionRecord) =>
     settings.has(`protection ${id}`) || (via !== undefined && settings.has(`repository ${via}`));
-  const always = protections.filter(isChanged).map((protection) => ({ protection }));
-  if (keys.size + inventories.length === 0) return always;
+  const settingsHits = protections.filter(isChanged).map((protection) => ({ protection }));
+  if (keys.size + inventories.length === 0) return settingsHits;
   const fleet = {
     listMasters: () => rows.find('masters'),
-    pickMinions: (some: readonly string[]) => rows.getAll('minions', some),
+    pickMinions: (minionKeys: readonly string[]) => rows.getAll('minions', minionKeys),
     hasMinion: rows.hasMinion,
     listChildren: (parentId: readonly string[]) => rows.find('collections', { where: { parentId } }),
   };
-  const others = protections.filter((one) => !isChanged(one));
-  return [...always, ...(await findHits(others, await readTouched(tx, seen), fleet))];
+  const others = protections.filter((protection) => !isChanged(protection));
+  return [...settingsHits, ...(await findHits(others, await readFootprint(tx, observed), fleet))];
 }
 
-async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
+async function readFootprint(tx: Tx, observed: ObservedChanges): Promise<Touched> {
   const byKind = Map.groupBy(
-    seen.keys,
+    observed.keys,
     (key) => /^(?:scope:(?:task:)?|minion:|master:|task:)/u.exec(key)?.[0] ?? '',
   );
-  const idsOf = (kind: string) => (byKind.get(kind) ?? []).map((key) => key.slice(kind.length));
-  const hasUnknown = idsOf('').some((key) => key !== 'collections' || seen.collections === undefined);
-  const masters = [...(await readSides(tx, 'masters', idsOf('master:')))].filter(
-    ([, [was, is]]) => !isDeepStrictEqual(was?.envs, is?.envs) || was?.serve !== is?.serve,
+  const getIds = (kind: string) => (byKind.get(kind) ?? []).map((key) => key.slice(kind.length));
+  const hasUnknown = getIds('').some((key) => key !== 'collections' || observed.collections === undefined);
+  const masters = [...(await readBeforeAndAfter(tx, 'masters', getIds('master:')))].filter(
+    ([, [before, after]]) => !isDeepStrictEqual(before?.envs, after?.envs) || before?.serve !== after?.serve,
   );
   const isLive = (task: TaskRecord) =>
-    isLiveTask(seen.advanced.has(task.id) ? { ...task, state: 'running' } : task, tx.atMs);
+    isLiveTask(observed.advanced.has(task.id) ? { ...task, state: 'running' } : task, tx.atMs);
   const tasks: TaskRecord[] = [];
-  for (const id of new Set([...idsOf('task:'), ...idsOf('scope:task:')])) {
+  for (const id of new Set([...getIds('task:'), ...getIds('scope:task:')])) {
     const task = await tx.rows.get('tasks', id);
     if (task !== undefined && isLive(task)) tasks.push(task);
   }
   return {
     // Treat a change that the guard cannot classify as affecting every minion.
-    scopes: hasUnknown ? ['base'] : idsOf('scope:'),
-    collections: seen.collections && [seen.collections, await tx.rows.find('collections')],
-    minions: await readSides(tx, 'minions', idsOf('minion:')),
+    scopes: hasUnknown ? ['base'] : getIds('scope:'),
+    collections: observed.collections && [observed.collections, await tx.rows.find('collections')],
+    minions: await readBeforeAndAfter(tx, 'minions', getIds('minion:')),
     masters: masters.map(([id]) => id),
     tasks,
-    inventories: seen.inventories,
+    inventories: observed.inventories,
   };
 }
 
 /** Reads the before and after states of records that this tick changed. */
-async function readSides<T extends keyof RecordsWithHistory>(
+async function readBeforeAndAfter<T extends keyof RecordsWithHistory>(
   { rows, tick }: Tx,
   table: T,
   keys: readonly string[],
 ) {
-  type Side = RecordsWithHistory[T] | undefined;
-  const sides = new Map<string, readonly [Side, Side]>();
-  const formerKey = (key: string) => formerPrefix(table, key) + tickKey(tick);
-  for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
-    const some = keys.slice(at, at + KEYS_AT_ONCE);
-    const former = await rows.getAll('former', some.map(formerKey));
-    for (const [key, now] of await rows.getAll(table, some)) {
-      const was = former.get(formerKey(key))?.was;
-      sides.set(key, [was === undefined ? undefined : JSON.parse(was), now as Side]);
+  type MaybeRecord = RecordsWithHistory[T] | undefined;
+  const states = new Map<string, readonly [MaybeRecord, MaybeRecord]>();
+  const toPreviousKey = (key: string) => formerPrefix(table, key) + tickKey(tick);
+  for (let offset = 0; offset < keys.length; offset += KEYS_AT_ONCE) {
+    const chunk = keys.slice(offset, offset + KEYS_AT_ONCE);
+    const previousRows = await rows.getAll('former', chunk.map(toPreviousKey));
+    for (const [key, current] of await rows.getAll(table, chunk)) {
+      const previousJson = previousRows.get(toPreviousKey(key))?.was;
+      states.set(key, [
+        previousJson === undefined ? undefined : JSON.parse(previousJson),
+        current as MaybeRecord,
+      ]);
     }
   }
-  return sides;
+  return states;
 }

@@ -11,17 +11,17 @@ import { applyMutation, type Mutation, type PackedMutation, packMutation } from 
 import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
-type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
+type AdditionKind = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
 /** The changes that occur only when a repository's files are applied. */
-type OfRepository =
+type RepositoryChangeKind =
   | ('pillar.delete' | 'collection.delete' | 'schema.delete' | 'minion.ruled')
   | ('pillar.move' | 'pillar.restore')
   | ('scope.requireUnchanged' | 'scope.requireSharedUnchanged' | 'repository.applied');
 /** A proposed rule is staged together with the memberships that it produces. */
-type OfProposal = 'collection.rule';
+type ProposalChangeKind = 'collection.rule';
 
 export type ImportChange = Exclude<
-  Extract<Mutation, { kind: Additions | OfRepository | OfProposal }>,
+  Extract<Mutation, { kind: AdditionKind | RepositoryChangeKind | ProposalChangeKind }>,
   { kind: 'token.put' | 'repository.put' | 'protection.put' }
 >;
 
@@ -92,9 +92,9 @@ export async function applyImport(
 ): Promise<Clock> {
   if ((await staged.count()) !== batch.changes)
     throw new ColonnadeError('conflict', 'the import was only partly staged; nothing was imported');
-  const closed = await transaction.readClosedKids();
-  const kid = closed.length === 0 ? undefined : await staged.findKid(closed);
-  if (kid !== undefined) refuseClosed([kid], closed);
+  const closedKids = await transaction.readClosedKids();
+  const kid = closedKids.length === 0 ? undefined : await staged.findKid(closedKids);
+  if (kid !== undefined) refuseClosed([kid], closedKids);
   return await makeGuardedTick(transaction, batch, async (tx) => {
     const applyAll = async (changes: readonly PackedMutation[]) => {
       const minions = changes.filter(isPlainMinionChange);
@@ -103,11 +103,11 @@ export async function applyImport(
     };
     try {
       for await (const changes of staged.readOthers()) await applyAll(changes);
-      for (let at = 0; at < batch.last.length; at += LIMITS.importStageRows)
-        await applyAll(batch.last.slice(at, at + LIMITS.importStageRows));
+      for (let offset = 0; offset < batch.last.length; offset += LIMITS.importStageRows)
+        await applyAll(batch.last.slice(offset, offset + LIMITS.importStageRows));
       await staged.movePillars(tx);
-    } catch (thrown) {
-      throw asImportError(thrown);
+    } catch (error) {
+      throw asImportError(error);
     }
     await keepReason(tx, batch.reason);
     await staged.forget();
@@ -123,7 +123,7 @@ export function estateChanged(): ColonnadeError {
 }
 
 /** Converts a write conflict to an "estate has changed" error, because no single imported record is at fault. */
-function asImportError(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError)) return thrown;
-  return thrown.code === 'already_exists' || thrown.code === 'precondition_failed' ? estateChanged() : thrown;
+function asImportError(error: unknown): unknown {
+  if (!(error instanceof ColonnadeError)) return error;
+  return error.code === 'already_exists' || error.code === 'precondition_failed' ? estateChanged() : error;
 }

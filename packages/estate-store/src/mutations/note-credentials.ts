@@ -12,13 +12,13 @@ export async function noteCredentials(
   rows: Rows,
   { clock: { incarnation }, credentials = [] }: { clock: Clock; credentials?: readonly CredentialNote[] },
 ): Promise<void> {
-  for (const note of credentials) {
-    const { id, kind, expiresAtMs, usedAtMs } = note;
-    const listed =
-      'master' in note
-        ? (await rows.get('masters', note.master))?.tokenIds
-        : (await rows.get('services', note.service))?.enrolmentIds;
-    if (listed?.includes(id))
+  for (const credential of credentials) {
+    const { id, kind, expiresAtMs, usedAtMs } = credential;
+    const listedIds =
+      'master' in credential
+        ? (await rows.get('masters', credential.master))?.tokenIds
+        : (await rows.get('services', credential.service))?.enrolmentIds;
+    if (listedIds?.includes(id))
       await rows.put('reports', { id: credentialKey(id), incarnation, kind, expiresAtMs, usedAtMs });
   }
 }

@@ -25,47 +25,47 @@ export type MinionNotes = StatusNotes & {
 };
 
 /** Stores evidence in the caller's transaction, with the same few queries for any number of minions. */
-export async function noteMinions(rows: Rows, notes: MinionNotes): Promise<void> {
-  await noteStates(rows, notes);
-  await noteMasters(rows, notes);
-  await noteStatus(rows, notes);
-  await noteGenerationEnd(rows, notes);
-  await noteCredentials(rows, notes);
+export async function noteMinions(rows: Rows, evidence: MinionNotes): Promise<void> {
+  await recordStates(rows, evidence);
+  await recordMasters(rows, evidence);
+  await noteStatus(rows, evidence);
+  await recordGenerationEnd(rows, evidence);
+  await noteCredentials(rows, evidence);
 }
 
-async function noteStates(rows: Rows, notes: MinionNotes): Promise<void> {
-  const { clock, nowMs, outcomes = [], generation, doubted = [] } = notes;
+async function recordStates(rows: Rows, evidence: MinionNotes): Promise<void> {
+  const { clock, nowMs, outcomes = [], generation, doubted = [] } = evidence;
   const { incarnation, tick } = clock;
-  const named = [...outcomes, ...(generation?.verdicts ?? []), ...doubted];
-  const registered = await rows.keepKnown('minions', named.map(minionCursor));
+  const minions = [...outcomes, ...(generation?.verdicts ?? []), ...doubted];
+  const registered = await rows.keepKnown('minions', minions.map(minionCursor));
   const stored = await rows.getAll('minion_states', [...registered]);
   const changed = new Map<string, MinionStateRow>();
-  const change = (
+  const updateState = (
     { master, id }: MinionVerdict | MinionOutcome,
-    to: (row: MinionStateRow) => MinionStateRow,
+    update: (row: MinionStateRow) => MinionStateRow,
   ) => {
     const key = minionCursor({ master, id });
     if (!registered.has(key)) return;
-    const found = changed.get(key) ?? stored.get(key);
-    const isKnown = found?.incarnation === incarnation;
-    changed.set(key, to(isKnown ? found : blankState({ master, id }, incarnation, nowMs)));
+    const existing = changed.get(key) ?? stored.get(key);
+    const isKnown = existing?.incarnation === incarnation;
+    changed.set(key, update(isKnown ? existing : blankState({ master, id }, incarnation, nowMs)));
   };
-  for (const outcome of outcomes) change(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
+  for (const outcome of outcomes) updateState(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
   if (generation !== undefined) {
     const findTick = await readChangeTicks(
       rows,
       generation.verdicts.flatMap(({ compiled }) => compiled?.clock ?? []),
     );
     for (const verdict of generation.verdicts)
-      change(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
+      updateState(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
   }
-  await noteRefused(rows, notes, registered);
+  await noteRefused(rows, evidence, registered);
   await rows.putAll('minion_states', [...changed.values()]);
   for (const key of doubted.map(minionCursor))
     if (!registered.has(key)) await rows.delete('minion_states', key);
 }
 
-async function noteMasters(rows: Rows, { clock: { incarnation }, nowMs, masters = [] }: MinionNotes) {
+async function recordMasters(rows: Rows, { clock: { incarnation }, nowMs, masters = [] }: MinionNotes) {
   const registered = await rows.keepKnown(
     'masters',
     masters.map(({ id }) => id),
@@ -74,8 +74,8 @@ async function noteMasters(rows: Rows, { clock: { incarnation }, nowMs, masters 
   const changed = masters.flatMap(({ id: master, servedAtMs: atMs }) => {
     if (!registered.has(master)) return [];
     const id = masterReportKey(master);
-    const found = stored.get(id);
-    const row = found?.incarnation === incarnation ? found : { id, incarnation, seenAtMs: nowMs };
+    const existing = stored.get(id);
+    const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
     return atMs === undefined
       ? row
       : { ...row, servedAtMs: Math.min(Math.max(atMs, row.servedAtMs ?? 0), nowMs) };
@@ -84,11 +84,11 @@ async function noteMasters(rows: Rows, { clock: { incarnation }, nowMs, masters 
 }
 
 /** After a lost report, only a generation of all minions completes the evidence again. */
-async function noteGenerationEnd(rows: Rows, { clock: { incarnation }, generation }: MinionNotes) {
+async function recordGenerationEnd(rows: Rows, { clock: { incarnation }, generation }: MinionNotes) {
   if (generation?.end === undefined) return;
   const { follows } = generation.end;
   const last = await rows.get('reports', GENERATIONS_KEY);
-  const reached = (last?.incarnation === incarnation && last.generation) || '';
-  if (follows !== undefined && reached < follows) return;
+  const lastGeneration = (last?.incarnation === incarnation && last.generation) || '';
+  if (follows !== undefined && lastGeneration < follows) return;
   await rows.put('reports', { id: GENERATIONS_KEY, incarnation, generation: generation.id });
 }

@@ -18,15 +18,15 @@ export async function noteRefused(
   }: { clock: Clock; nowMs: number; outcomes?: readonly MinionOutcome[] },
   registered: ReadonlySet<string>,
 ): Promise<void> {
-  const unregistered = outcomes.filter((one) => !registered.has(minionCursor(one)));
+  const unregistered = outcomes.filter((outcome) => !registered.has(minionCursor(outcome)));
   const byMaster = Map.groupBy(unregistered, ({ master }) => master);
   const masters = await rows.keepKnown('masters', [...byMaster.keys()]);
   for (const key of registered) masters.add(splitMinionKey(key).master);
   const stored = await rows.getAll('reports', [...masters].map(refusedKey));
   const changed = [...masters].flatMap((master) => {
     const before = parseRefused(stored.get(refusedKey(master)), incarnation);
-    const waiting = before.filter(({ id }) => !registered.has(minionCursor({ master, id })));
-    const refused = JSON.stringify(applyOutcomes(waiting, byMaster.get(master) ?? [], nowMs));
+    const stillUnregistered = before.filter(({ id }) => !registered.has(minionCursor({ master, id })));
+    const refused = JSON.stringify(applyOutcomes(stillUnregistered, byMaster.get(master) ?? [], nowMs));
     return refused === JSON.stringify(before) ? [] : { id: refusedKey(master), incarnation, refused };
   });
   await rows.putAll('reports', changed);
@@ -41,8 +41,8 @@ export async function noteRefusedKeys(
 ): Promise<void> {
   const id = refusedKey(master);
   const before = parseRefused(await rows.get('reports', id), incarnation);
-  const after = before.map((one) => applyPage(one, page, host));
-  if (after.every((one, index) => one === before[index])) return;
+  const after = before.map((minion) => applyPage(minion, page, host));
+  if (after.every((minion, index) => minion === before[index])) return;
   const refused = JSON.stringify(after.filter(({ keyHosts }) => keyHosts?.length !== 0));
   await rows.put('reports', { id, incarnation, refused });
 }
@@ -52,7 +52,10 @@ function applyPage(minion: RefusedMinion, page: KeyPage, host: string): RefusedM
   const isCovered = compareIds(page.after ?? '', id) < 0 && compareIds(id, page.up_to ?? id) <= 0;
   const isListed = page.accepted.some((key) => key.id === id);
   if (!isCovered || isListed === keyHosts.includes(host)) return minion;
-  return { ...minion, keyHosts: isListed ? [...keyHosts, host] : keyHosts.filter((one) => one !== host) };
+  return {
+    ...minion,
+    keyHosts: isListed ? [...keyHosts, host] : keyHosts.filter((keyHost) => keyHost !== host),
+  };
 }
 
 function applyOutcomes(
@@ -61,7 +64,9 @@ function applyOutcomes(
   nowMs: number,
 ): RefusedMinion[] {
   // If the clock was set back, a failure must not stay newer than everything that follows.
-  const byId = new Map(before.map((one) => [one.id, { ...one, atMs: Math.min(one.atMs, nowMs) }]));
+  const byId = new Map(
+    before.map((minion) => [minion.id, { ...minion, atMs: Math.min(minion.atMs, nowMs) }]),
+  );
   for (const outcome of outcomes) {
     const { id } = outcome;
     const atMs = Math.min(outcome.at_ms, nowMs);

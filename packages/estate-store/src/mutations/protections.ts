@@ -31,14 +31,14 @@ export const protectionMutations: Handlers<ProtectionMutation> = {
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'protection.put'({ rows, tick }, { expect, record }) {
     await requireReviews(rows);
-    const found = await rows.get('protections', record.id);
-    checkExpect('protection', found, expect);
+    const existing = await rows.get('protections', record.id);
+    checkExpect('protection', existing, expect);
     const { collection, via } = record;
     if (collection !== undefined && (await rows.getTick('collections', collection)) === undefined)
       throw new ColonnadeError('not_found', 'no such collection', missing('collection', 'collection'));
     if (via !== undefined && (await rows.getTick('repositories', via)) === undefined)
       throw new ColonnadeError('not_found', 'no such repository', missing('repository', 'via'));
-    await rows.put('protections', { ...record, createdTick: found?.createdTick ?? tick, tick });
+    await rows.put('protections', { ...record, createdTick: existing?.createdTick ?? tick, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */

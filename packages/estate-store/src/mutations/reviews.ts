@@ -32,10 +32,11 @@ export const reviewMutations: Handlers<ReviewMutation> = {
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'repository.put'({ rows, tick }, { expect, record }) {
     await requireReviews(rows);
-    const found = await rows.get('repositories', record.id);
-    checkExpect('repository', found, expect);
-    const ownsSince = found && isDeepStrictEqual(keysOf(found), keysOf(record)) ? found.ownsSince : tick;
-    await rows.put('repositories', { ...found, ...record, ownsSince, tick });
+    const existing = await rows.get('repositories', record.id);
+    checkExpect('repository', existing, expect);
+    const ownsSince =
+      existing && isDeepStrictEqual(getScopeKeys(existing), getScopeKeys(record)) ? existing.ownsSince : tick;
+    await rows.put('repositories', { ...existing, ...record, ownsSince, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
@@ -58,6 +59,6 @@ export async function requireReviews(rows: Rows): Promise<void> {
   throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
 }
 
-function keysOf({ owns }: Pick<RepositoryRecord, 'owns'>): Set<string> {
+function getScopeKeys({ owns }: Pick<RepositoryRecord, 'owns'>): Set<string> {
   return new Set(owns.map((scope) => `${scope.kind} ${'id' in scope ? scope.id : ''}`));
 }

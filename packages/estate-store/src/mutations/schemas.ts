@@ -18,38 +18,41 @@ export const schemaMutations: Handlers<SchemaMutation> = {
   async 'schema.put'(tx, { expect, record }) {
     const { rows, by: updatedBy, atMs: updatedAtMs, tick } = tx;
     await requireReviews(rows);
-    const found = await rows.get('schemas', record.id);
-    checkExpect('schema', found, expect);
-    const most = LIMITS.pillarSchemas;
-    if (found === undefined && (await rows.count('schemas', {}, most)) === most)
-      throw new ColonnadeError('too_large', `an estate can have at most ${most} schemas; delete some first`);
-    await changeScope(tx, record);
-    await keepFormer(tx, 'schemas', found);
+    const existing = await rows.get('schemas', record.id);
+    checkExpect('schema', existing, expect);
+    const maxSchemas = LIMITS.pillarSchemas;
+    if (existing === undefined && (await rows.count('schemas', {}, maxSchemas)) === maxSchemas)
+      throw new ColonnadeError(
+        'too_large',
+        `an estate can have at most ${maxSchemas} schemas; delete some first`,
+      );
+    await markScopeChanged(tx, record);
+    await keepFormer(tx, 'schemas', existing);
     await rows.put('schemas', { ...record, updatedBy, updatedAtMs, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
   async 'schema.delete'(tx, { id, expect }) {
-    const found = await tx.rows.get('schemas', id);
-    checkExpect('schema', found, expect);
-    if (found !== undefined) await deleteSchema(tx, found);
+    const existing = await tx.rows.get('schemas', id);
+    checkExpect('schema', existing, expect);
+    if (existing !== undefined) await deleteSchema(tx, existing);
   },
 };
 
 /** Must be called while the collection still exists. */
 export async function deleteSchemasOf(tx: Tx, collectionId: string): Promise<void> {
-  for (const found of await tx.rows.find('schemas', { where: { collectionId } }))
-    await deleteSchema(tx, found);
+  for (const schema of await tx.rows.find('schemas', { where: { collectionId } }))
+    await deleteSchema(tx, schema);
 }
 
-async function deleteSchema(tx: Tx, found: SchemaRecord): Promise<void> {
-  await changeScope(tx, found);
-  await keepFormer(tx, 'schemas', found, { isDeleted: true });
-  await tx.rows.delete('schemas', found.id);
+async function deleteSchema(tx: Tx, schema: SchemaRecord): Promise<void> {
+  await markScopeChanged(tx, schema);
+  await keepFormer(tx, 'schemas', schema, { isDeleted: true });
+  await tx.rows.delete('schemas', schema.id);
 }
 
 /** @throws ColonnadeError not_found */
-async function changeScope(tx: Tx, { collectionId }: SchemaDraft): Promise<void> {
+async function markScopeChanged(tx: Tx, { collectionId }: SchemaDraft): Promise<void> {
   if (collectionId === undefined) return tx.change('scope:base');
   const collection = await tx.rows.get('collections', collectionId);
   if (collection === undefined)

@@ -30,5 +30,5 @@ export type Transaction = {
   readClosedKids(): Await<readonly string[]>;
   readProtections(): Await<readonly ProtectionRecord[]>;
   /** Writes one tick: checks the basis, calls `run`, and stores the changed keys, the claims and the events. */
-  makeTick(head: BatchHead, run: (tx: Tx) => Promise<void>): Promise<Clock>;
+  makeTick(header: BatchHead, run: (tx: Tx) => Promise<void>): Promise<Clock>;
 };

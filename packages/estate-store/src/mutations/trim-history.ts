@@ -13,48 +13,50 @@ export async function trimHistory(
 ): ReturnType<HistoryStore['trimHistory']> {
   checkRetention(retention);
   let removed = 0;
-  let done = after;
-  for (let looked = 0; looked < TRIM_PILLARS; looked++) {
-    const [next] = await rows.find('marks', { where: { pid: { above: done ?? '' } }, limit: 1 });
+  let lastPid = after;
+  for (let scanned = 0; scanned < TRIM_PILLARS; scanned++) {
+    const [next] = await rows.find('marks', { where: { pid: { above: lastPid ?? '' } }, limit: 1 });
     if (next === undefined) {
-      removed += await trimFormer(rows, retention, TRIM_VERSIONS - removed);
-      return { removed, next: removed === TRIM_VERSIONS ? (done ?? '') : undefined };
+      removed += await trimPreviousStates(rows, retention, TRIM_VERSIONS - removed);
+      return { removed, next: removed === TRIM_VERSIONS ? (lastPid ?? '') : undefined };
     }
-    removed += await trimOne(rows, next.pid, retention, TRIM_VERSIONS - removed);
+    removed += await trimPillar(rows, next.pid, retention, TRIM_VERSIONS - removed);
     // This pillar may have more versions to remove, so the next batch starts with it.
-    if (removed === TRIM_VERSIONS) return { removed, next: done ?? '' };
-    done = next.pid;
+    if (removed === TRIM_VERSIONS) return { removed, next: lastPid ?? '' };
+    lastPid = next.pid;
   }
-  return { removed, next: done };
+  return { removed, next: lastPid };
 }
 
 /**
  * Trims the former states of minions, collections and masters, by age only. Runs after the pillar versions are trimmed.
  */
-async function trimFormer(rows: Rows, { beforeMs }: Retention, room: number): Promise<number> {
+async function trimPreviousStates(rows: Rows, { beforeMs }: Retention, limit: number): Promise<number> {
   if (beforeMs === undefined) return 0;
-  const old = await rows.find('former', { where: { endedAtMs: { below: beforeMs } }, limit: room });
-  return old.length === 0 ? 0 : await rows.remove('former', { id: old.map(({ id }) => id) });
+  const expired = await rows.find('former', { where: { endedAtMs: { below: beforeMs } }, limit });
+  return expired.length === 0 ? 0 : await rows.remove('former', { id: expired.map(({ id }) => id) });
 }
 
-async function trimOne(
+async function trimPillar(
   rows: Rows,
   pid: string,
   { keep, beforeMs }: Retention,
-  room: number,
+  limit: number,
 ): Promise<number> {
-  const newestOf = async (where: object, skip = 0) =>
+  const findNewest = async (where: object, skip = 0) =>
     (await rows.find('marks', { where: { pid, ...where }, order: 'last', skip, limit: 1 }))[0];
-  const newest = await newestOf({});
+  const newest = await findNewest({});
   if (newest === undefined) return 0;
   const { upTo, whole } = cutOf({
     newest,
-    beyondKeep: keep === undefined ? undefined : (await newestOf({}, keep))?.tick,
+    beyondKeep: keep === undefined ? undefined : (await findNewest({}, keep))?.tick,
     beforeTime:
-      beforeMs === undefined ? undefined : (await newestOf({ updatedAtMs: { below: beforeMs } }))?.tick,
+      beforeMs === undefined ? undefined : (await findNewest({ updatedAtMs: { below: beforeMs } }))?.tick,
   });
   if (upTo === 0) return 0;
   if (whole) await rows.raiseHistoryFloor({ tick: newest.tick, atMs: newest.updatedAtMs });
-  const old = await rows.find('marks', { where: { pid, tick: { upTo } }, limit: room });
-  return old.length === 0 ? 0 : await rows.remove('versions', { pid, tick: { upTo: old.at(-1)?.tick } });
+  const expired = await rows.find('marks', { where: { pid, tick: { upTo } }, limit });
+  return expired.length === 0
+    ? 0
+    : await rows.remove('versions', { pid, tick: { upTo: expired.at(-1)?.tick } });
 }

@@ -59,7 +59,7 @@ export type Pillars = {
    * Inserts a pillar and its first version.
    * @throws ColonnadeError already_exists | conflict (pid used before)
    */
-  insert(draft: Packed<PillarDraft>, made: { by: string; atMs: number }, op: VersionOp): Await<void>;
+  insert(draft: Packed<PillarDraft>, creation: { by: string; atMs: number }, op: VersionOp): Await<void>;
   /**
    * Updates a pillar and records a version. Does nothing if the pillar does not exist.
    * @returns the previous state, which is safe to check afterward because a refusal rolls back the whole batch
@@ -71,7 +71,7 @@ export type Pillars = {
   /** Deletes a pillar and its whole history. */
   purge(pid: string): Await<Before | undefined>;
   /** Erases the values of either the plain versions and outlines, or all versions except the current one. */
-  empty(pid: string, which: 'plain' | 'earlier'): Await<void>;
+  empty(pid: string, selection: 'plain' | 'earlier'): Await<void>;
   /** Whether a scope changed after a tick, or undefined if that is no longer known. */
   hasChanged(pillarenv: string, since: number): Await<boolean | undefined>;
 };

@@ -7,9 +7,9 @@ import { minionCursor } from '../rules/page.ts';
 type FindChangeTick = (minion: { master: string; id: string }, clock: number) => number;
 
 /** The last shared change is usually among the first few, unless many minions are registering. */
-const FEW_CHANGES = 32;
-const MANY_CHANGES = 4096;
-const EVERYONE = '*';
+const SMALL_WINDOW = 32;
+const LARGE_WINDOW = 4096;
+const ALL_MINIONS = '*';
 
 /**
  * Dates the changes to pillars that were compiled at these clocks. The clock itself is no such date, because every
@@ -18,11 +18,11 @@ const EVERYONE = '*';
 export async function readChangeTicks(rows: Rows, clocks: readonly number[]): Promise<FindChangeTick> {
   if (clocks.length === 0) return (_, clock) => clock;
   const [first, last] = [Math.min(...clocks), Math.max(...clocks)];
-  const few = await readWindow(rows, last, FEW_CHANGES);
-  const isEnough = few.byReach.get(EVERYONE)?.some(({ tick }) => tick <= first);
-  const { byReach, floor } = isEnough ? few : await readWindow(rows, last, MANY_CHANGES);
+  const smallWindow = await readWindow(rows, last, SMALL_WINDOW);
+  const isEnough = smallWindow.byReach.get(ALL_MINIONS)?.some(({ tick }) => tick <= first);
+  const { byReach, floor } = isEnough ? smallWindow : await readWindow(rows, last, LARGE_WINDOW);
   return (minion, clock) => {
-    const ticks = [EVERYONE, minion.master, minionCursor(minion)].map(
+    const ticks = [ALL_MINIONS, minion.master, minionCursor(minion)].map(
       (reach) => byReach.get(reach)?.find(({ tick }) => tick <= clock)?.tick ?? 0,
     );
     return Math.min(clock, Math.max(floor, ...ticks));
@@ -32,17 +32,17 @@ export async function readChangeTicks(rows: Rows, clocks: readonly number[]): Pr
 /** Anything may have changed at or before the returned `floor`. */
 async function readWindow(rows: Rows, upTo: number, limit: number) {
   const { changes, floor } = await rows.readLastChanges(upTo, limit);
-  const byReach = Map.groupBy(changes, ({ key }) => reachOf(key));
+  const byReach = Map.groupBy(changes, ({ key }) => getReach(key));
   return { byReach, floor: Math.max(floor, changes[limit - 1]?.tick ?? 0) };
 }
 
-/** Returns whose own pillar a change can affect: `master/id`, a master's ID, `EVERYONE`, or undefined for nobody. */
-function reachOf(key: ChangeKey): string | undefined {
-  if (key === 'collections') return EVERYONE;
+/** Returns whose own pillar a change can affect: `master/id`, a master's ID, `ALL_MINIONS`, or undefined for nobody. */
+function getReach(key: ChangeKey): string | undefined {
+  if (key === 'collections') return ALL_MINIONS;
   if (key.startsWith('task:')) return undefined;
   const name = key.slice(key.indexOf(':') + 1);
   if (!key.startsWith('scope:')) return name;
   const env = parseEnv(name);
   if (env.kind === 'task' || env.kind === 'task_tpl') return undefined;
-  return env.kind === 'minion' ? minionCursor({ master: env.master, id: env.minionId }) : EVERYONE;
+  return env.kind === 'minion' ? minionCursor({ master: env.master, id: env.minionId }) : ALL_MINIONS;
 }

@@ -15,32 +15,32 @@ export type CollectionCache = ReturnType<typeof createCollectionCache>;
  * sees the writes of all processes. The list stays the same object until a collection changes.
  */
 export function createCollectionCache() {
-  let kept: Entry | undefined;
-  const recall = ({ incarnation, tick }: Clock): Entry | undefined =>
-    kept?.clock.incarnation === incarnation && kept.from <= tick && tick <= kept.clock.tick
-      ? kept
+  let cached: Entry | undefined;
+  const lookUp = ({ incarnation, tick }: Clock): Entry | undefined =>
+    cached?.clock.incarnation === incarnation && cached.from <= tick && tick <= cached.clock.tick
+      ? cached
       : undefined;
   return {
-    recall,
+    recall: lookUp,
     /** @param rows a snapshot at `clock` */
     async read(rows: Rows, clock: ReadClock): Promise<Entry> {
-      const [known, current] = [kept, recall(clock)];
+      const [previous, current] = [cached, lookUp(clock)];
       if (current !== undefined) return current;
-      const changed = await readChanged(rows, clock, known?.clock);
-      if (known !== undefined && changed !== 'all' && !changed.includes('collections'))
-        return { ...known, clock };
+      const changed = await readChanged(rows, clock, previous?.clock);
+      if (previous !== undefined && changed !== 'all' && !changed.includes('collections'))
+        return { ...previous, clock };
       // Unchanged records stay the same objects too, so that callers can keep what they have derived from them.
-      const same = new Map(known?.collections.map((one) => [one.id, one]));
-      const collections = (await rows.find('collections')).map((one) => {
-        const before = same.get(one.id);
-        return before !== undefined && isDeepStrictEqual(before, one) ? before : one;
+      const previousById = new Map(previous?.collections.map((collection) => [collection.id, collection]));
+      const collections = (await rows.find('collections')).map((collection) => {
+        const before = previousById.get(collection.id);
+        return before !== undefined && isDeepStrictEqual(before, collection) ? before : collection;
       });
       return { collections, from: clock.tick, clock };
     },
     /** Call this only if the entry's tick cannot be rolled back, because that tick would then be used again. */
     keep(entry: Entry): Entry['collections'] {
-      if (kept?.clock.incarnation !== entry.clock.incarnation || kept.clock.tick < entry.clock.tick)
-        kept = entry;
+      if (cached?.clock.incarnation !== entry.clock.incarnation || cached.clock.tick < entry.clock.tick)
+        cached = entry;
       return entry.collections;
     },
   };

@@ -13,10 +13,10 @@ export async function listDeleted(
 ): Promise<Page<PillarVersion>> {
   checkLimit(limit);
   const deletions = await rows.findDeletions({ name, after, limit });
-  const found: PillarVersion[] = [];
+  const versions: PillarVersion[] = [];
   for (const pid of new Set(deletions)) {
     const [last] = await rows.find('versions', { where: { pid }, order: 'last', limit: 1 });
-    if (last?.op === 'delete' && (name === undefined || last.name === name)) found.push(last);
+    if (last?.op === 'delete' && (name === undefined || last.name === name)) versions.push(last);
   }
-  return { rows: found, next: deletions[limit - 1] };
+  return { rows: versions, next: deletions[limit - 1] };
 }

@@ -12,8 +12,8 @@ export async function readStates<T extends keyof RecordsWithHistory>(
 ): Promise<State<RecordsWithHistory[T]>[]> {
   const prefix = formerPrefix(table, key);
   // ":" sorts right after the digits.
-  const former = await rows.find('former', { where: { id: { above: prefix, below: `${prefix}:` } } });
-  const states = former.map(
+  const previousRows = await rows.find('former', { where: { id: { above: prefix, below: `${prefix}:` } } });
+  const states = previousRows.map(
     ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }): State<RecordsWithHistory[T]> => ({
       record: JSON.parse(was),
       end: { tick, by, atMs, isDeleted },
@@ -24,7 +24,7 @@ export async function readStates<T extends keyof RecordsWithHistory>(
 }
 
 /** The keys of all former minions. ";" sorts right after ":". */
-const FORMER_MINIONS = { above: 'minions:', below: 'minions;' };
+const PREVIOUS_MINION_KEYS = { above: 'minions:', below: 'minions;' };
 
 /**
  * Finds the names that a minion was moved from or to. No link is stored, but a move deletes one minion and, in the same
@@ -32,27 +32,33 @@ const FORMER_MINIONS = { above: 'minions:', below: 'minions;' };
  * writes another with the same registrant and named collections.
  */
 export async function findMoves(rows: Rows, key: string): Promise<string[]> {
-  const findFormer = async (where: Where): Promise<MinionRecord[]> =>
-    (await rows.find('former', { where: { id: FORMER_MINIONS, ...where } })).map(({ was }) =>
+  const findPreviousStates = async (where: Where): Promise<MinionRecord[]> =>
+    (await rows.find('former', { where: { id: PREVIOUS_MINION_KEYS, ...where } })).map(({ was }) =>
       JSON.parse(was),
     );
-  const traitsOf = (minion: MinionRecord) => JSON.stringify([minion.registeredBy, namedCollections(minion)]);
+  const serializeTraits = (minion: MinionRecord) =>
+    JSON.stringify([minion.registeredBy, namedCollections(minion)]);
   const states = await readStates(rows, 'minions', key);
   const keys = new Set<string>();
   for (const [i, { record, end }] of states.entries()) {
     const before = states[i - 1];
     // A move can only replace a minion that has no named collections.
-    const mayHaveArrived = !before || before.end?.isDeleted || namedCollections(before.record).length === 0;
-    const others = mayHaveArrived ? await findFormer({ tick: record.tick, isDeleted: true }) : [];
+    const couldBeMoveTarget =
+      !before || before.end?.isDeleted || namedCollections(before.record).length === 0;
+    const others = couldBeMoveTarget ? await findPreviousStates({ tick: record.tick, isDeleted: true }) : [];
     if (end?.isDeleted) {
       const { tick } = end;
-      const since = await findFormer({ tick: { above: tick }, was: { like: `"tick":${tick}` } });
+      const laterStates = await findPreviousStates({
+        tick: { above: tick },
+        was: { like: `"tick":${tick}` },
+      });
       others.push(
-        ...since.filter((one) => one.tick === tick),
+        ...laterStates.filter((minion) => minion.tick === tick),
         ...(await rows.find('minions', { where: { tick } })),
       );
     }
-    for (const other of others) if (traitsOf(other) === traitsOf(record)) keys.add(minionCursor(other));
+    for (const other of others)
+      if (serializeTraits(other) === serializeTraits(record)) keys.add(minionCursor(other));
   }
   return [...keys].filter((other) => other !== key);
 }

@@ -22,25 +22,25 @@ export type StateReads = ReturnType<typeof createStateReads>;
 
 /** Reads the evidence about minions. Every read ignores the rows of other incarnations. */
 export function createStateReads(read: Read) {
-  const ofThis = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
+  const matchIncarnation = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
     row?.incarnation === incarnation ? row : undefined;
   const getReports = (incarnation: string, keys: readonly string[]) =>
     read(async (rows) => {
-      const found = await rows.getAll('reports', keys);
-      return keys.map((key) => ofThis(found.get(key), incarnation));
+      const reports = await rows.getAll('reports', keys);
+      return keys.map((key) => matchIncarnation(reports.get(key), incarnation));
     });
   return {
     /** Returns the row of each minion, in the same order. */
     getMinionStates: (incarnation: string, minions: readonly { master: string; id: string }[]) =>
       read(async (rows): Promise<(MinionStateRow | undefined)[]> => {
         const keys = minions.map(minionCursor);
-        const found = await rows.getAll('minion_states', keys);
-        return keys.map((key) => ofThis(found.get(key), incarnation));
+        const states = await rows.getAll('minion_states', keys);
+        return keys.map((key) => matchIncarnation(states.get(key), incarnation));
       }),
     countMinionStates: (incarnation: string, filter: StateFilter) =>
-      read((rows) => rows.count('minion_states', whereOf(incarnation, filter))),
+      read((rows) => rows.count('minion_states', toWhere(incarnation, filter))),
     findMinionStates: (incarnation: string, filter: StateFilter, limit: number) =>
-      read((rows) => rows.find('minion_states', { where: whereOf(incarnation, filter), limit })),
+      read((rows) => rows.find('minion_states', { where: toWhere(incarnation, filter), limit })),
     /** Returns the report of each master, in the same order. */
     getMasterReports: (incarnation: string, masters: readonly string[]) =>
       getReports(incarnation, masters.map(masterReportKey)),
@@ -52,11 +52,13 @@ export function createStateReads(read: Read) {
       getReports(incarnation, ids.map(credentialKey)),
     /** Returns the last generation up to which no report is missing. */
     getReportedGeneration: (incarnation: string) =>
-      read(async (rows) => ofThis(await rows.get('reports', GENERATIONS_KEY), incarnation)?.generation),
+      read(
+        async (rows) => matchIncarnation(await rows.get('reports', GENERATIONS_KEY), incarnation)?.generation,
+      ),
   };
 }
 
-function whereOf(incarnation: string, filter: StateFilter): Where {
+function toWhere(incarnation: string, filter: StateFilter): Where {
   if (!('fault' in filter)) return { incarnation, ...filter };
   return { incarnation, state: 'failed', fault: filter.fault, failedAtMs: { from: filter.sinceMs } };
 }

@@ -2,47 +2,60 @@ import type { NewestAsk, VersionSource } from '../records/history-rows.ts';
 import type { VersionMark } from '../records/pillars.ts';
 import type { Rows } from '../records/rows.ts';
 
-const RELOCATIONS_AT_ONCE = 500;
+const RELOCATION_BATCH_SIZE = 500;
 
 /** Lists the versions that entered, changed in or left these scopes. */
 export async function listNewestChanges(
   rows: Rows,
   scopes: readonly string[],
-  ask: NewestAsk,
+  query: NewestAsk,
 ): Promise<VersionMark[]> {
-  const inside = await findNewest(rows, scopes, ask);
-  const left = await findDepartures(rows, scopes, { ...ask, fromTick: inside[ask.limit - 1]?.tick });
-  return [...inside, ...left].sort((a, b) => b.tick - a.tick || (a.pid < b.pid ? -1 : 1)).slice(0, ask.limit);
+  const inside = await findNewest(rows, scopes, query);
+  const departures = await findDepartures(rows, scopes, {
+    ...query,
+    fromTick: inside[query.limit - 1]?.tick,
+  });
+  return [...inside, ...departures]
+    .sort((a, b) => b.tick - a.tick || (a.pid < b.pid ? -1 : 1))
+    .slice(0, query.limit);
 }
 
 /** Sorts the whole period only if the page reaches back to its start, so that a long period costs no more. */
-async function findNewest(rows: Rows, source: VersionSource, ask: NewestAsk): Promise<VersionMark[]> {
-  const { sinceMs = -Infinity, ...unbounded } = ask;
-  const found = await rows.findNewest(source, unbounded);
-  const within = found.filter(({ updatedAtMs }) => updatedAtMs >= sinceMs);
-  return found.length < ask.limit || within.length === found.length
-    ? within
-    : await rows.findNewest(source, ask);
+async function findNewest(rows: Rows, source: VersionSource, query: NewestAsk): Promise<VersionMark[]> {
+  const { sinceMs = -Infinity, ...unbounded } = query;
+  const versions = await rows.findNewest(source, unbounded);
+  const inPeriod = versions.filter(({ updatedAtMs }) => updatedAtMs >= sinceMs);
+  return versions.length < query.limit || inPeriod.length === versions.length
+    ? inPeriod
+    : await rows.findNewest(source, query);
 }
 
-async function findDepartures(rows: Rows, scopes: readonly string[], ask: NewestAsk): Promise<VersionMark[]> {
-  const left: VersionMark[] = [];
-  let { after } = ask;
+async function findDepartures(
+  rows: Rows,
+  scopes: readonly string[],
+  query: NewestAsk,
+): Promise<VersionMark[]> {
+  const departures: VersionMark[] = [];
+  let { after } = query;
   do {
-    const found = await findNewest(rows, 'relocations', { ...ask, after, limit: RELOCATIONS_AT_ONCE });
-    const outside = found.filter(({ pillarenv }) => !scopes.includes(pillarenv));
-    const stood = new Set(
+    const relocations = await findNewest(rows, 'relocations', {
+      ...query,
+      after,
+      limit: RELOCATION_BATCH_SIZE,
+    });
+    const outside = relocations.filter(({ pillarenv }) => !scopes.includes(pillarenv));
+    const everInScope = new Set(
       await rows.keepStood(
         outside.map(({ pid }) => pid),
         scopes,
       ),
     );
-    for (const mark of outside.filter(({ pid }) => stood.has(pid))) {
+    for (const mark of outside.filter(({ pid }) => everInScope.has(pid))) {
       const [before] = await rows.findEnds([mark.pid], 'last', mark.tick - 1);
-      if (before !== undefined && scopes.includes(before.pillarenv)) left.push(mark);
-      if (left.length === ask.limit) return left;
+      if (before !== undefined && scopes.includes(before.pillarenv)) departures.push(mark);
+      if (departures.length === query.limit) return departures;
     }
-    after = found[RELOCATIONS_AT_ONCE - 1];
+    after = relocations[RELOCATION_BATCH_SIZE - 1];
   } while (after !== undefined);
-  return left;
+  return departures;
 }

@@ -4,9 +4,9 @@ import type { Read } from './records.ts';
 /** Reads records by their keys or places, for the store and for its views. */
 export function createPickReads(read: Read): Omit<PickReads, 'listCollections'> {
   return {
-    pickPillars: (pick) => read((rows) => rows.find('pillars', { where: pick })),
+    pickPillars: (selector) => read((rows) => rows.find('pillars', { where: selector })),
     pickMinions: (keys) => read((rows) => rows.getAll('minions', keys)),
     pickInventories: (keys) => read((rows) => rows.getAll('inventories', keys)),
-    pickMinionKeys: (pick) => read((rows) => rows.findMinionKeys(pick)),
+    pickMinionKeys: (selector) => read((rows) => rows.findMinionKeys(selector)),
   };
 }

@@ -31,11 +31,11 @@ type Reads = RecordReads &
 
 /**
  * @param read runs one query
- * @param readMoment runs several queries against the same snapshot
+ * @param readInSnapshot runs several queries against the same snapshot
  */
 export function createReads(
   read: Read,
-  readMoment: <T>(run: (rows: Rows, clock: ReadClock) => Await<T>) => Promise<T>,
+  readInSnapshot: <T>(run: (rows: Rows, clock: ReadClock) => Await<T>) => Promise<T>,
 ): Reads {
   return {
     ...createRecordReads(read),
@@ -46,7 +46,7 @@ export function createReads(
       read(async (rows) => (await rows.find('pillars', { where: { tgtType, tgtId, name, pillarenv } }))[0]),
     listPillars: (filter, page) => read((rows) => listPillars(rows, filter, page)),
     listOutlines: (page) => read((rows) => listOutlines(rows, page)),
-    searchPillars: (search, page) => readMoment((rows) => searchPillars(rows, search, page)),
+    searchPillars: (search, page) => readInSnapshot((rows) => searchPillars(rows, search, page)),
     listVersions: (pid, page) =>
       read((rows) =>
         page?.newestFirst
@@ -59,35 +59,37 @@ export function createReads(
       ),
     getVersion: (pid, tick) =>
       read(async (rows) => {
-        const [found] = await rows.find('versions', { where: { pid, tick }, order: 'last', limit: 1 });
-        return found;
+        const [version] = await rows.find('versions', { where: { pid, tick }, order: 'last', limit: 1 });
+        return version;
       }),
     getVersionBefore: (pid, below) =>
       read(async (rows) => {
-        const [found] = await rows.find('versions', {
+        const [version] = await rows.find('versions', {
           where: { pid, tick: { below } },
           order: 'last',
           limit: 1,
         });
-        return found;
+        return version;
       }),
-    listDeleted: (filter, page) => readMoment((rows) => listDeleted(rows, filter, page)),
-    listNewestChanges: (scopes, ask) => read((rows) => listNewestChanges(rows, scopes, ask)),
+    listDeleted: (filter, page) => readInSnapshot((rows) => listDeleted(rows, filter, page)),
+    listNewestChanges: (scopes, query) => read((rows) => listNewestChanges(rows, scopes, query)),
     keepOutlined: (pids) => read((rows) => rows.keepOutlined(pids)),
-    listScopePids: (scope, since) => readMoment((rows) => listScopePids(rows, scope, since)),
-    readScopePage: (scope, ask) => readMoment((rows, clock) => readScopePage(rows, clock, scope, ask)),
-    findScopeChange: (scope, ask) => readMoment((rows, clock) => findScopeChange(rows, clock, scope, ask)),
-    readStates: (table, key) => readMoment((rows) => readStates(rows, table, key)),
-    findMoves: (key) => readMoment((rows) => findMoves(rows, key)),
+    listScopePids: (scope, since) => readInSnapshot((rows) => listScopePids(rows, scope, since)),
+    readScopePage: (scope, query) =>
+      readInSnapshot((rows, clock) => readScopePage(rows, clock, scope, query)),
+    findScopeChange: (scope, query) =>
+      readInSnapshot((rows, clock) => findScopeChange(rows, clock, scope, query)),
+    readStates: (table, key) => readInSnapshot((rows) => readStates(rows, table, key)),
+    findMoves: (key) => readInSnapshot((rows) => findMoves(rows, key)),
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
     wasApplied: (tick) => read((rows) => rows.has('notes', { id: appliedKey(tick) })),
     getLease: (name) => read((rows) => rows.get('leases', name)),
-    getBranch: (id) => readMoment((rows) => readBranch(rows, id)),
+    getBranch: (id) => readInSnapshot((rows) => readBranch(rows, id)),
     findIdempotent: (scope) =>
       read(async (rows) => {
-        const kept = await rows.get('answers', scope);
-        if (kept === undefined || kept.expiresAtMs <= Date.now()) return undefined;
-        return { fingerprint: kept.fingerprint, response: kept.response, tick: kept.tick };
+        const saved = await rows.get('answers', scope);
+        if (saved === undefined || saved.expiresAtMs <= Date.now()) return undefined;
+        return { fingerprint: saved.fingerprint, response: saved.response, tick: saved.tick };
       }),
     readOutbox: (limit) => read((rows) => rows.find('outbox', { limit })),
   };
@@ -106,8 +108,8 @@ function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, pa
  * Rechecks each value, because on MongoDB an earlier release leaves the indexed flag set when it replaces an outline.
  */
 async function listOutlines(rows: Rows, page: PageRequest) {
-  const found = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
-  return { ...found, rows: found.rows.filter(({ value }) => hasOutline(value)) };
+  const result = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
+  return { ...result, rows: result.rows.filter(({ value }) => hasOutline(value)) };
 }
 
 /** Scans only the named scopes or the next slice, so that the time does not grow with the estate. */
@@ -131,29 +133,32 @@ async function searchPillars(
   // Scopes are indexed. MongoDB cannot match values, so a value search scans slice by slice.
   if (pillarenvs !== undefined && value === undefined)
     return await readPage(rows, 'pillars', where, { after, limit });
-  const found = await rows.search(where, { after, limit, among: SEARCH_SLICE });
+  const result = await rows.search(where, { after, limit, among: SEARCH_SLICE });
   const outlines = value === undefined ? [] : await searchOutlines(rows, where, value, after);
-  const first = [...found.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);
-  return { rows: first, next: first.length === limit ? first.at(-1)?.pid : found.last };
+  const matches = [...result.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);
+  return { rows: matches, next: matches.length === limit ? matches.at(-1)?.pid : result.last };
 }
 
 /** Finds the outlines in a slice that contain a string. Their `$enc` is not searched. */
-async function searchOutlines(rows: Rows, where: Where, part: string, after: string) {
-  const ofOutlines = { ...where, value: {}, isSecret: true, hasOutline: true };
-  const found = await rows.search(ofOutlines, { after, limit: SEARCH_SLICE, among: SEARCH_SLICE });
-  return found.rows.filter(({ value }) => {
+async function searchOutlines(rows: Rows, where: Where, substring: string, after: string) {
+  const outlineFilter = { ...where, value: {}, isSecret: true, hasOutline: true };
+  const result = await rows.search(outlineFilter, { after, limit: SEARCH_SLICE, among: SEARCH_SLICE });
+  return result.rows.filter(({ value }) => {
     const outline = readOutline(value);
-    return outline !== undefined && canonicalText(outline.value).includes(part);
+    return outline !== undefined && canonicalText(outline.value).includes(substring);
   });
 }
 
 /** Returns the path from the root to the collection. */
 async function readBranch(rows: Rows, id: string): Promise<CollectionRecord[]> {
   const branch: CollectionRecord[] = [];
-  for (let at: string | undefined = id; at !== undefined && branch.length <= LIMITS.collectionDepth; ) {
-    const found: CollectionRecord | undefined = await rows.get('collections', at);
-    if (found !== undefined) branch.unshift(found);
-    at = found?.parentId;
+  for (
+    let currentId: string | undefined = id;
+    currentId !== undefined && branch.length <= LIMITS.collectionDepth;
+  ) {
+    const collection: CollectionRecord | undefined = await rows.get('collections', currentId);
+    if (collection !== undefined) branch.unshift(collection);
+    currentId = collection?.parentId;
   }
   return branch;
 }

@@ -16,24 +16,24 @@ export type MinionFilter = {
 export type TaskFilter = { templateId?: string; state?: TaskState };
 export type InventoryFilter = { master?: string; accepted?: boolean };
 
-const COUNT_MAX = 1_000_000;
+const MAX_COUNT = 1_000_000;
 
 export type RecordReads = ReturnType<typeof createRecordReads>;
 
 /** The record reads shared by all databases. Pages and lists are in key order. */
 export function createRecordReads(read: Read) {
-  const page = <T extends Table>(table: T, where: Where, ask: PageRequest) =>
-    read((rows) => readPage(rows, table, where, ask));
-  const key = (master: string, id: string) => minionCursor({ master, id });
+  const listPage = <T extends Table>(table: T, where: Where, pageRequest: PageRequest) =>
+    read((rows) => readPage(rows, table, where, pageRequest));
+  const toKey = (master: string, id: string) => minionCursor({ master, id });
   return {
     getCollection: (id: string) => read((rows) => rows.get('collections', id)),
     listChildren: (parentId: readonly string[]) =>
       read((rows) => rows.find('collections', { where: { parentId } })),
     getMaster: (id: string) => read((rows) => rows.get('masters', id)),
     listMasters: () => read((rows) => rows.find('masters')),
-    getMinion: (master: string, id: string) => read((rows) => rows.get('minions', key(master, id))),
-    listMinions: ({ search, ...filter }: MinionFilter, ask: PageRequest) =>
-      page('minions', { ...filter, id: { like: search } }, ask),
+    getMinion: (master: string, id: string) => read((rows) => rows.get('minions', toKey(master, id))),
+    listMinions: ({ search, ...filter }: MinionFilter, pageRequest: PageRequest) =>
+      listPage('minions', { ...filter, id: { like: search } }, pageRequest),
     /** The minion states that were superseded after a tick, oldest first for each minion. This scans their history. */
     listFormerMinions: (since: number) =>
       read(async (rows): Promise<MinionRecord[]> => {
@@ -46,29 +46,31 @@ export function createRecordReads(read: Read) {
       read(
         async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
       ),
-    hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
-    countMinions: (of: { master?: string } = {}) => read((rows) => rows.count('minions', of, COUNT_MAX)),
+    hasMinion: (query: MinionAsk) => read((rows) => rows.hasMinion(query)),
+    countMinions: (filter: { master?: string } = {}) =>
+      read((rows) => rows.count('minions', filter, MAX_COUNT)),
     /**
      * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
      * because they make up most of the store and SQLite would read them all.
      */
     countPillarsNamed: (prefix: string) =>
       read((rows) =>
-        rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, COUNT_MAX),
+        rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, MAX_COUNT),
       ),
-    getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', key(master, id))),
-    listInventories: (filter: InventoryFilter, ask: PageRequest) => page('inventories', filter, ask),
+    getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', toKey(master, id))),
+    listInventories: (filter: InventoryFilter, pageRequest: PageRequest) =>
+      listPage('inventories', filter, pageRequest),
     getToken: (id: string) => read((rows) => rows.get('tokens', id)),
     listTokens: () => read((rows) => rows.find('tokens')),
     getTemplate: (id: string) => read((rows) => rows.get('templates', id)),
-    listTemplates: (ask: PageRequest) => page('templates', {}, ask),
+    listTemplates: (pageRequest: PageRequest) => listPage('templates', {}, pageRequest),
     getTask: (id: string) => read((rows) => rows.get('tasks', id)),
-    listTasks: (filter: TaskFilter, ask: PageRequest) => page('tasks', filter, ask),
+    listTasks: (filter: TaskFilter, pageRequest: PageRequest) => listPage('tasks', filter, pageRequest),
     getService: (id: string) => read((rows) => rows.get('services', id)),
-    listServices: (ask: PageRequest) => page('services', {}, ask),
+    listServices: (pageRequest: PageRequest) => listPage('services', {}, pageRequest),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
-    countSchemas: () => read((rows) => rows.count('schemas', {}, COUNT_MAX)),
-    listSchemas: (ask: PageRequest) => page('schemas', {}, ask),
+    countSchemas: () => read((rows) => rows.count('schemas', {}, MAX_COUNT)),
+    listSchemas: (pageRequest: PageRequest) => listPage('schemas', {}, pageRequest),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
     hasReviews: () => read((rows) => rows.hasReviews()),
@@ -100,6 +102,6 @@ export async function readPage<T extends Table>(
   { after, limit }: PageRequest,
 ): Promise<Page<RowOf[T]>> {
   checkLimit(limit);
-  const found = await rows.find(table, { where, after, limit: limit + 1 });
-  return cutPage(found, limit, (row) => keyOf(table, row));
+  const records = await rows.find(table, { where, after, limit: limit + 1 });
+  return cutPage(records, limit, (row) => keyOf(table, row));
 }

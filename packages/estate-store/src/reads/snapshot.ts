@@ -15,8 +15,8 @@ export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSna
   const changed = changedWithoutReading(clock, query.since);
   if (changed === undefined) return undefined;
   const { incarnation, tick } = clock;
-  const none = { scopes: new Map(), masters: new Map(), minions: new Map(), tasks: new Map() };
-  return { clock: { incarnation, tick }, changed, collections: undefined, ...none };
+  const emptyRows = { scopes: new Map(), masters: new Map(), minions: new Map(), tasks: new Map() };
+  return { clock: { incarnation, tick }, changed, collections: undefined, ...emptyRows };
 }
 
 /** Reads one snapshot. The queries run in sequence, because a transaction or session cannot run two at once. */
@@ -45,7 +45,7 @@ export async function readChanged(
   clock: ReadClock,
   since: Clock | undefined,
 ): Promise<EstateSnapshot['changed']> {
-  const known = changedWithoutReading(clock, since);
-  if (since === undefined || known !== undefined) return known ?? 'all';
+  const inferred = changedWithoutReading(clock, since);
+  if (since === undefined || inferred !== undefined) return inferred ?? 'all';
   return (await rows.readChanges(since.tick, MAX_CHANGED)) ?? 'all';
 }

@@ -21,13 +21,13 @@ export type NewestAsk = {
 /** Reads of the history that each have an index, so that their cost doesn't depend on older versions. */
 export type HistoryRows = {
   /** With `sinceMs`, this sorts all versions of that period, because a wrong date can put times out of order. */
-  findNewest(source: VersionSource, ask: NewestAsk): Await<VersionMark[]>;
+  findNewest(source: VersionSource, query: NewestAsk): Await<VersionMark[]>;
   /** Returns the first version of each pillar after a tick or a time. */
   findLater(source: VersionSource, field: 'tick' | 'updatedAtMs', above: number): Await<VersionKey[]>;
   /** Returns the first or last version of each pillar, ignoring those after `upTo`. */
   findEnds(pids: readonly string[], order: 'first' | 'last', upTo?: number): Await<VersionMark[]>;
   /** Returns the pid of each deletion, in order. */
-  findDeletions(ask: { name: string | undefined; after: string; limit: number }): Await<string[]>;
+  findDeletions(query: { name: string | undefined; after: string; limit: number }): Await<string[]>;
   /** Returns the pillars that are in a scope now. */
   findStanding(pillarenv: string): Await<string[]>;
   /**

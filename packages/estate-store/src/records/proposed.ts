@@ -25,23 +25,29 @@ export function deferredOf(mutation: Mutation): Deferred | undefined {
  * @throws ColonnadeError `value_invalid`
  */
 export function writeProposed(proposed: Proposed): string {
-  const has = (...kinds: Mutation['kind'][]) => proposed.mutations.some(({ kind }) => kinds.includes(kind));
-  const isNewer =
+  const hasKind = (...kinds: Mutation['kind'][]) =>
+    proposed.mutations.some(({ kind }) => kinds.includes(kind));
+  const needsBarrier =
     proposed.mutations.some(deferredOf) ||
-    (has('repository.applied') && has('pillar.move', 'pillar.restore'));
-  const mutations = [...(isNewer ? [BARRIER] : []), ...proposed.mutations];
+    (hasKind('repository.applied') && hasKind('pillar.move', 'pillar.restore'));
+  const mutations = [...(needsBarrier ? [BARRIER] : []), ...proposed.mutations];
   return JSON.stringify(mapFields({ ...proposed, mutations }, (fields) => packFields(fields, packText)));
 }
 
 export function readProposed<P extends Proposed>(text: string): P {
   const proposed = mapFields(JSON.parse(text), unpackFields) as P;
-  const mutations = proposed.mutations.filter((one) => !('pid' in one && one.pid === BARRIER.pid));
+  const mutations = proposed.mutations.filter(
+    (mutation) => !('pid' in mutation && mutation.pid === BARRIER.pid),
+  );
   return { ...proposed, mutations };
 }
 
 function mapFields({ mutations, events, ...rest }: Proposed, map: (fields: object) => object): object {
   return {
-    mutations: mutations.map((one) => ({ ...map(one), ...('record' in one && { record: map(one.record) }) })),
+    mutations: mutations.map((mutation) => ({
+      ...map(mutation),
+      ...('record' in mutation && { record: map(mutation.record) }),
+    })),
     events: events.map(map),
     ...rest,
   };

@@ -264,13 +264,18 @@ export type Kind =
   | ('list' | 'plain' | 'minions' | 'json' | 'value');
 type Field = Kind | `${Kind}?` | `${Kind}??`;
 
-const written = { createdBy: 'text', updatedBy: 'text', createdAtMs: 'time', updatedAtMs: 'time' } as const;
-const place = { tgtType: 'text', tgtId: 'text', name: 'text', pillarenv: 'text' } as const;
-const pillar = {
-  ...place,
+const writeFields = {
+  createdBy: 'text',
+  updatedBy: 'text',
+  createdAtMs: 'time',
+  updatedAtMs: 'time',
+} as const;
+const locationFields = { tgtType: 'text', tgtId: 'text', name: 'text', pillarenv: 'text' } as const;
+const pillarFields = {
+  ...locationFields,
   value: 'value',
   isSecret: 'flag',
-  ...written,
+  ...writeFields,
   pid: 'text',
   tick: 'number',
 } as const;
@@ -310,12 +315,12 @@ const TABLES = {
     makers: 'text??',
     tick: 'number',
   },
-  pillars: pillar,
-  versions: { ...pillar, op: 'text', purged: 'flag' },
+  pillars: pillarFields,
+  versions: { ...pillarFields, op: 'text', purged: 'flag' },
   outbox: { tick: 'number', index: 'count', timeMs: 'time', type: 'text', subject: 'text', data: 'json' },
   answers: { scope: 'text', fingerprint: 'text', response: 'json', tick: 'number', expiresAtMs: 'time' },
   fences: { name: 'text', fence: 'count' },
-  templates: { id: 'text', name: 'text', schema: 'json', ...written, tick: 'number' },
+  templates: { id: 'text', name: 'text', schema: 'json', ...writeFields, tick: 'number' },
   tasks: {
     id: 'text',
     templateId: 'text',
@@ -325,7 +330,7 @@ const TABLES = {
     expiresAtMs: 'time?',
     endedAtMs: 'time?',
     delivery: 'text??',
-    ...written,
+    ...writeFields,
     tick: 'number',
   },
   inventories: {
@@ -421,7 +426,7 @@ const TABLES = {
     usedAtMs: 'time??',
   },
   marks: {
-    ...place,
+    ...locationFields,
     isSecret: 'flag',
     updatedAtMs: 'time',
     pid: 'text',
@@ -433,14 +438,14 @@ const TABLES = {
 } as const satisfies { readonly [T in Table]: { readonly [F in keyof Required<RowOf[T]>]: Field } };
 
 type Fields = { [T in Table]: { [F in keyof (typeof TABLES)[T]]: (typeof TABLES)[T][F] } };
-type JsonFieldOf<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];
+type JsonFieldNames<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];
 /** Fields with these names are stored as text in every table. */
-export type JsonField = { [T in Table]: JsonFieldOf<Fields[T]> }[Table];
+export type JsonField = { [T in Table]: JsonFieldNames<Fields[T]> }[Table];
 
 export const ALL_TABLES = Object.keys(TABLES) as readonly Table[];
 
 /** The fields that identify and order each table's rows. The default is `id`. */
-const KEYS: { readonly [T in Table]?: readonly string[] } = {
+const KEY_FIELDS: { readonly [T in Table]?: readonly string[] } = {
   minions: ['master', 'id'],
   inventories: ['master', 'id'],
   minion_states: ['master', 'id'],
@@ -452,7 +457,7 @@ const KEYS: { readonly [T in Table]?: readonly string[] } = {
   leases: ['name'],
   fences: ['name'],
 };
-export const keyFieldsOf = (table: Table): readonly string[] => KEYS[table] ?? ['id'];
+export const keyFieldsOf = (table: Table): readonly string[] => KEY_FIELDS[table] ?? ['id'];
 
 export const RECORD_TABLES = ALL_TABLES.filter((table): table is RecordTable =>
   keyFieldsOf(table).includes('id'),
@@ -487,7 +492,7 @@ export function snakeCase(name: string): string {
 
 export function ofEach<K extends string, V>(
   keys: readonly K[],
-  make: (key: K) => V,
+  getValue: (key: K) => V,
 ): { readonly [T in K]: V } {
-  return Object.fromEntries(keys.map((key) => [key, make(key)])) as { [T in K]: V };
+  return Object.fromEntries(keys.map((key) => [key, getValue(key)])) as { [T in K]: V };
 }

@@ -4,13 +4,13 @@ import type { HistoryFloor, PillarRecord } from './pillars.ts';
 import type { JsonField, Records, RecordTable, RowOf, Table } from './records.ts';
 import type { ChangeKey } from './traces.ts';
 
-type Plain = string | number | boolean;
+type Scalar = string | number | boolean;
 
 /** Matches a value, any value in a list, or a range. A list field matches if any of its items does. */
-export type Condition = Plain | readonly string[] | Range;
+export type Condition = Scalar | readonly string[] | Range;
 /** `like` matches a substring, ignoring the case of ASCII letters. */
 export type Range = {
-  readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like']?: Plain | undefined;
+  readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like']?: Scalar | undefined;
 };
 
 /** Conditions by field name. Undefined conditions are ignored. */
@@ -40,8 +40,8 @@ export type Rows = HistoryRows & {
   getTick(table: RecordTable | 'pillars', key: string): Await<{ tick: number } | undefined>;
   find<T extends Table>(table: T, query?: Query): Await<readonly RowOf[T][]>;
   has(table: Table, where: Where): Await<boolean>;
-  hasMinion(ask: MinionAsk): Await<boolean>;
-  findMinionKeys(pick: MinionPick): Await<string[]>;
+  hasMinion(query: MinionAsk): Await<boolean>;
+  findMinionKeys(selector: MinionPick): Await<string[]>;
   /** Stops counting at `max`. Without one, MongoDB spends less time on each row. */
   count(table: Table, where: Where, max?: number): Await<number>;
   /** Inserts or replaces a whole record. */

@@ -10,10 +10,10 @@ import { ALL_TABLES, FIELDS } from './records.ts';
 export function packText(value: Value): string {
   try {
     return hasEncMarker(value) ? canonicalText(value) : orderedText(value);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('value_invalid', `the value cannot be stored: ${thrown.message}`, {
-      cause: thrown,
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    throw new ColonnadeError('value_invalid', `the value cannot be stored: ${error.message}`, {
+      cause: error,
     });
   }
 }

@@ -39,19 +39,20 @@ export type ClaimMarks = { claimedTick: number; linkedTick: number };
  */
 export async function checkBasis(
   { clock, dependsOn }: Basis,
-  now: ReadClock & ClaimMarks,
+  current: ReadClock & ClaimMarks,
   readClaims: (since: number) => Await<readonly string[]>,
 ): Promise<void> {
   if (dependsOn.length === 0) return;
-  if (clock.incarnation === now.incarnation) {
-    const lastTick = dependsOn.every(isLink) ? now.linkedTick : now.claimedTick;
+  if (clock.incarnation === current.incarnation) {
+    const lastTick = dependsOn.every(isLink) ? current.linkedTick : current.claimedTick;
     if (lastTick <= clock.tick) return;
-    const isKnown = clock.tick >= now.changesFloor;
+    const isKnown = clock.tick >= current.changesFloor;
     if (isKnown && new Set([CLAIM_ALL, ...dependsOn]).isDisjointFrom(new Set(await readClaims(clock.tick))))
       return;
   }
-  const why = 'other writes changed related pillars while this change was being checked; nothing was written';
-  throw new ColonnadeError('conflict', why, { reason: 'raced' });
+  const message =
+    'other writes changed related pillars while this change was being checked; nothing was written';
+  throw new ColonnadeError('conflict', message, { reason: 'raced' });
 }
 
 /** Returns the claims to store. A change that has too many is stored as claiming everything. */

@@ -21,8 +21,9 @@ export const MAX_CHANGED = 10_000;
  * different contents, and readers could not tell the difference.
  * @throws ColonnadeError unavailable
  */
-export function checkForward(seen: Clock | undefined, now: Clock): void {
-  if (seen === undefined || seen.incarnation !== now.incarnation || seen.tick <= now.tick) return;
+export function checkForward(previous: Clock | undefined, current: Clock): void {
+  if (previous === undefined || previous.incarnation !== current.incarnation || previous.tick <= current.tick)
+    return;
   throw new ColonnadeError('unavailable', "the estate's clock went back: a restore needs a new incarnation");
 }
 

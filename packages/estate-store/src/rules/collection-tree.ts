@@ -15,20 +15,20 @@ export type TreePlace = {
 /** @throws ColonnadeError not_found (parent) | conflict (cycle, owner, depth) */
 export function checkTreePlace(
   record: Pick<CollectionRecord, 'id' | 'parentId' | 'owner'>,
-  place: TreePlace,
+  position: TreePlace,
 ): void {
-  if (place.parent === undefined && record.parentId !== record.id) {
+  if (position.parent === undefined && record.parentId !== record.id) {
     throw new ColonnadeError('not_found', 'no such parent collection', missing('collection', 'parentId'));
   }
-  if (place.isBelowItself) {
+  if (position.isBelowItself) {
     throw new ColonnadeError('conflict', 'a collection cannot be moved below itself', { field: 'parentId' });
   }
-  if (place.parent?.owner !== record.owner) {
+  if (position.parent?.owner !== record.owner) {
     throw new ColonnadeError('conflict', 'a collection must have the same owner as its parent', {
       field: 'owner',
     });
   }
-  if (place.parentLevel + place.height <= LIMITS.collectionDepth) return;
+  if (position.parentLevel + position.height <= LIMITS.collectionDepth) return;
   throw new ColonnadeError('conflict', `the tree would be deeper than ${LIMITS.collectionDepth} levels`, {
     field: 'parentId',
   });

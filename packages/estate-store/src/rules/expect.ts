@@ -5,17 +5,17 @@ import { ColonnadeError, missing } from '@colonnade/contracts/basics';
  * @throws ColonnadeError already_exists | not_found | precondition_failed
  */
 export function checkExpect(
-  what: string,
-  found: { tick: number } | undefined,
+  kind: string,
+  record: { tick: number } | undefined,
   expect: number | 'absent' | undefined,
 ): void {
   if (expect === 'absent') {
-    if (found !== undefined) throw new ColonnadeError('already_exists', `the ${what} already exists`);
+    if (record !== undefined) throw new ColonnadeError('already_exists', `the ${kind} already exists`);
     return;
   }
-  if (found === undefined) throw new ColonnadeError('not_found', `no such ${what}`, missing(what));
-  if (expect !== undefined && expect !== found.tick) {
-    throw new ColonnadeError('precondition_failed', `the ${what} has changed since it was read`);
+  if (record === undefined) throw new ColonnadeError('not_found', `no such ${kind}`, missing(kind));
+  if (expect !== undefined && expect !== record.tick) {
+    throw new ColonnadeError('precondition_failed', `the ${kind} has changed since it was read`);
   }
 }
 
@@ -41,11 +41,11 @@ export function checkUnchanged(isUnchanged: boolean): void {
  * Prevents deleting a record that others depend on.
  * @throws ColonnadeError conflict, naming the dependents
  */
-export function checkNoDependents(what: string, hanging: Readonly<Record<string, boolean>>): void {
-  for (const [name, isThere] of Object.entries(hanging)) {
-    if (!isThere) continue;
-    const summary = `the ${what} has ${name}`;
-    const details = { kind: what, obstacle: name.replace(/^an? /u, '').replaceAll(' ', '_'), summary };
+export function checkNoDependents(kind: string, dependents: Readonly<Record<string, boolean>>): void {
+  for (const [name, exists] of Object.entries(dependents)) {
+    if (!exists) continue;
+    const summary = `the ${kind} has ${name}`;
+    const details = { kind, obstacle: name.replace(/^an? /u, '').replaceAll(' ', '_'), summary };
     throw new ColonnadeError('conflict', summary, { reason: 'in_use', details });
   }
 }

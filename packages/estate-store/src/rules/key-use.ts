@@ -15,8 +15,8 @@ export function kidsOf(values: readonly (Value | undefined)[]): readonly string[
 }
 
 /** @throws ColonnadeError `conflict` if a value is encrypted with a key that is being retired */
-export function refuseClosed(kids: readonly string[], closed: readonly string[]): void {
-  const kid = kids.find((one) => closed.includes(one));
+export function refuseClosed(kids: readonly string[], closedKids: readonly string[]): void {
+  const kid = kids.find((candidate) => closedKids.includes(candidate));
   if (kid === undefined) return;
   throw new ColonnadeError(
     'conflict',

@@ -13,14 +13,17 @@ export function namedCollections({ collections, byRule = [] }: Memberships): rea
  * Combines both kinds of membership. Rule-based memberships come first, so that explicit ones win. A collection in both
  * lists counts as explicit.
  */
-export function joinMemberships(named: readonly string[], byRule: readonly string[]): Memberships {
-  const ruled = byRule.filter((id) => !named.includes(id));
-  return { collections: [...ruled, ...named], ...(ruled.length === 0 ? {} : { byRule: ruled }) };
+export function joinMemberships(explicit: readonly string[], byRule: readonly string[]): Memberships {
+  const ruleBased = byRule.filter((id) => !explicit.includes(id));
+  return {
+    collections: [...ruleBased, ...explicit],
+    ...(ruleBased.length === 0 ? {} : { byRule: ruleBased }),
+  };
 }
 
 /** @throws ColonnadeError unknown_master */
-export function checkMasterKnown(isThere: boolean): void {
-  if (!isThere) throw new ColonnadeError('unknown_master', 'no such master', { field: 'master' });
+export function checkMasterKnown(exists: boolean): void {
+  if (!exists) throw new ColonnadeError('unknown_master', 'no such master', { field: 'master' });
 }
 
 /** @throws ColonnadeError forbidden */
@@ -38,17 +41,18 @@ export function checkMembershipList(collections: readonly string[]): void {
     throw new ColonnadeError('bad_request', 'a collection is named twice', { field: 'collections' });
   }
   if (collections.length > LIMITS.collectionsPerMinion) {
-    const why = `a minion can be a member of at most ${LIMITS.collectionsPerMinion} collections`;
-    throw new ColonnadeError('bad_request', why, { field: 'collections' });
+    const message = `a minion can be a member of at most ${LIMITS.collectionsPerMinion} collections`;
+    throw new ColonnadeError('bad_request', message, { field: 'collections' });
   }
 }
 
 /** @throws ColonnadeError not_found, with the index of the first missing collection */
-export function checkMembershipsKnown(
-  collections: readonly string[],
-  isThere: (id: string) => boolean,
-): void {
-  const absent = collections.findIndex((id) => !isThere(id));
-  if (absent < 0) return;
-  throw new ColonnadeError('not_found', 'no such collection', missing('collection', `collections.${absent}`));
+export function checkMembershipsKnown(collections: readonly string[], exists: (id: string) => boolean): void {
+  const missingIndex = collections.findIndex((id) => !exists(id));
+  if (missingIndex < 0) return;
+  throw new ColonnadeError(
+    'not_found',
+    'no such collection',
+    missing('collection', `collections.${missingIndex}`),
+  );
 }

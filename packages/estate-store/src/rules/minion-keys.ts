@@ -14,18 +14,20 @@ export function applyKey(
   { host, hosts, nowMs }: { host: string; hosts: readonly string[]; nowMs: number },
 ): MinionStateRow {
   const before: Listing[] = JSON.parse(row.keys ?? '[]');
-  const own = before.find((one) => one.host === host);
+  const hostListing = before.find((listing) => listing.host === host);
   // A repeated absence must not overrule a later request, which may come from salt-ssh or a host without the engine.
-  if (key === undefined && (own === undefined || own.isAbsent)) return row;
-  const fingerprint = key?.fingerprint ?? own?.fingerprint;
+  if (key === undefined && (hostListing === undefined || hostListing.isAbsent)) return row;
+  const fingerprint = key?.fingerprint ?? hostListing?.fingerprint;
   const listings: Listing[] = [
     // A forgotten host is dropped only while another one has the key, so forgetting it makes nothing gone.
-    ...before.filter((one) => one !== own && (key === undefined || hosts.includes(one.host))),
+    ...before.filter(
+      (listing) => listing !== hostListing && (key === undefined || hosts.includes(listing.host)),
+    ),
     { host, fingerprint, ...(key === undefined && { isAbsent: true }) },
   ];
   const keys = JSON.stringify(listings.sort((a, b) => (a.host < b.host ? -1 : 1)));
   const goneAtMs = listings.every(({ isAbsent }) => isAbsent) ? (row.goneAtMs ?? nowMs) : undefined;
   if (keys === row.keys && goneAtMs === row.goneAtMs) return row;
-  const isRekeyed = own?.fingerprint !== undefined && own.fingerprint !== fingerprint;
+  const isRekeyed = hostListing?.fingerprint !== undefined && hostListing.fingerprint !== fingerprint;
   return { ...row, keys, goneAtMs, rekeyedAtMs: isRekeyed ? nowMs : row.rekeyedAtMs };
 }

@@ -19,10 +19,10 @@ export function applyOutcome(
   // A clock that is ahead, or has been set back since, must not make one outcome outlive all later ones.
   const askedAtMs = Math.min(outcome.at_ms, nowMs);
   if (row.askedAtMs !== undefined && row.askedAtMs > askedAtMs && row.askedAtMs <= nowMs) return row;
-  const asked = { ...row, askedAtMs, pillarenv: outcome.pillarenv };
+  const next = { ...row, askedAtMs, pillarenv: outcome.pillarenv };
   // Other failures can happen before the master's token is checked.
   const provesKey = !outcome.is_keyless && (!('fault' in outcome) || outcome.fault === 'data');
-  if (provesKey && askedAtMs > (row.goneAtMs ?? askedAtMs)) asked.goneAtMs = undefined;
+  if (provesKey && askedAtMs > (row.goneAtMs ?? askedAtMs)) next.goneAtMs = undefined;
   if ('fault' in outcome) {
     const { code, reason, pillarenv } = outcome;
     // A mistyped `pillarenv=` leaves the minion's own pillar alone. A misconfigured minion asks for the same one again.
@@ -30,10 +30,10 @@ export function applyOutcome(
     const isStray =
       code === 'forbidden' && pillarenv !== undefined && isNew && (row.fault ?? 'stray') === 'stray';
     const fault = isStray ? 'stray' : outcome.fault;
-    return withState({ ...asked, fault, code, reason, failedAtMs: askedAtMs, failedTick: tick });
+    return withState({ ...next, fault, code, reason, failedAtMs: askedAtMs, failedTick: tick });
   }
   const served = { servedAtMs: askedAtMs, servedTick: outcome.clock, servedGeneration: outcome.generation };
-  return withState({ ...asked, ...served, ...NO_FAILURE });
+  return withState({ ...next, ...served, ...NO_FAILURE });
 }
 
 const NO_FAILURE = {
@@ -61,9 +61,9 @@ export function applyVerdict(
     const changedTick = tick > (row.changedTick ?? 0) ? tick : clock;
     Object.assign(next, { digest, changedTick, changedGeneration: generation });
   }
-  const mayBeFixed =
+  const isPossiblyFixed =
     !isRejected && (row.isRejected || (digest !== row.digest && clock > (row.failedTick ?? 0)));
-  if (row.fault === 'data' && mayBeFixed) next.fault = 'passing';
+  if (row.fault === 'data' && isPossiblyFixed) next.fault = 'passing';
   return withState(next);
 }
 
@@ -82,10 +82,10 @@ function precedes(served: string, accepted: string): boolean {
 }
 
 function withState(row: MinionStateRow): MinionStateRow {
-  return Object.assign(row, { state: stateOf(row) });
+  return Object.assign(row, { state: computeState(row) });
 }
 
-function stateOf(row: MinionStateRow): MinionStateName {
+function computeState(row: MinionStateRow): MinionStateName {
   if (row.fault !== undefined) return 'failed';
   if (row.isRejected) return 'rejected';
   if (row.servedTick === undefined) return 'unknown';

@@ -14,11 +14,11 @@ export function checkLimit(limit: number): void {
   });
 }
 
-/** `found` should be read with one row more than `limit`. The extra row only shows that there is a next page. */
-export function cutPage<T>(found: readonly T[], limit: number, cursorOf: (row: T) => string): Page<T> {
-  const page = found.slice(0, limit);
+/** `rows` should be read with one row more than `limit`. The extra row only shows that there is a next page. */
+export function cutPage<T>(rows: readonly T[], limit: number, getCursor: (row: T) => string): Page<T> {
+  const page = rows.slice(0, limit);
   const last = page.at(-1);
-  return { rows: page, next: found.length > limit && last !== undefined ? cursorOf(last) : undefined };
+  return { rows: page, next: rows.length > limit && last !== undefined ? getCursor(last) : undefined };
 }
 
 /** Minions are ordered by master and ID. The cursor is `master/id`, and neither part contains a slash. */

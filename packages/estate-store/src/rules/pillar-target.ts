@@ -39,11 +39,11 @@ export function masterOf(tgtType: string, tgtId: string, pillarenv: string): str
 /** @throws ColonnadeError not_found | conflict (the pillarenv names another owner) */
 export function checkCollectionTarget(
   { tgtId, pillarenv }: ResolvedTarget,
-  found: { owner: string } | undefined,
+  collection: { owner: string } | undefined,
 ): void {
-  if (found === undefined)
+  if (collection === undefined)
     throw new ColonnadeError('not_found', 'no such collection', missing('collection', 'tgtId'));
-  if (pillarenv === collectionEnv(tgtId, found.owner)) return;
+  if (pillarenv === collectionEnv(tgtId, collection.owner)) return;
   throw new ColonnadeError(
     'conflict',
     'the pillarenv does not match the environment of the collection and its owner',
@@ -51,8 +51,8 @@ export function checkCollectionTarget(
 }
 
 /** @throws ColonnadeError unknown_minion */
-export function checkMinionTarget(isThere: boolean): void {
-  if (isThere) return;
+export function checkMinionTarget(exists: boolean): void {
+  if (exists) return;
   throw new ColonnadeError('unknown_minion', 'the master has no such minion', { field: 'tgtId' });
 }
 

@@ -37,8 +37,8 @@ export class HeldError extends ColonnadeError {
   readonly protections: readonly string[];
 
   constructor(protections: readonly string[]) {
-    const who = protections.length === 1 ? 'the protection' : 'the protections';
-    super('conflict', `this change is held by ${who} ${protections.join(', ')}`, {
+    const subject = protections.length === 1 ? 'the protection' : 'the protections';
+    super('conflict', `this change is held by ${subject} ${protections.join(', ')}`, {
       field: 'protection',
       reason: 'held',
       details: { protections: [...protections] },
@@ -47,7 +47,7 @@ export class HeldError extends ColonnadeError {
   }
 }
 
-type Both<T> = readonly [before: T, after: T];
+type BeforeAndAfter<T> = readonly [before: T, after: T];
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
 type Collection = Pick<CollectionRecord, 'id' | 'parentId' | 'rule'>;
 
@@ -56,9 +56,9 @@ export type Touched = {
   /** The pillarenvs whose pillars or schemas change. Task scopes are covered by `tasks` instead. */
   scopes: Iterable<string>;
   /** All collections. If none of them changes, `Fleet.listChildren` can provide the few that matter instead. */
-  collections: Both<readonly Collection[]> | undefined;
+  collections: BeforeAndAfter<readonly Collection[]> | undefined;
   /** The changed minions. `before` or `after` is undefined if the minion does not exist at that point. */
-  minions: ReadonlyMap<string, Both<Memberships | undefined>>;
+  minions: ReadonlyMap<string, BeforeAndAfter<Memberships | undefined>>;
   /** The masters whose allowed environments or serving mode change. */
   masters?: readonly string[];
   /** The changed tasks that are live before or after the change. */
@@ -71,7 +71,7 @@ export type Touched = {
 export type Fleet = {
   listMasters(): Await<readonly MasterRecord[]>;
   pickMinions(keys: readonly string[]): Await<ReadonlyMap<string, Memberships | undefined>>;
-  hasMinion(ask: MinionAsk): Await<boolean>;
+  hasMinion(query: MinionAsk): Await<boolean>;
   listChildren(parents: readonly string[]): Await<readonly Collection[]>;
 };
 
@@ -95,85 +95,89 @@ export const KEYS_AT_ONCE = 500;
 
 export async function findHits(
   protections: readonly ProtectionRecord[],
-  touched: Touched,
+  footprint: Touched,
   fleet: Fleet,
 ): Promise<Hit[]> {
-  const reaches = await findReaches(touched, fleet);
-  const tops = [
+  const reaches = await findReaches(footprint, fleet);
+  const rootIds = [
     ...protections.flatMap(({ collection }) => collection ?? []),
     ...Object.values(reaches).flatMap(({ collections }) => [...collections]),
   ];
-  const below = createSubtrees(touched.collections?.flat() ?? (await readDescendants(fleet, tops)));
+  const expandSubtrees = createSubtrees(
+    footprint.collections?.flat() ?? (await readDescendants(fleet, rootIds)),
+  );
   const hits: Hit[] = [];
   for (const protection of protections) {
-    if (await covers(protection, reaches.reviewed, below, fleet)) {
+    if (await isProtectionReached(protection, reaches.reviewed, expandSubtrees, fleet)) {
       hits.push({ protection });
       continue;
     }
     const routines: Routine[] = [];
-    for (const one of ROUTINES) if (await covers(protection, reaches[one], below, fleet)) routines.push(one);
+    for (const routine of ROUTINES)
+      if (await isProtectionReached(protection, reaches[routine], expandSubtrees, fleet))
+        routines.push(routine);
     if (routines.length > 0) hits.push({ protection, routines });
   }
   return hits;
 }
 
-async function readDescendants(fleet: Fleet, tops: readonly string[]): Promise<Collection[]> {
-  const found = new Map<string, Collection>();
-  for (let parents = tops; parents.length > 0; ) {
-    const children = (await fleet.listChildren(parents)).filter(({ id }) => !found.has(id));
-    for (const child of children) found.set(child.id, child);
+async function readDescendants(fleet: Fleet, rootIds: readonly string[]): Promise<Collection[]> {
+  const descendants = new Map<string, Collection>();
+  for (let parents = rootIds; parents.length > 0; ) {
+    const children = (await fleet.listChildren(parents)).filter(({ id }) => !descendants.has(id));
+    for (const child of children) descendants.set(child.id, child);
     parents = children.map(({ id }) => id);
   }
-  return [...found.values()];
+  return [...descendants.values()];
 }
 
-async function covers(
+async function isProtectionReached(
   protection: ProtectionRecord,
   reach: Reach,
-  below: ReturnType<typeof createSubtrees>,
+  expandSubtrees: ReturnType<typeof createSubtrees>,
   fleet: Fleet,
 ): Promise<boolean> {
-  const { collection: top } = protection;
+  const { collection: rootId } = protection;
   const masters = [...reach.masters];
   if (reach.isEverybody) return true;
   // A trusted user's defaults end up in tasks that nobody reviews.
   if (trustedNames(protection, 'tasks').some((name) => reach.defaultsOf.has(name))) return true;
-  if (top === undefined) {
+  if (rootId === undefined) {
     if (reach.hasMinion || reach.collections.size > 0) return true;
     return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [] }));
   }
-  const [covered, reached] = [below([top]), below(reach.collections)];
+  const [covered, reached] = [expandSubtrees([rootId]), expandSubtrees(reach.collections)];
   if (!covered.isDisjointFrom(reach.memberships) || !covered.isDisjointFrom(reached)) return true;
   if (reached.size > 0 && (await fleet.hasMinion({ inEach: [[...covered], [...reached]] }))) return true;
   return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [[...covered]] }));
 }
 
-async function findReaches(touched: Touched, fleet: Fleet): Promise<Record<'reviewed' | Routine, Reach>> {
-  const reviewed = createReach(touched.masters);
+async function findReaches(footprint: Touched, fleet: Fleet): Promise<Record<'reviewed' | Routine, Reach>> {
+  const reviewed = createReach(footprint.masters);
   const [tasks, inventories, deletions] = [createReach(), createReach(), createReach()];
-  if (touched.collections !== undefined) addCollections(reviewed, touched.collections);
-  for (const [before, after] of touched.minions.values()) {
+  if (footprint.collections !== undefined) addCollections(reviewed, footprint.collections);
+  for (const [before, after] of footprint.minions.values()) {
     if (before !== undefined && before.collections.join() === after?.collections.join()) continue;
-    const isRuled = before && after && namedCollections(before).join() === namedCollections(after).join();
-    addMinions(after === undefined ? deletions : isRuled ? inventories : reviewed, [before, after]);
+    const isRuleBased = before && after && namedCollections(before).join() === namedCollections(after).join();
+    addMinions(after === undefined ? deletions : isRuleBased ? inventories : reviewed, [before, after]);
   }
-  const scopes = [...touched.scopes];
+  const scopes = [...footprint.scopes];
   for (const env of scopes.map(parseEnv)) if (env.kind === 'task_tpl') tasks.defaultsOf.add(env.userSub);
   const owners = await addScopes(reviewed, scopes, fleet);
   for (const key of owners) {
-    const [before, after] = touched.minions.get(key) ?? [];
+    const [before, after] = footprint.minions.get(key) ?? [];
     // A minion's generated values are deleted along with it.
     addMinions(after === undefined ? deletions : reviewed, [before, after]);
   }
-  const unchanged = owners.filter((key) => !touched.minions.has(key));
+  const unchanged = owners.filter((key) => !footprint.minions.has(key));
   addMinions(reviewed, await readMinions(fleet, unchanged));
-  addMinions(inventories, await readMinions(fleet, touched.inventories ?? []));
-  for (const { minions, collections } of touched.tasks ?? []) {
+  addMinions(inventories, await readMinions(fleet, footprint.inventories ?? []));
+  for (const { minions, collections } of footprint.tasks ?? []) {
     for (const id of collections) tasks.collections.add(id);
-    const named = await readMinions(fleet, minions.map(minionCursor));
-    addMinions(tasks, named);
+    const taskMinions = await readMinions(fleet, minions.map(minionCursor));
+    addMinions(tasks, taskMinions);
     // A minion that registers later may be a protected one.
-    tasks.isEverybody ||= named.includes(undefined);
+    tasks.isEverybody ||= taskMinions.includes(undefined);
   }
   return { reviewed, tasks, inventories, deletions };
 }
@@ -183,12 +187,15 @@ function createReach(masters: readonly string[] = []): Reach {
   return { isEverybody: false, hasMinion: false, defaultsOf: new Set(), ...sets };
 }
 
-function addCollections(reach: Reach, sides: Both<readonly Collection[]>): void {
-  const [before, after] = sides.map((side) => new Map(side.map((one) => [one.id, one])));
-  for (const { id } of sides.flat()) {
-    const [was, is] = [before?.get(id), after?.get(id)];
-    reach.isEverybody ||= was?.rule !== is?.rule;
-    if (was === undefined || is === undefined || was.parentId !== is.parentId) reach.collections.add(id);
+function addCollections(reach: Reach, snapshots: BeforeAndAfter<readonly Collection[]>): void {
+  const [before, after] = snapshots.map(
+    (snapshot) => new Map(snapshot.map((collection) => [collection.id, collection])),
+  );
+  for (const { id } of snapshots.flat()) {
+    const [previous, current] = [before?.get(id), after?.get(id)];
+    reach.isEverybody ||= previous?.rule !== current?.rule;
+    if (previous === undefined || current === undefined || previous.parentId !== current.parentId)
+      reach.collections.add(id);
   }
 }
 
@@ -217,20 +224,22 @@ async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: Fleet): 
 }
 
 async function readMinions(fleet: Fleet, keys: readonly string[]): Promise<(Memberships | undefined)[]> {
-  const found: (Memberships | undefined)[] = [];
-  for (let at = 0; at < keys.length; at += KEYS_AT_ONCE)
-    found.push(...(await fleet.pickMinions(keys.slice(at, at + KEYS_AT_ONCE))).values());
-  return found;
+  const minions: (Memberships | undefined)[] = [];
+  for (let offset = 0; offset < keys.length; offset += KEYS_AT_ONCE)
+    minions.push(...(await fleet.pickMinions(keys.slice(offset, offset + KEYS_AT_ONCE))).values());
+  return minions;
 }
 
 /** Returns a function that expands a set of collections to include their descendants. */
-export function createSubtrees(collections: readonly Collection[]): (tops: Iterable<string>) => Set<string> {
+export function createSubtrees(
+  collections: readonly Collection[],
+): (rootIds: Iterable<string>) => Set<string> {
   const children = Map.groupBy(collections, ({ parentId }) => parentId);
-  return (tops) => {
-    const found = new Set(tops);
+  return (rootIds) => {
+    const ids = new Set(rootIds);
     // Iterating over a Set also visits the items that are added during the loop.
-    for (const id of found) for (const child of children.get(id) ?? []) found.add(child.id);
-    return found;
+    for (const id of ids) for (const child of children.get(id) ?? []) ids.add(child.id);
+    return ids;
   };
 }
 
@@ -241,19 +250,19 @@ export function checkProtectedRules(
   protections: readonly ProtectionRecord[],
   collections: readonly Collection[],
 ): void {
-  const fieldsOf = ({ field, all = [], any = [], not }: Rule): string[] =>
-    field === undefined ? [...all, ...any, ...(not ? [not] : [])].flatMap(fieldsOf) : [field];
-  const below = createSubtrees(collections);
+  const listFields = ({ field, all = [], any = [], not }: Rule): string[] =>
+    field === undefined ? [...all, ...any, ...(not ? [not] : [])].flatMap(listFields) : [field];
+  const expandSubtrees = createSubtrees(collections);
   for (const protection of protections) {
-    const covered = below(protection.collection === undefined ? [] : [protection.collection]);
+    const covered = expandSubtrees(protection.collection === undefined ? [] : [protection.collection]);
     for (const { id, rule } of collections) {
       if (rule === undefined || !covered.has(id)) continue;
-      const fact = fieldsOf(JSON.parse(rule)).find((field) => field !== 'minion_id' && field !== 'master');
+      const fact = listFields(JSON.parse(rule)).find((field) => field !== 'minion_id' && field !== 'master');
       if (fact === undefined) continue;
-      const why = `the rule for collection ${id} uses ${fact}, which a minion can set to any value`;
+      const reason = `the rule for collection ${id} uses ${fact}, which a minion can set to any value`;
       throw new ColonnadeError(
         'conflict',
-        `${why}. Under the protection ${protection.id}, rules may use only minion_id and master`,
+        `${reason}. Under the protection ${protection.id}, rules may use only minion_id and master`,
         { field: 'rule' },
       );
     }

@@ -8,14 +8,14 @@ export const REVIEW_STEP = 2;
 
 /**
  * Accepts the next schema, which may only add to the current one, so that this release can run alongside the next.
- * @param own the schema that this release writes
+ * @param releaseVersion the schema that this release writes
  * @throws ColonnadeError `misconfigured` for any later schema
  */
-export function checkNotNewer(version: number, own: number): void {
-  const newest = own + 1 + REVIEW_STEP;
-  if (version <= newest) return;
+export function checkNotNewer(version: number, releaseVersion: number): void {
+  const maxVersion = releaseVersion + 1 + REVIEW_STEP;
+  if (version <= maxVersion) return;
   throw new ColonnadeError(
     'misconfigured',
-    `the estate has schema ${version}, but this release supports only up to ${newest}: run a newer release`,
+    `the estate has schema ${version}, but this release supports only up to ${maxVersion}: run a newer release`,
   );
 }

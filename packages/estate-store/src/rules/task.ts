@@ -8,7 +8,7 @@ import {
 } from '@colonnade/contracts/basics';
 import type { TaskRecord, TaskState, TaskTargets } from '../records/records.ts';
 
-const AFTER: Readonly<Record<TaskState, readonly TaskState[]>> = {
+const NEXT_STATES: Readonly<Record<TaskState, readonly TaskState[]>> = {
   created: ['running', 'succeeded', 'failed', 'cancelled'],
   running: ['succeeded', 'failed', 'cancelled'],
   succeeded: [],
@@ -17,7 +17,7 @@ const AFTER: Readonly<Record<TaskState, readonly TaskState[]>> = {
 };
 
 export function isEndState(state: TaskState): boolean {
-  return AFTER[state].length === 0;
+  return NEXT_STATES[state].length === 0;
 }
 
 /** Whether a task has neither ended nor expired. */
@@ -30,7 +30,7 @@ export function isLiveTask(
 
 /** @throws ColonnadeError conflict */
 export function checkNextState(from: TaskState, to: TaskState): void {
-  if (AFTER[from].includes(to)) return;
+  if (NEXT_STATES[from].includes(to)) return;
   throw new ColonnadeError('conflict', `a task that is ${from} cannot become ${to}`);
 }
 
@@ -54,22 +54,22 @@ function checkList(field: string, keys: readonly string[], max: number): void {
 /** @throws ColonnadeError not_found, with the field of the missing template or of the first missing collection */
 export function checkTaskFor(
   draft: TaskTargets,
-  has: { template: boolean; minion: (at: number) => boolean; collection: (at: number) => boolean },
+  exists: { template: boolean; minion: (index: number) => boolean; collection: (index: number) => boolean },
 ): void {
-  if (!has.template)
+  if (!exists.template)
     throw new ColonnadeError('not_found', 'no such template', missing('template', 'templateId'));
-  const minion = draft.minions.findIndex((_, at) => !has.minion(at));
-  if (minion >= 0) {
+  const minionIndex = draft.minions.findIndex((_, index) => !exists.minion(index));
+  if (minionIndex >= 0) {
     throw new ColonnadeError('unknown_minion', 'the master has no such minion', {
-      field: `minions.${minion}`,
+      field: `minions.${minionIndex}`,
     });
   }
-  const collection = draft.collections.findIndex((_, at) => !has.collection(at));
-  if (collection < 0) return;
+  const collectionIndex = draft.collections.findIndex((_, index) => !exists.collection(index));
+  if (collectionIndex < 0) return;
   throw new ColonnadeError(
     'not_found',
     'no such collection',
-    missing('collection', `collections.${collection}`),
+    missing('collection', `collections.${collectionIndex}`),
   );
 }
 
@@ -82,8 +82,8 @@ export function checkTaskCopy(
   hasTemplate: boolean,
 ): void {
   checkTaskDraft(copy);
-  const isOver = isEndState(copy.state);
-  if (isOver !== (copy.endedAtMs !== undefined)) {
+  const hasEnded = isEndState(copy.state);
+  if (hasEnded !== (copy.endedAtMs !== undefined)) {
     throw new ColonnadeError(
       'bad_request',
       'a task must have an end time if it has ended, and none otherwise',
@@ -92,7 +92,7 @@ export function checkTaskCopy(
       },
     );
   }
-  if (!isOver && !hasTemplate) {
+  if (!hasEnded && !hasTemplate) {
     throw new ColonnadeError('not_found', 'no such template', missing('template', 'templateId'));
   }
 }
@@ -100,28 +100,28 @@ export function checkTaskCopy(
 /** @throws ColonnadeError not_found | conflict (the task has ended) | bad_request (the pillarenv does not match) */
 export function checkTaskTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
-  found: { state: TaskState; isNew?: boolean } | undefined,
+  task: { state: TaskState; isNew?: boolean } | undefined,
 ): void {
-  if (found === undefined) throw new ColonnadeError('not_found', 'no such task', missing('task', 'tgtId'));
-  if (isEndState(found.state) && found.isNew !== true)
+  if (task === undefined) throw new ColonnadeError('not_found', 'no such task', missing('task', 'tgtId'));
+  if (isEndState(task.state) && task.isNew !== true)
     throw new ColonnadeError('conflict', 'the task has ended');
-  if (pillarenv !== taskEnv(tgtId)) throw wrongEnv('task');
+  if (pillarenv !== taskEnv(tgtId)) throw wrongEnvError('task');
 }
 
 /** @throws ColonnadeError not_found | bad_request (the pillarenv does not match) */
 export function checkTemplateTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
-  isThere: boolean,
+  exists: boolean,
 ): void {
-  if (!isThere) throw new ColonnadeError('not_found', 'no such template', missing('template', 'tgtId'));
+  if (!exists) throw new ColonnadeError('not_found', 'no such template', missing('template', 'tgtId'));
   const prefix = taskTemplateEnv(tgtId, '');
   if (!pillarenv.startsWith(prefix) || !zUserSub.safeParse(pillarenv.slice(prefix.length)).success) {
-    throw wrongEnv('template');
+    throw wrongEnvError('template');
   }
 }
 
-function wrongEnv(what: string): ColonnadeError {
-  return new ColonnadeError('bad_request', `the pillarenv does not match the ${what}`, {
+function wrongEnvError(kind: string): ColonnadeError {
+  return new ColonnadeError('bad_request', `the pillarenv does not match the ${kind}`, {
     field: 'pillarenv',
   });
 }

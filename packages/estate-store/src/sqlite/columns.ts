@@ -3,7 +3,7 @@ import { canonicalText, fromPlain } from '@colonnade/value';
 import type { Kind } from '../records/records.ts';
 import { minionCursor } from '../rules/page.ts';
 
-const WRITE: { readonly [K in Kind]?: (field: never) => SQLInputValue } = {
+const FIELD_WRITERS: { readonly [K in Kind]?: (field: never) => SQLInputValue } = {
   flag: (flag: boolean) => (flag ? 1 : 0),
   list: (items: readonly string[]) => canonicalText([...items]),
   plain: (items: object) => canonicalText(fromPlain(items)),
@@ -14,19 +14,21 @@ const WRITE: { readonly [K in Kind]?: (field: never) => SQLInputValue } = {
 export function toColumns(kind: Kind, field: unknown): SQLInputValue[] {
   if (kind === 'value') return valueColumns(field as string);
   if (field === undefined) return [null];
-  const write = WRITE[kind];
+  const write = FIELD_WRITERS[kind];
   return [write === undefined ? (field as SQLInputValue) : write(field as never)];
 }
 
 /**
  * A secret's `$order` is stored in the `key_order` column, because earlier releases accept no other key next to `$enc`.
  */
-const ORDER = ',"$order":';
+const ORDER_MARKER = ',"$order":';
 
 /** Splits a serialized value into the `value` and `key_order` columns. */
 export function valueColumns(text: string): [value: string, keyOrder: string | null] {
-  const at = text.startsWith('{"$enc":') ? text.lastIndexOf(ORDER) : -1;
-  return at === -1 ? [text, null] : [`${text.slice(0, at)}}`, JSON.parse(text.slice(at + ORDER.length, -1))];
+  const index = text.startsWith('{"$enc":') ? text.lastIndexOf(ORDER_MARKER) : -1;
+  return index === -1
+    ? [text, null]
+    : [`${text.slice(0, index)}}`, JSON.parse(text.slice(index + ORDER_MARKER.length, -1))];
 }
 
 /**
@@ -41,6 +43,6 @@ export function selectValue(table: string): string {
 
 /** Selects a column that older files may lack, with the same fallback as `selectValue`. */
 export function selectAdded(table: string, column: string, key: readonly string[]): string {
-  const isSameRow = key.map((one) => `o.${one} = ${table}.${one}`).join(' AND ');
+  const isSameRow = key.map((keyColumn) => `o.${keyColumn} = ${table}.${keyColumn}`).join(' AND ');
   return `(SELECT (SELECT ${column} FROM main.${table} o WHERE ${isSameRow}) FROM (SELECT NULL AS ${column}))`;
 }

@@ -26,7 +26,7 @@ export type Db = {
  * writing the old file would be wrong, so `checkFile` detects that case.
  */
 export function openConnection(path: string, options: { readOnly: boolean; busyTimeoutMs: number }): Db {
-  const before = fileIdentity(path);
+  const initialIdentity = readFileIdentity(path);
   const raw = new DatabaseSync(path, {
     readOnly: options.readOnly,
     timeout: options.busyTimeoutMs,
@@ -34,26 +34,26 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
   });
   raw.function('sorted_text', { deterministic: true }, (text) => canonicalText(readText(String(text))));
   const statements = new Map<string, StatementSync>();
-  const listing = new Map<string, StatementSync>();
-  const prepare = (sql: string, kept = statements): StatementSync => {
-    const known = kept.get(sql);
-    if (known !== undefined) return known;
-    const made = raw.prepare(sql);
-    if (kept === listing) made.setReturnArrays(true);
-    kept.set(sql, made);
-    return made;
+  const arrayStatements = new Map<string, StatementSync>();
+  const prepare = (sql: string, cache = statements): StatementSync => {
+    const cached = cache.get(sql);
+    if (cached !== undefined) return cached;
+    const statement = raw.prepare(sql);
+    if (cache === arrayStatements) statement.setReturnArrays(true);
+    cache.set(sql, statement);
+    return statement;
   };
   const db: Db = {
     get: <T>(sql: string, ...params: SQLInputValue[]) => prepare(sql).get(...params) as T | undefined,
     all: <T>(sql: string, ...params: SQLInputValue[]) => prepare(sql).all(...params) as T[],
-    lists: (sql, ...params) => prepare(sql, listing).all(...params) as unknown as unknown[][],
+    lists: (sql, ...params) => prepare(sql, arrayStatements).all(...params) as unknown as unknown[][],
     run: (sql, ...params) => Number(prepare(sql).run(...params).changes),
     exec: (sql) => raw.exec(sql),
     get inTransaction() {
       return raw.isTransaction;
     },
     checkFile() {
-      if (fileIdentity(path) !== before) {
+      if (readFileIdentity(path) !== initialIdentity) {
         throw new ColonnadeError(
           'unavailable',
           'the estate file was replaced while it was open. If the new file is the right one, restart pillar-api',
@@ -62,20 +62,20 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
     },
     close() {
       statements.clear();
-      listing.clear();
+      arrayStatements.clear();
       if (raw.isOpen) raw.close();
     },
   };
   try {
     db.checkFile();
-  } catch (thrown) {
+  } catch (error) {
     db.close();
-    throw thrown;
+    throw error;
   }
   return db;
 }
 
-function fileIdentity(path: string): string {
+function readFileIdentity(path: string): string {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (stat === undefined)
     throw new ColonnadeError(
@@ -89,16 +89,16 @@ function fileIdentity(path: string): string {
  * Creates the directory (0700) and an empty file (0600). SQLite gives `-wal` and `-shm` the same mode as the file. An
  * existing file only has its mode set and is never opened here, because closing any descriptor of a file drops the
  * POSIX locks that this process's other connections hold on it.
- * @param checkOurs called before the mode of an existing file is changed
+ * @param assertIsEstate called before the mode of an existing file is changed
  */
-export function createEstateFile(path: string, checkOurs: () => void): void {
+export function createEstateFile(path: string, assertIsEstate: () => void): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   try {
     closeSync(openSync(path, 'wx', 0o600));
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code !== 'EEXIST') throw thrown;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     if ((statSync(path).mode & 0o777) === 0o600) return;
-    checkOurs();
+    assertIsEstate();
     for (const suffix of ['-wal', '-shm', '']) makePrivate(path + suffix);
   }
 }
@@ -106,7 +106,7 @@ export function createEstateFile(path: string, checkOurs: () => void): void {
 function makePrivate(path: string): void {
   try {
     chmodSync(path, 0o600);
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code !== 'ENOENT') throw thrown;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
   }
 }

@@ -3,20 +3,20 @@ import { test } from 'node:test';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import { packError, toStoreError, unpackError } from './errors.ts';
 
-const sqlite = (errcode: number) =>
+const sqliteError = (errcode: number) =>
   Object.assign(new Error('said by SQLite'), { code: 'ERR_SQLITE_ERROR', errcode });
 
 test('converts anything thrown into a ColonnadeError', () => {
   const cases: readonly (readonly [unknown, ErrorCode])[] = [
-    [sqlite(5), 'unavailable'],
-    [sqlite(261), 'unavailable'],
-    [sqlite(13), 'unavailable'],
-    [sqlite(11), 'unavailable'],
-    [sqlite(778), 'unavailable'],
-    [sqlite(2067), 'already_exists'],
-    [sqlite(1555), 'already_exists'],
-    [sqlite(787), 'internal'],
-    [sqlite(1), 'internal'],
+    [sqliteError(5), 'unavailable'],
+    [sqliteError(261), 'unavailable'],
+    [sqliteError(13), 'unavailable'],
+    [sqliteError(11), 'unavailable'],
+    [sqliteError(778), 'unavailable'],
+    [sqliteError(2067), 'already_exists'],
+    [sqliteError(1555), 'already_exists'],
+    [sqliteError(787), 'internal'],
+    [sqliteError(1), 'internal'],
     [Object.assign(new Error('x'), { code: 'ENOSPC' }), 'unavailable'],
     [Object.assign(new Error('x'), { code: 'ERR_INVALID_STATE' }), 'unavailable'],
     [Object.assign(new Error('x'), { code: 'ERR_INVALID_ARG_TYPE' }), 'internal'],
@@ -26,7 +26,7 @@ test('converts anything thrown into a ColonnadeError', () => {
     [null, 'internal'],
     [new ColonnadeError('conflict', 'x'), 'conflict'],
   ];
-  for (const [thrown, code] of cases) assert.equal(toStoreError(thrown).code, code, String(thrown));
+  for (const [error, code] of cases) assert.equal(toStoreError(error).code, code, String(error));
 });
 
 test('an error keeps its code, field and cause when passed between threads', () => {
@@ -36,7 +36,7 @@ test('an error keeps its code, field and cause when passed between threads', () 
     { code, message, field, cause },
     { code: 'conflict', message: 'why', field: 'parentId', cause: undefined },
   );
-  const fault = unpackError(structuredClone(packError(sqlite(13))));
-  assert.equal(fault.code, 'unavailable');
-  assert.equal((fault.cause as Error).message, 'said by SQLite');
+  const diskFullError = unpackError(structuredClone(packError(sqliteError(13))));
+  assert.equal(diskFullError.code, 'unavailable');
+  assert.equal((diskFullError.cause as Error).message, 'said by SQLite');
 });

@@ -3,7 +3,7 @@ import { ColonnadeError, type ErrorCode, reasonOf } from '@colonnade/contracts/b
 import { HeldError } from '../rules/protection.ts';
 
 /** SQLite's primary result codes (https://sqlite.org/rescode.html) for a temporary failure or an unusable file. */
-const UNAVAILABLE = new Map<number, string>([
+const UNAVAILABLE_MESSAGES = new Map<number, string>([
   [3, 'access to the estate file is denied'],
   [5, 'the estate file is locked by another writer'],
   [6, 'the estate file is locked'],
@@ -28,28 +28,28 @@ export const CONSTRAINT_UNIQUE = 2067;
  * Converts anything thrown inside the adapter into a ColonnadeError. Our own errors pass through. SQLite and file
  * system failures become `unavailable`, a unique key violation becomes `already_exists`, and the rest `internal`.
  */
-export function toStoreError(thrown: unknown): ColonnadeError {
-  if (thrown instanceof ColonnadeError) return thrown;
-  const { code, message } = classify(thrown);
-  return new ColonnadeError(code, message, { cause: thrown });
+export function toStoreError(error: unknown): ColonnadeError {
+  if (error instanceof ColonnadeError) return error;
+  const { code, message } = classify(error);
+  return new ColonnadeError(code, message, { cause: error });
 }
 
 /** @throws ColonnadeError in place of any error from `run` */
 export function guard<T>(run: () => T): T {
   try {
     return run();
-  } catch (thrown) {
-    throw toStoreError(thrown);
+  } catch (error) {
+    throw toStoreError(error);
   }
 }
 
-function classify(thrown: unknown): { code: ErrorCode; message: string } {
-  const { errcode, code } = readFields(thrown);
+function classify(error: unknown): { code: ErrorCode; message: string } {
+  const { errcode, code } = readFields(error);
   if (typeof errcode === 'number') {
     if (errcode === CONSTRAINT_UNIQUE || errcode === CONSTRAINT_PRIMARYKEY) {
       return { code: 'already_exists', message: 'a record with this key already exists' };
     }
-    const reason = UNAVAILABLE.get(errcode & 0xff);
+    const reason = UNAVAILABLE_MESSAGES.get(errcode & 0xff);
     if (reason !== undefined) return { code: 'unavailable', message: reason };
     return { code: 'internal', message: `the estate store failed (SQLite ${errcode})` };
   }
@@ -60,12 +60,12 @@ function classify(thrown: unknown): { code: ErrorCode; message: string } {
   return { code: 'internal', message: 'an unexpected error in the estate store' };
 }
 
-function readFields(thrown: unknown): { errcode?: unknown; code?: unknown } {
-  return typeof thrown === 'object' && thrown !== null ? thrown : {};
+function readFields(error: unknown): { errcode?: unknown; code?: unknown } {
+  return typeof error === 'object' && error !== null ? error : {};
 }
 
-export function isDuplicateKey(thrown: unknown): boolean {
-  return [CONSTRAINT_PRIMARYKEY, CONSTRAINT_UNIQUE].includes(Number(readFields(thrown).errcode));
+export function isDuplicateKey(error: unknown): boolean {
+  return [CONSTRAINT_PRIMARYKEY, CONSTRAINT_UNIQUE].includes(Number(readFields(error).errcode));
 }
 
 /** An error as plain data for passing between threads, because a structured clone would lose its class. */
@@ -77,14 +77,14 @@ export type ErrorMessage = {
   why: Reasoned | undefined;
 };
 
-export function packError(thrown: unknown): ErrorMessage {
-  const error = toStoreError(thrown);
-  const { code, message, field, cause } = error;
+export function packError(error: unknown): ErrorMessage {
+  const storeError = toStoreError(error);
+  const { code, message, field, cause } = storeError;
   return {
     code,
     message,
     field,
-    why: reasonOf(error),
+    why: reasonOf(storeError),
     cause: cause instanceof Error ? cause.message : undefined,
   };
 }

@@ -6,15 +6,19 @@ import { IS_OUTLINE, IS_RELOCATION } from './schema.ts';
 import { AMONG, conditionsOf, find, SQL, toRow } from './statements.ts';
 
 /** Names the index, because SQLite would rather scan one that saves it a sort. */
-function filterBy(source: VersionSource, by: 'tick' | 'time', params: SQLInputValue[]): string {
-  if (source === 'relocations') return `INDEXED BY relocations_by_${by} WHERE ${IS_RELOCATION}`;
+function buildSourceClause(
+  source: VersionSource,
+  indexKind: 'tick' | 'time',
+  params: SQLInputValue[],
+): string {
+  if (source === 'relocations') return `INDEXED BY relocations_by_${indexKind} WHERE ${IS_RELOCATION}`;
   params.push(JSON.stringify(source));
-  return `INDEXED BY pillar_versions_by_${by} WHERE pillarenv ${AMONG}`;
+  return `INDEXED BY pillar_versions_by_${indexKind} WHERE pillarenv ${AMONG}`;
 }
 
 export function createHistoryRows(db: Db): HistoryRows {
   const readPids = (sql: string, ...params: SQLInputValue[]) => db.lists(sql, ...params).flat() as string[];
-  const keep = (pids: readonly string[], filter: string, ...params: SQLInputValue[]) =>
+  const filterPids = (pids: readonly string[], filter: string, ...params: SQLInputValue[]) =>
     readPids(
       `SELECT named.value FROM json_each(?) named
        WHERE (SELECT 1 FROM pillar_versions ${filter} AND pid = named.value LIMIT 1)`,
@@ -27,16 +31,16 @@ export function createHistoryRows(db: Db): HistoryRows {
         tick: { from: fromTick, upTo: after?.tick },
         updatedAtMs: { from: sinceMs, below: untilMs },
       };
-      const filter = filterBy(source, sinceMs === undefined ? 'tick' : 'time', params);
+      const filter = buildSourceClause(source, sinceMs === undefined ? 'tick' : 'time', params);
       const conditions = [filter, ...conditionsOf('marks', where, params), '(tick != ? OR pid > ?)'];
       const sql = `${SQL.marks.select} ${conditions.join(' AND ')} ORDER BY tick DESC, pid LIMIT +?`;
       return db
         .lists(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit)
-        .map((one) => toRow('marks', one));
+        .map((columns) => toRow('marks', columns));
     },
     findLater(source, field, above) {
       const params: SQLInputValue[] = [];
-      const filter = `${filterBy(source, field === 'tick' ? 'tick' : 'time', params)} AND ${snakeCase(field)} > ?`;
+      const filter = `${buildSourceClause(source, field === 'tick' ? 'tick' : 'time', params)} AND ${snakeCase(field)} > ?`;
       const sql = `SELECT pid, min(tick) AS tick FROM pillar_versions ${filter} GROUP BY pid`;
       return db.all<VersionKey>(sql, ...params, above);
     },
@@ -61,7 +65,11 @@ export function createHistoryRows(db: Db): HistoryRows {
       return { pids, next: pids[limit - 1] };
     },
     keepStood: (pids, pillarenvs) =>
-      keep(pids, `INDEXED BY pillar_versions_by_env WHERE pillarenv ${AMONG}`, JSON.stringify(pillarenvs)),
-    keepOutlined: (pids) => keep(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),
+      filterPids(
+        pids,
+        `INDEXED BY pillar_versions_by_env WHERE pillarenv ${AMONG}`,
+        JSON.stringify(pillarenvs),
+      ),
+    keepOutlined: (pids) => filterPids(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),
   };
 }

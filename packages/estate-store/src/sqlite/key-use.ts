@@ -32,30 +32,30 @@ export function listSealed(
   const { table, pid, tick } = openSealedCursor(after);
   const name = table === 'pillars' ? 'pillars' : 'pillar_versions';
   // Read only keys and sizes first, so that no more values are loaded than fit on a page.
-  const places = db.all<Row>(
+  const entries = db.all<Row>(
     `SELECT pid, tick, octet_length(value) AS bytes FROM ${name} WHERE kid = ? AND (pid, tick) > (?, ?)
      ORDER BY kid, pid, tick LIMIT ?`,
     ...[kid, pid, tick, limit],
   );
-  const taken = fitting(places);
-  const rows = taken.flatMap((place): SealedRow[] => {
+  const pageEntries = takePage(entries);
+  const rows = pageEntries.flatMap((entry): SealedRow[] => {
     const sql = `SELECT pid, tgt_type, tgt_id, pillarenv, name, value FROM ${name} WHERE pid = ? AND tick = ?`;
-    const row = db.get<Row>(sql, place.pid, place.tick);
+    const row = db.get<Row>(sql, entry.pid, entry.tick);
     return row === undefined ? [] : [toSealed(row)];
   });
-  const last = taken.at(-1);
-  const isEnd = taken.length === places.length && places.length < limit;
+  const last = pageEntries.at(-1);
+  const isEnd = pageEntries.length === entries.length && entries.length < limit;
   return { rows, next: writeSealedCursor(table, isEnd ? undefined : last) };
 }
 
 /** Returns the leading rows that fit in SEALED_BYTES, but always at least one. */
-function fitting(places: readonly Row[]): readonly Row[] {
+function takePage(entries: readonly Row[]): readonly Row[] {
   let bytes = 0;
-  const over = places.findIndex((place, i) => {
-    bytes += place.bytes;
+  const overflowIndex = entries.findIndex((entry, i) => {
+    bytes += entry.bytes;
     return i > 0 && bytes > SEALED_BYTES;
   });
-  return over === -1 ? places : places.slice(0, over);
+  return overflowIndex === -1 ? entries : entries.slice(0, overflowIndex);
 }
 
 function toSealed({ pid, tgt_type, tgt_id, pillarenv, name, value }: Row): SealedRow {
@@ -93,7 +93,7 @@ export function readClosedKids(db: Db): readonly string[] {
 /** Runs in the open transaction, so no other write can come between the check and the update. */
 export function closeKids(db: Db, kids: Jobs['closeKids']['ask']): undefined {
   const before = readClosedKids(db);
-  for (const kid of kids.filter((one) => !before.includes(one)))
+  for (const kid of kids.filter((candidate) => !before.includes(candidate)))
     for (const table of TABLES)
       if (db.get(`SELECT 1 FROM ${table} WHERE kid = ? LIMIT 1`, kid) !== undefined) throw stillUsed(kid);
   if (db.run('UPDATE meta SET closed_kids = ?', JSON.stringify(kids)) === 1) return;

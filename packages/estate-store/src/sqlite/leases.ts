@@ -9,18 +9,18 @@ type LeaseRow = { holder: string; fence: number; expires_at_ms: number };
  * Takes or renews a lease. A holder that renews in time keeps its fence. Taking an expired lease gives a higher fence,
  * even to the same holder.
  */
-export function acquireLease(db: Db, ask: Jobs['acquireLease']['ask'], nowMs: number): Lease | undefined {
-  const { name, holder, ttlMs } = ask;
+export function acquireLease(db: Db, request: Jobs['acquireLease']['ask'], nowMs: number): Lease | undefined {
+  const { name, holder, ttlMs } = request;
   checkTtl(ttlMs);
   const row = db.get<LeaseRow>('SELECT holder, fence, expires_at_ms FROM leases WHERE name = ?', name);
-  const alive = row !== undefined && row.expires_at_ms > nowMs;
-  if (alive && row.holder !== holder) {
+  const isAlive = row !== undefined && row.expires_at_ms > nowMs;
+  if (isAlive && row.holder !== holder) {
     // Cap the expiry, so that nobody waits longer than one TTL after the system clock is set back.
     if (row.expires_at_ms > nowMs + ttlMs)
       db.run('UPDATE leases SET expires_at_ms = ? WHERE name = ?', nowMs + ttlMs, name);
     return undefined;
   }
-  const fence = alive ? row.fence : (row?.fence ?? 0) + 1;
+  const fence = isAlive ? row.fence : (row?.fence ?? 0) + 1;
   const expiresAtMs = nowMs + ttlMs;
   db.run('INSERT OR REPLACE INTO leases VALUES (?, ?, ?, ?)', name, holder, fence, expiresAtMs);
   return { name, holder, fence, expiresAtMs };

@@ -8,41 +8,41 @@ import type { Db } from './connection.ts';
 
 /** Never opens the file, because closing it again would drop the locks of this process's connections. */
 export function watchEstateFile(path: string, writeBack: () => Promise<void>): NeededFile {
-  const opened = statSync(path).ino;
-  let rescued: number | undefined;
+  const openedInode = statSync(path).ino;
+  let rescuedInode: number | undefined;
   return {
     path,
     findFault() {
       if (!existsSync(path)) return 'is missing';
       const { ino } = statSync(path);
-      if (ino !== opened) return ino === rescued ? undefined : 'was replaced by another file';
+      if (ino !== openedInode) return ino === rescuedInode ? undefined : 'was replaced by another file';
       return existsSync(`${path}-wal`) ? undefined : 'is damaged, because it has lost its -wal file';
     },
     async writeBack() {
       await writeBack();
-      rescued = statSync(path).ino;
+      rescuedInode = statSync(path).ino;
     },
   };
 }
 
 /** Copies the open estate to its path, which must be free. The connection stays on the lost file and refuses writes. */
 export async function rescueEstate(db: Db, path: string): Promise<void> {
-  const draft = `${path}.${process.pid}.new`;
+  const tempPath = `${path}.${process.pid}.new`;
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   try {
-    writeFileSync(draft, '', { mode: 0o600 });
-    db.run('VACUUM INTO ?', draft);
+    writeFileSync(tempPath, '', { mode: 0o600 });
+    db.run('VACUUM INTO ?', tempPath);
     {
-      await using written = await open(draft);
-      await written.sync();
+      await using tempFile = await open(tempPath);
+      await tempFile.sync();
     }
     // Someone may have moved the original back while it was being copied.
     if (existsSync(path)) return;
     // SQLite would apply the lost file's log to the copy, whose pages differ.
     for (const suffix of ['-wal', '-shm']) rmSync(path + suffix, { force: true });
-    renameSync(draft, path);
+    renameSync(tempPath, path);
     await syncFolder(dirname(path));
   } finally {
-    rmSync(draft, { force: true });
+    rmSync(tempPath, { force: true });
   }
 }

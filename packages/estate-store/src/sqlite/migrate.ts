@@ -12,29 +12,30 @@ import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
  * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate
  */
 export function migrate(db: Db, options: { newIncarnation: boolean }, additions = ADDITIONS): void {
-  const isCurrent = readSchemaVersion(db) >= SCHEMA_VERSION && missingIn(db, additions).length === 0;
+  const isCurrent =
+    readSchemaVersion(db) >= SCHEMA_VERSION && findMissingAdditions(db, additions).length === 0;
   if (isCurrent && !options.newIncarnation) return;
   db.exec('BEGIN IMMEDIATE');
   try {
-    const from = readSchemaVersion(db);
+    const fromVersion = readSchemaVersion(db);
     for (const [index, sql] of MIGRATIONS.entries()) {
-      if (index >= from) db.exec(sql);
+      if (index >= fromVersion) db.exec(sql);
     }
-    for (const sql of missingIn(db, additions)) db.exec(sql);
-    if (from === 0) {
+    for (const sql of findMissingAdditions(db, additions)) db.exec(sql);
+    if (fromVersion === 0) {
       db.run(
         'INSERT INTO meta (id, schema_version, incarnation, tick, changes_floor) VALUES (1, ?, ?, 0, 0)',
         SCHEMA_VERSION,
         randomUUID(),
       );
     } else {
-      db.run('UPDATE meta SET schema_version = ?', Math.max(from, SCHEMA_VERSION));
+      db.run('UPDATE meta SET schema_version = ?', Math.max(fromVersion, SCHEMA_VERSION));
       if (options.newIncarnation) renewIncarnation(db);
     }
     db.exec('COMMIT');
-  } catch (thrown) {
+  } catch (error) {
     if (db.inTransaction) db.exec('ROLLBACK');
-    throw thrown;
+    throw error;
   }
 }
 
@@ -43,7 +44,7 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
  * NULL.
  */
 export function assumeAddedColumns(db: Db): void {
-  const missing = missingIn(db, ADDITIONS);
+  const missing = findMissingAdditions(db, ADDITIONS);
   for (const table of RECORD_TABLES) {
     const create = missing.find((sql) => sql === ADDITIONS[table]);
     const added = Object.entries(ADDITIONS).filter(
@@ -60,11 +61,11 @@ export function assumeAddedColumns(db: Db): void {
 }
 
 /** Returns the statements for the additions that the file does not have yet. */
-function missingIn(db: Db, additions: typeof ADDITIONS): readonly string[] {
-  const found = db.all<{ name: string }>(`
+function findMissingAdditions(db: Db, additions: typeof ADDITIONS): readonly string[] {
+  const rows = db.all<{ name: string }>(`
     SELECT name FROM sqlite_schema WHERE type IN ('table', 'index')
     UNION ALL SELECT t.name || '.' || c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'`);
-  const names = new Set(found.map(({ name }) => name));
+  const names = new Set(rows.map(({ name }) => name));
   return Object.entries(additions).flatMap(([name, sql]) => (names.has(name) ? [] : [sql]));
 }
 
@@ -83,14 +84,14 @@ function renewIncarnation(db: Db): void {
 export function readSchemaVersion(db: Db): number {
   const tables = db.all<{ name: string }>("SELECT name FROM sqlite_schema WHERE type = 'table'");
   if (tables.length === 0) return 0;
-  if (!tables.some(({ name }) => name === 'meta')) throw notAnEstate();
+  if (!tables.some(({ name }) => name === 'meta')) throw notAnEstateError();
   // Other programs have a table named meta too, with other columns.
   const row = db.get<{ schema_version: number; incarnation?: string }>('SELECT * FROM meta LIMIT 1');
-  if (row?.incarnation === undefined) throw notAnEstate();
+  if (row?.incarnation === undefined) throw notAnEstateError();
   checkNotNewer(row.schema_version, SCHEMA_VERSION);
   return row.schema_version;
 }
 
-function notAnEstate(): ColonnadeError {
+function notAnEstateError(): ColonnadeError {
   return new ColonnadeError('misconfigured', 'the file holds a database, but not an estate');
 }

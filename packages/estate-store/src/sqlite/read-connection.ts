@@ -34,19 +34,19 @@ type Session = { db: Db; rows: SqliteRows; readers: number; clock: ReadClock | u
 
 export function createReadConnection(path: string, busyTimeoutMs: number): ReadConnection {
   let session: Session | undefined;
-  let seen: Clock | undefined;
+  let lastClock: Clock | undefined;
   let closed = false;
-  const kept = createCache();
+  const cache = createCache();
   /** Retires a session. Its last reader closes the file. */
-  const drop = (old: Session | undefined) => {
-    if (old === undefined) return;
-    if (session === old) session = undefined;
-    kept.clear();
-    if (old.readers === 0) old.db.close();
+  const retire = (oldSession: Session | undefined) => {
+    if (oldSession === undefined) return;
+    if (session === oldSession) session = undefined;
+    cache.clear();
+    if (oldSession.readers === 0) oldSession.db.close();
   };
   const open = (): Session => {
     if (closed) throw new ColonnadeError('unavailable', 'the estate store is closed');
-    if (session !== undefined && isReplaced(session.db)) drop(session);
+    if (session !== undefined && isReplaced(session.db)) retire(session);
     if (session !== undefined) return session;
     const db = openReadOnly(path, busyTimeoutMs);
     session = { db, rows: createRows(db), readers: 0, clock: undefined };
@@ -55,46 +55,46 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
   const begin = ({ db }: Session): ReadClock => {
     db.run('BEGIN');
     const clock = readClock(db);
-    checkForward(seen, clock);
-    seen = clock;
+    checkForward(lastClock, clock);
+    lastClock = clock;
     return clock;
   };
   const inSession = async <T>(run: (session: Session) => Await<T>): Promise<T> => {
-    let own: Session | undefined;
+    let activeSession: Session | undefined;
     try {
-      own = open();
-      own.readers += 1;
-      return await run(own);
-    } catch (thrown) {
-      const error = toStoreError(thrown);
-      if (['unavailable', 'misconfigured', 'internal'].includes(error.code)) drop(own);
+      activeSession = open();
+      activeSession.readers += 1;
+      return await run(activeSession);
+    } catch (cause) {
+      const error = toStoreError(cause);
+      if (['unavailable', 'misconfigured', 'internal'].includes(error.code)) retire(activeSession);
       throw error;
     } finally {
-      if (own !== undefined) leave(own, own !== session);
+      if (activeSession !== undefined) releaseSession(activeSession, activeSession !== session);
     }
   };
   const read: ReadConnection['read'] = (run) =>
-    inSession((own) => {
-      own.clock ??= begin(own);
-      return run(own.rows, own.clock, own.db);
+    inSession((activeSession) => {
+      activeSession.clock ??= begin(activeSession);
+      return run(activeSession.rows, activeSession.clock, activeSession.db);
     });
   return {
     read,
     readKept: (key, run) =>
-      inSession((own) =>
-        kept.find(own.db, key, () => {
-          own.clock ??= begin(own);
-          return run(own.rows);
+      inSession((activeSession) =>
+        cache.find(activeSession.db, key, () => {
+          activeSession.clock ??= begin(activeSession);
+          return run(activeSession.rows);
         }),
       ),
     close() {
       closed = true;
-      drop(session);
+      retire(session);
     },
   };
 }
 
-function leave(session: Session, isDropped: boolean): void {
+function releaseSession(session: Session, isDropped: boolean): void {
   session.readers -= 1;
   if (session.readers > 0) return;
   session.clock = undefined;
@@ -103,21 +103,22 @@ function leave(session: Session, isDropped: boolean): void {
 }
 
 /** The cache size in records, which is enough for all the tasks that a fleet requests at once. */
-const KEPT = 1000;
+const MAX_CACHE_ENTRIES = 1000;
 
 function createCache() {
   let version: number | undefined;
-  const kept = new Map<string, unknown>();
+  const entries = new Map<string, unknown>();
   return {
-    clear: () => kept.clear(),
+    clear: () => entries.clear(),
     find<T>(db: Db, key: string, read: () => T): T {
       // data_version changes whenever another connection commits, and this connection never writes. Read it before the
       // rows.
-      const now = db.get<{ data_version: number }>('PRAGMA data_version')?.data_version;
-      if (now === undefined || now !== version || kept.size >= KEPT) kept.clear();
-      version = now;
-      if (!kept.has(key)) kept.set(key, read());
-      return kept.get(key) as T;
+      const currentVersion = db.get<{ data_version: number }>('PRAGMA data_version')?.data_version;
+      if (currentVersion === undefined || currentVersion !== version || entries.size >= MAX_CACHE_ENTRIES)
+        entries.clear();
+      version = currentVersion;
+      if (!entries.has(key)) entries.set(key, read());
+      return entries.get(key) as T;
     },
   };
 }
@@ -142,9 +143,9 @@ export function openReadOnly(path: string, busyTimeoutMs: number): Db {
       );
     }
     return db;
-  } catch (thrown) {
+  } catch (error) {
     db.close();
-    throw thrown;
+    throw error;
   }
 }
 

@@ -3,14 +3,14 @@ import type { Db } from './connection.ts';
 /** Erases the traces of purged values from the file. */
 export type Scrubber = {
   /**
-   * Runs the pending scrub, if any. A failed scrub is retried only with `again`, so that it does not delay every write.
+   * Runs the pending scrub, if any. A failed scrub is retried only with `shouldRetry`, so that it does not delay every write.
    * @returns false if a scrub is still pending
    */
-  run(again: boolean): boolean;
+  run(shouldRetry: boolean): boolean;
 };
 
 /** How long one attempt waits for readers to finish. Writes are blocked during that time. */
-const WAIT_MS = 1000;
+const READER_WAIT_MS = 1000;
 
 /**
  * An overwritten or deleted value can remain in the WAL and in unused parts of pages. `secure_delete` clears freed
@@ -18,22 +18,22 @@ const WAIT_MS = 1000;
  * page, removes those. A pending scrub is recorded in the file so that it survives a crash.
  */
 export function createScrubber(db: Db, busyTimeoutMs: number): Scrubber {
-  let rewrittenFor = 0;
-  let triedFor = 0;
+  let vacuumedTick = 0;
+  let attemptedTick = 0;
   return {
-    run(again) {
+    run(shouldRetry) {
       try {
-        const due = db.get<{ purge_tick: number }>('SELECT purge_tick FROM meta')?.purge_tick ?? 0;
-        if (due === 0) return true;
-        if (due === triedFor && !again) return false;
-        triedFor = due;
-        db.exec(`PRAGMA busy_timeout = ${Math.min(WAIT_MS, busyTimeoutMs)}`);
-        if (rewrittenFor !== due) db.exec('PRAGMA temp_store = FILE; VACUUM');
-        rewrittenFor = due;
+        const purgeTick = db.get<{ purge_tick: number }>('SELECT purge_tick FROM meta')?.purge_tick ?? 0;
+        if (purgeTick === 0) return true;
+        if (purgeTick === attemptedTick && !shouldRetry) return false;
+        attemptedTick = purgeTick;
+        db.exec(`PRAGMA busy_timeout = ${Math.min(READER_WAIT_MS, busyTimeoutMs)}`);
+        if (vacuumedTick !== purgeTick) db.exec('PRAGMA temp_store = FILE; VACUUM');
+        vacuumedTick = purgeTick;
         // A reader on an older snapshot prevents truncating the WAL, so leave that to the next attempt.
         if (db.get<{ busy: number }>('PRAGMA wal_checkpoint(TRUNCATE)')?.busy !== 0) return false;
         // Another process may have purged something else in the meantime.
-        db.run('UPDATE meta SET purge_tick = 0 WHERE purge_tick = ?', due);
+        db.run('UPDATE meta SET purge_tick = 0 WHERE purge_tick = ?', purgeTick);
         return true;
       } catch {
         // The file is locked, or there is no room for VACUUM's copy. The scrub stays pending and is retried.

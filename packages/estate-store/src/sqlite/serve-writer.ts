@@ -5,7 +5,7 @@ import type { Reply, Request, WriterOptions } from './protocol.ts';
 import { openWriter, type QueuedJob, type Writer } from './writer.ts';
 
 /** The delay between attempts to erase the traces of a purge. */
-const SCRUB_AGAIN_MS = 5000;
+const SCRUB_RETRY_MS = 5000;
 
 /**
  * The work of the writer thread. It collects incoming jobs, commits them in groups, and answers after each commit. The
@@ -16,8 +16,8 @@ export function serveWriter(port: MessagePort, options: WriterOptions): void {
   let writer: Writer;
   try {
     writer = openWriter(options);
-  } catch (thrown) {
-    send({ type: 'failed', error: packError(thrown) });
+  } catch (error) {
+    send({ type: 'failed', error: packError(error) });
     port.close();
     return;
   }
@@ -27,8 +27,8 @@ export function serveWriter(port: MessagePort, options: WriterOptions): void {
   let closing = false;
   let scheduled = false;
   let isScrubbed = writer.scrub(false);
-  const scrubbing = startJob({
-    everyMs: SCRUB_AGAIN_MS,
+  const scrubJob = startJob({
+    everyMs: SCRUB_RETRY_MS,
     waitsFirst: true,
     when: () => !isScrubbed,
     run() {
@@ -63,7 +63,7 @@ export function serveWriter(port: MessagePort, options: WriterOptions): void {
     scheduled = false;
     if (queue.length > 0) schedule();
     else if (closing) {
-      void scrubbing.stop();
+      void scrubJob.stop();
       writer.close();
       port.close();
     }

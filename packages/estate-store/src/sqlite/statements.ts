@@ -20,35 +20,35 @@ import type { Db } from './connection.ts';
 import { ADDITIONS } from './schema.ts';
 
 /** The tables whose SQL names differ from those in `records.ts`. */
-const NAMES: { readonly [T in Table]?: string } = {
+const SQL_TABLE_NAMES: { readonly [T in Table]?: string } = {
   versions: 'pillar_versions',
   marks: 'pillar_versions',
   answers: 'idempotency',
   fences: 'leases',
 };
-const nameOf = (table: Table) => NAMES[table] ?? table;
+const toTableName = (table: Table) => SQL_TABLE_NAMES[table] ?? table;
 export const columnOf = (name: string) => (name === 'index' ? 'idx' : snakeCase(name));
 export const columnsOf = ({ name, kind }: StoredField) =>
   kind === 'value' ? [name, 'key_order'] : [columnOf(name)];
-function selectOf(table: Table, { name, kind }: StoredField): string {
-  const [from, column] = [nameOf(table), columnOf(name)];
-  if (kind === 'value') return selectValue(from);
+function buildSelectExpression(table: Table, { name, kind }: StoredField): string {
+  const [tableName, column] = [toTableName(table), columnOf(name)];
+  if (kind === 'value') return selectValue(tableName);
   // The fallback needs the table itself. `assumeAddedColumns` covers the tables that were added too.
-  if (from in ADDITIONS || !(`${from}.${column}` in ADDITIONS)) return column;
-  return selectAdded(from, column, keyFieldsOf(table).map(columnOf));
+  if (tableName in ADDITIONS || !(`${tableName}.${column}` in ADDITIONS)) return column;
+  return selectAdded(tableName, column, keyFieldsOf(table).map(columnOf));
 }
 
 /** Memberships are stored in their own table, and are selected as ordered JSON lists. */
-const memberships = (which: string) => `(
+const selectMemberships = (condition: string) => `(
   SELECT json_group_array(c.collection_id ORDER BY c.position) FROM minion_collections c
-  WHERE c.master = minions.master AND c.minion_id = minions.id${which})`;
+  WHERE c.master = minions.master AND c.minion_id = minions.id${condition})`;
 const MEMBERSHIPS = new Map([
-  ['collections', memberships('')],
-  ['byRule', memberships(' AND c.by_rule = 1')],
+  ['collections', selectMemberships('')],
+  ['byRule', selectMemberships(' AND c.by_rule = 1')],
 ]);
 const isMembership = (table: Table, name: string) => table === 'minions' && MEMBERSHIPS.has(name);
 
-const READ: { readonly [K in Kind]?: (found: never) => unknown } = {
+const FIELD_READERS: { readonly [K in Kind]?: (raw: never) => unknown } = {
   flag: (flag: number) => flag === 1,
   list: readText,
   plain: (text: string) => toPlain(readText(text)),
@@ -59,38 +59,38 @@ const READ: { readonly [K in Kind]?: (found: never) => unknown } = {
 
 /** The fixed statements for each table. */
 export const SQL = ofEach(ALL_TABLES, (table) => {
-  const name = nameOf(table);
+  const name = toTableName(table);
   const key = keyFieldsOf(table).map(columnOf);
-  const isKey = `WHERE ${key.map((column) => `${column} = ?`).join(' AND ')}`;
+  const keyClause = `WHERE ${key.map((column) => `${column} = ?`).join(' AND ')}`;
   const columns = FIELDS[table].map((field) =>
-    isMembership(table, field.name) ? MEMBERSHIPS.get(field.name) : selectOf(table, field),
+    isMembership(table, field.name) ? MEMBERSHIPS.get(field.name) : buildSelectExpression(table, field),
   );
-  const own = FIELDS[table].filter((field) => !isMembership(table, field.name));
-  const names = own.flatMap(columnsOf);
+  const storedFields = FIELDS[table].filter((field) => !isMembership(table, field.name));
+  const names = storedFields.flatMap(columnsOf);
   const insert = `INSERT INTO ${name} (${names}) VALUES (${names.map(() => '?')})`;
   return {
     name,
-    isKey,
-    own,
+    isKey: keyClause,
+    own: storedFields,
     insert,
     key: key.join(', '),
-    last: key.map((one) => `${one} DESC`).join(', '),
+    last: key.map((column) => `${column} DESC`).join(', '),
     select: `SELECT ${columns} FROM ${name}`,
-    get: `SELECT ${columns} FROM ${name} ${isKey}`,
-    tick: `SELECT tick FROM ${name} ${isKey}`,
+    get: `SELECT ${columns} FROM ${name} ${keyClause}`,
+    tick: `SELECT tick FROM ${name} ${keyClause}`,
     put: `${insert} ON CONFLICT DO UPDATE SET ${names.map((column) => `${column} = excluded.${column}`)}`,
-    delete: `DELETE FROM ${name} ${isKey}`,
+    delete: `DELETE FROM ${name} ${keyClause}`,
   };
 });
 
-export function toRow<T extends Table>(table: T, found: readonly unknown[]): RowOf[T] {
+export function toRow<T extends Table>(table: T, values: readonly unknown[]): RowOf[T] {
   const row: Record<string, unknown> = {};
   const fields = FIELDS[table];
   for (let i = 0; i < fields.length; i++) {
     const { name, kind, missing } = fields[i] as StoredField;
-    const column = found[i];
+    const column = values[i];
     if (missing === 'left out' && (column === null || (kind === 'list' && column === '[]'))) continue;
-    const read = READ[kind];
+    const read = FIELD_READERS[kind];
     row[name] = column === null ? undefined : read === undefined ? column : read(column as never);
   }
   return row as RowOf[T];
@@ -100,7 +100,7 @@ export function toRow<T extends Table>(table: T, found: readonly unknown[]): Row
  * A search string can span several members of a JSON value only if it contains one of these characters. Otherwise, the
  * stored key order does not matter.
  */
-const MEMBERS = /[,{}]/u;
+const JSON_DELIMITERS = /[,{}]/u;
 
 const OPERATORS: { readonly [O in keyof Range]-?: (column: string, limit: unknown) => string } = {
   above: (column) => `${column} > ?`,
@@ -111,8 +111,8 @@ const OPERATORS: { readonly [O in keyof Range]-?: (column: string, limit: unknow
   begins: (column, prefix) =>
     `instr(${column}, ?) = 1${String(prefix).includes('/') ? ` AND instr(${column}, '/') > 0` : ''}`,
   like: (column) => `instr(lower(${column}), lower(?)) > 0`,
-  contains: (column, part) =>
-    `instr(${MEMBERS.test(String(part)) ? `sorted_text(${column})` : column}, ?) > 0`,
+  contains: (column, substring) =>
+    `instr(${JSON_DELIMITERS.test(String(substring)) ? `sorted_text(${column})` : column}, ?) > 0`,
 };
 /**
  * With a bare `= ?` before `ORDER BY`, SQLite recompiles the statement on every run. The unary plus prevents that
@@ -133,16 +133,16 @@ export function conditionsOf(table: Table, where: Where, params: SQLInputValue[]
     conditions.push(condition);
     params.push(typeof param === 'boolean' ? Number(param) : (param as SQLInputValue));
   };
-  for (const [name, wanted] of Object.entries(where)) {
+  for (const [name, expected] of Object.entries(where)) {
     const column = columnOf(name);
-    if (wanted === undefined) continue;
-    if (Array.isArray(wanted))
-      add(isMembership(table, name) ? IS_MEMBER : `${column} ${AMONG}`, JSON.stringify(wanted));
-    else if (typeof wanted === 'boolean') conditions.push(`${column} = ${Number(wanted)}`);
-    else if (typeof wanted !== 'object') add(`${column} ${EQUALS}`, wanted);
+    if (expected === undefined) continue;
+    if (Array.isArray(expected))
+      add(isMembership(table, name) ? IS_MEMBER : `${column} ${AMONG}`, JSON.stringify(expected));
+    else if (typeof expected === 'boolean') conditions.push(`${column} = ${Number(expected)}`);
+    else if (typeof expected !== 'object') add(`${column} ${EQUALS}`, expected);
     else
-      for (const [operator, limit] of Object.entries(wanted))
-        if (limit !== undefined) add(OPERATORS[operator as keyof Range](column, limit), limit);
+      for (const [operator, bound] of Object.entries(expected))
+        if (bound !== undefined) add(OPERATORS[operator as keyof Range](column, bound), bound);
   }
   return conditions;
 }
@@ -170,9 +170,9 @@ export function find<T extends Table>(db: Db, table: T, query: Query): RowOf[T][
     conditions.push(`(${key}) > (${last.map(() => '?')})`);
     params.push(...last);
   }
-  const by = order === 'first' ? key : SQL[table].last;
+  const orderBy = order === 'first' ? key : SQL[table].last;
   // SQLite would rather scan all outlines than sort those of a few scopes.
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
-  const sql = `${select} ${index} ${whereOf(conditions)} ORDER BY ${by} LIMIT +? OFFSET ?`;
-  return db.lists(sql, ...params, limit, skip).map((found) => toRow(table, found));
+  const sql = `${select} ${index} ${whereOf(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
+  return db.lists(sql, ...params, limit, skip).map((values) => toRow(table, values));
 }

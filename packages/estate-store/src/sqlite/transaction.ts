@@ -20,21 +20,28 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
   const rows = createRows(db);
   return {
     rows,
-    readClock: () => ({ ...checkClock(db.get<Clock>('SELECT incarnation, tick FROM meta')) }),
+    readClock: () => ({ ...requireClock(db.get<Clock>('SELECT incarnation, tick FROM meta')) }),
     readClosedKids: () => readClosedKids(db),
     readProtections: () => rows.find('protections'),
     async makeTick({ by, atMs, events, basis }, run) {
-      const now = checkClock(db.get<ReadClock & ClaimMarks>(NEXT_TICK));
-      const { incarnation, tick } = now;
-      if (basis !== undefined) await checkBasis(basis, now, (since) => readClaims(db, since));
-      const changed = new Set<ChangeKey>();
-      const change: Tx['change'] = (key) => void changed.add(key);
-      await run({ tick, by, atMs, change, rows, pillars: createPillars(db, { tick, by, atMs }) });
-      for (const key of changed) db.run('INSERT INTO changes VALUES (?, ?)', tick, key);
+      const clock = requireClock(db.get<ReadClock & ClaimMarks>(NEXT_TICK));
+      const { incarnation, tick } = clock;
+      if (basis !== undefined) await checkBasis(basis, clock, (since) => readClaims(db, since));
+      const changedKeys = new Set<ChangeKey>();
+      const markChanged: Tx['change'] = (key) => void changedKeys.add(key);
+      await run({
+        tick,
+        by,
+        atMs,
+        change: markChanged,
+        rows,
+        pillars: createPillars(db, { tick, by, atMs }),
+      });
+      for (const key of changedKeys) db.run('INSERT INTO changes VALUES (?, ?)', tick, key);
       for (const [index, { type, subject, data }] of events.entries()) {
         db.run('INSERT INTO outbox VALUES (?, ?, ?, ?, ?, ?)', tick, index, atMs, type, subject, data);
       }
-      storeClaims(db, claimsOf(basis), now);
+      storeClaims(db, claimsOf(basis), clock);
       trimChanges(db, tick - changeTicksKept);
       db.run('DELETE FROM idempotency WHERE expires_at_ms <= ?', Date.now());
       return { incarnation, tick };
@@ -42,7 +49,7 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
   };
 }
 
-function checkClock<C extends Clock>(clock: C | undefined): C {
+function requireClock<C extends Clock>(clock: C | undefined): C {
   if (clock === undefined) throw new ColonnadeError('unavailable', 'the estate has no clock');
   return clock;
 }
@@ -53,10 +60,10 @@ function readClaims(db: Db, since: number): string[] {
     .map(({ claim }) => claim);
 }
 
-function storeClaims(db: Db, claims: readonly string[], now: Clock & ClaimMarks): void {
+function storeClaims(db: Db, claims: readonly string[], clock: Clock & ClaimMarks): void {
   if (claims.length === 0) return;
-  for (const claim of claims) db.run('INSERT INTO claims VALUES (?, ?)', now.tick, claim);
-  const { claimedTick, linkedTick } = markClaims(now, claims, now.tick);
+  for (const claim of claims) db.run('INSERT INTO claims VALUES (?, ?)', clock.tick, claim);
+  const { claimedTick, linkedTick } = markClaims(clock, claims, clock.tick);
   db.run('UPDATE meta SET claimed_tick = ?, linked_tick = ?', claimedTick, linkedTick);
 }
 

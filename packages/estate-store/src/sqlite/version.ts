@@ -11,7 +11,7 @@ const MIN_SAFE_VERSION = [3, 51, 3] as const;
  */
 export function findSqliteFault(version: string | undefined = process.versions.sqlite): string | undefined {
   const parts = (version ?? '').split('.').map(Number);
-  const at = MIN_SAFE_VERSION.findIndex((wanted, i) => parts[i] !== wanted);
-  if (at < 0 || (parts[at] ?? 0) > (MIN_SAFE_VERSION[at] ?? 0)) return undefined;
+  const index = MIN_SAFE_VERSION.findIndex((minimum, i) => parts[i] !== minimum);
+  if (index < 0 || (parts[index] ?? 0) > (MIN_SAFE_VERSION[index] ?? 0)) return undefined;
   return `SQLite ${version} can damage the estate file when several processes write to it: install Node.js 24.15 or later, or run one pillar-api`;
 }

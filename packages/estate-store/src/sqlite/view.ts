@@ -27,8 +27,8 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
     ...createPickReads(async (run) => guard(() => run(rows))),
     clock: { incarnation, tick },
     listCollections: () =>
-      cache.read(rows, clock).then(cache.keep, (thrown: unknown) => {
-        throw toStoreError(thrown);
+      cache.read(rows, clock).then(cache.keep, (error: unknown) => {
+        throw toStoreError(error);
       }),
     async *pages<K extends keyof ViewRows>(table: K) {
       const pages = readPages(db, table, PAGE_ROWS, table === 'pillars' ? PILLAR_ORDER : undefined);

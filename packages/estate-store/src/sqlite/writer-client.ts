@@ -5,7 +5,7 @@ import { startThread, type WriterThread } from './writer-thread.ts';
 /** The caller's side of the writer. */
 export type WriterClient = {
   /** Resolves after the commit. Rejects with `unavailable` if the writer stopped before it could answer. */
-  ask<K extends JobKind>(kind: K, ask: Jobs[K]['ask']): Promise<Jobs[K]['answer']>;
+  ask<K extends JobKind>(kind: K, request: Jobs[K]['ask']): Promise<Jobs[K]['answer']>;
   /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
 };
@@ -29,11 +29,11 @@ export async function startWriter(options: WriterOptions): Promise<WriterClient>
     }
   };
   return {
-    async ask(kind, ask) {
+    async ask(kind, request) {
       if (isClosed) throw new ColonnadeError('unavailable', 'the estate store is closed');
-      if (!thread.hasEnded) return thread.ask(kind, ask);
+      if (!thread.hasEnded) return thread.ask(kind, request);
       restarting ??= restart();
-      return (await restarting).ask(kind, ask);
+      return (await restarting).ask(kind, request);
     },
     async close() {
       isClosed = true;

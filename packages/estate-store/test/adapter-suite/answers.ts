@@ -6,64 +6,67 @@ import * as h from './harness.ts';
 
 const HOUR_MS = 3_600_000;
 
-function draft(more: Partial<AnswerDraft> = {}): AnswerDraft {
+function buildDraft(overrides: Partial<AnswerDraft> = {}): AnswerDraft {
   const response = fromPlain({ pid: 'p1', float: 1.5 });
   return {
     scope: 'ada POST /pillars k1',
     fingerprint: 'f1',
     response,
     expiresAtMs: Date.now() + HOUR_MS,
-    ...more,
+    ...overrides,
   };
 }
 
-function create1(pid: string, idempotency: AnswerDraft): WriteBatch {
+function buildBatch(pid: string, idempotency: AnswerDraft): WriteBatch {
   return h.batch([h.createPillar(pid)], [h.event({ pid })], { idempotency });
 }
 
 export function testAnswers(create: h.CreateHarness): void {
   test('a repeated request gets the first response and writes nothing', async () => {
     await h.withStore(create, async (store) => {
-      const first = await store.write(create1('p1', draft()));
+      const first = await store.write(buildBatch('p1', buildDraft()));
       assert.equal(first.replayed, false);
       await h.writeTick(store, h.createPillar('p5'));
       const before = await h.dump(store);
-      const again = await store.write(create1('p2', draft({ response: null })));
-      assert.deepEqual(again, {
+      const replay = await store.write(buildBatch('p2', buildDraft({ response: null })));
+      assert.deepEqual(replay, {
         replayed: true,
         clock: { ...first.clock, tick: first.clock.tick + 1 },
-        response: draft().response,
+        response: buildDraft().response,
         tick: first.clock.tick,
       });
       assert.deepEqual(await h.dump(store), before);
-      const kept = { fingerprint: 'f1', response: draft().response, tick: first.clock.tick };
-      assert.deepEqual(await store.findIdempotent(draft().scope), kept);
+      const saved = { fingerprint: 'f1', response: buildDraft().response, tick: first.clock.tick };
+      assert.deepEqual(await store.findIdempotent(buildDraft().scope), saved);
     });
   });
 
   test('refuses a different request with the same idempotency key', async () => {
     await h.withStore(create, async (store) => {
-      await store.write(create1('p1', draft()));
+      await store.write(buildBatch('p1', buildDraft()));
       const before = await h.dump(store);
-      await h.assertRefused(store.write(create1('p2', draft({ fingerprint: 'f2' }))), 'idempotency_mismatch');
+      await h.assertRefused(
+        store.write(buildBatch('p2', buildDraft({ fingerprint: 'f2' }))),
+        'idempotency_mismatch',
+      );
       assert.deepEqual(await h.dump(store), before);
-      await store.write(create1('p2', draft({ scope: 'bob POST /pillars k1', fingerprint: 'f2' })));
+      await store.write(buildBatch('p2', buildDraft({ scope: 'bob POST /pillars k1', fingerprint: 'f2' })));
       assert.equal(await store.findIdempotent('nobody'), undefined);
     });
   });
 
   test('keeps a response until it expires, and then frees its key', async () => {
     await h.withStore(create, async (store) => {
-      const lasting = draft({ scope: 'bob POST /pillars k1' });
-      await store.write(create1('p0', lasting));
-      await store.write(create1('p1', draft({ expiresAtMs: Date.now() + 200 })));
-      assert.notEqual(await store.findIdempotent(lasting.scope), undefined);
+      const longLived = buildDraft({ scope: 'bob POST /pillars k1' });
+      await store.write(buildBatch('p0', longLived));
+      await store.write(buildBatch('p1', buildDraft({ expiresAtMs: Date.now() + 200 })));
+      assert.notEqual(await store.findIdempotent(longLived.scope), undefined);
       await h.waitFor(async () =>
-        (await store.findIdempotent(draft().scope)) === undefined ? true : undefined,
+        (await store.findIdempotent(buildDraft().scope)) === undefined ? true : undefined,
       );
-      const fresh = await store.write(create1('p2', draft({ fingerprint: 'f2' })));
+      const fresh = await store.write(buildBatch('p2', buildDraft({ fingerprint: 'f2' })));
       assert.equal(fresh.replayed, false);
-      assert.equal((await store.findIdempotent(draft().scope))?.fingerprint, 'f2');
+      assert.equal((await store.findIdempotent(buildDraft().scope))?.fingerprint, 'f2');
     });
   });
 
@@ -71,11 +74,11 @@ export function testAnswers(create: h.CreateHarness): void {
     await h.withStore(create, async (store, harness) => {
       await using other = await harness.openStore();
       for (let i = 0; i < 20; i++) {
-        const key = draft({ scope: `k${i}` });
+        const key = buildDraft({ scope: `k${i}` });
         const results = await Promise.all([
-          store.write(create1(`a${i}`, key)),
-          other.write(create1(`b${i}`, key)),
-          store.write(create1(`c${i}`, key)),
+          store.write(buildBatch(`a${i}`, key)),
+          other.write(buildBatch(`b${i}`, key)),
+          store.write(buildBatch(`c${i}`, key)),
         ]);
         assert.equal(results.filter(({ replayed }) => !replayed).length, 1);
         const ticks = results.map((result) => (result.replayed ? result.tick : result.clock.tick));

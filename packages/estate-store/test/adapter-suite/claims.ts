@@ -6,11 +6,11 @@ import * as h from './harness.ts';
 
 const RACED = { code: 'conflict', reason: 'raced' };
 
-const clockOf = async (store: EstateStore) => (await h.look(store)).clock;
+const readClock = async (store: EstateStore) => (await h.look(store)).clock;
 
 function write(store: EstateStore, basis?: Pick<Basis, 'clock'> & Partial<Basis>) {
-  const more = basis && { basis: { dependsOn: [], claims: [], ...basis } };
-  return store.write(h.batch([h.createPillar(randomUUID())], [], more));
+  const overrides = basis && { basis: { dependsOn: [], claims: [], ...basis } };
+  return store.write(h.batch([h.createPillar(randomUUID())], [], overrides));
 }
 
 export function testClaims(create: h.CreateHarness): void {
@@ -19,41 +19,41 @@ export function testClaims(create: h.CreateHarness): void {
       await using other = await harness.openStore();
       // Writes queued in the same store may share a transaction.
       for (const rival of [other, other, store, store]) {
-        const clock = await clockOf(store);
+        const clock = await readClock(store);
         const outcomes = await Promise.allSettled([
           write(store, { clock, claims: ['link:db'], dependsOn: ['name:db'] }),
           write(rival, { clock, claims: ['name:db'], dependsOn: ['link:db'] }),
         ]);
         h.assertOneWins(outcomes, 'conflict');
-        assert.equal((await clockOf(store)).tick, clock.tick + 1);
+        assert.equal((await readClock(store)).tick, clock.tick + 1);
       }
     });
   });
 
   test('only claims made after its basis can refuse a change, and readers never see claims', async () => {
     await h.withStore(create, async (store) => {
-      const early = await clockOf(store);
-      const { clock } = await write(store, { clock: early, claims: ['link:db', 'name:app'] });
+      const earlyClock = await readClock(store);
+      const { clock } = await write(store, { clock: earlyClock, claims: ['link:db', 'name:app'] });
       await write(store, { clock, claims: ['link:other', 'name:other'] });
       await write(store, { clock, dependsOn: ['link:db', 'name:app'] });
-      await assert.rejects(write(store, { clock: early, dependsOn: ['link:db'] }), RACED);
-      await assert.rejects(write(store, { clock: early, dependsOn: ['name:app'] }), RACED);
-      assert.deepEqual((await h.look(store, { since: early })).changed, ['scope:base']);
-      const restored = { ...(await clockOf(store)), incarnation: 'before a restore' };
+      await assert.rejects(write(store, { clock: earlyClock, dependsOn: ['link:db'] }), RACED);
+      await assert.rejects(write(store, { clock: earlyClock, dependsOn: ['name:app'] }), RACED);
+      assert.deepEqual((await h.look(store, { since: earlyClock })).changed, ['scope:base']);
+      const restored = { ...(await readClock(store)), incarnation: 'before a restore' };
       await assert.rejects(write(store, { clock: restored, dependsOn: ['link:db'] }), RACED);
     });
   });
 
   test('an import that lost a race stays staged, and one that claims everything refuses every older change', async () => {
     await h.withStore(create, async (store) => {
-      const early = await clockOf(store);
-      const { clock } = await write(store, { clock: early, claims: ['name:db'] });
+      const earlyClock = await readClock(store);
+      const { clock } = await write(store, { clock: earlyClock, claims: ['name:db'] });
       await store.stageImport('i1', [h.putMaster('m1')]);
-      const apply = (at: Basis['clock']) => {
-        const basis = { clock: at, dependsOn: ['name:db'], claims: [CLAIM_ALL] };
+      const apply = (basisClock: Basis['clock']) => {
+        const basis = { clock: basisClock, dependsOn: ['name:db'], claims: [CLAIM_ALL] };
         return store.applyImport('i1', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [], basis });
       };
-      await assert.rejects(apply(early), RACED);
+      await assert.rejects(apply(earlyClock), RACED);
       await apply(clock);
       await assert.rejects(write(store, { clock, dependsOn: ['link:any'] }), RACED);
     });
@@ -61,7 +61,7 @@ export function testClaims(create: h.CreateHarness): void {
 
   test('writes without claims never invalidate a basis, but trimmed claims always do', async () => {
     const check = async (store: EstateStore) => {
-      const clock = await clockOf(store);
+      const clock = await readClock(store);
       for (let i = 0; i < 4; i++) await write(store);
       await write(store, { clock, dependsOn: ['name:db'], claims: ['name:other'] });
       await write(store, { clock, dependsOn: ['link:db'] });

@@ -12,7 +12,7 @@ const KILLS = 6;
 
 type Ack = { lane: number; step: number; tick: number };
 
-async function* acksOf(child: ChildProcess): AsyncGenerator<Ack> {
+async function* readAcks(child: ChildProcess): AsyncGenerator<Ack> {
   assert.ok(child.stdout !== null);
   for await (const line of createInterface({ input: child.stdout })) {
     // The last line of a killed process may be cut off.
@@ -25,7 +25,7 @@ async function* acksOf(child: ChildProcess): AsyncGenerator<Ack> {
 async function killAfter(child: ChildProcess, count: number): Promise<Ack[]> {
   const exited = once(child, 'exit');
   const acks: Ack[] = [];
-  for await (const ack of acksOf(child)) {
+  for await (const ack of readAcks(child)) {
     acks.push(ack);
     if (acks.length === count) child.kill('SIGKILL');
   }
@@ -44,20 +44,20 @@ async function checkEstate(
   since: Clock,
 ): Promise<void> {
   const scopes = LANES.flatMap((lane) => [leftOf(lane).pillarenv, rightOf(lane).pillarenv, stepEnv(lane)]);
-  const seen = await h.look(store, { since, scopes });
+  const snapshot = await h.look(store, { since, scopes });
   const outbox = await store.readOutbox(100_000);
   assert.deepEqual(
     outbox.map(({ tick }) => tick),
-    Array.from({ length: seen.clock.tick }, (_, i) => i + 1),
+    Array.from({ length: snapshot.clock.tick }, (_, i) => i + 1),
   );
-  assert.deepEqual(new Set(seen.changed), new Set(scopes.map((scope) => `scope:${scope}`)));
+  assert.deepEqual(new Set(snapshot.changed), new Set(scopes.map((scope) => `scope:${scope}`)));
   for (const lane of LANES) {
-    const steps = Number(seen.scopes.get(leftOf(lane).pillarenv)?.[0]?.value);
+    const steps = Number(snapshot.scopes.get(leftOf(lane).pillarenv)?.[0]?.value);
     const last = acked.get(lane) ?? 0;
     assert.ok(steps === last || steps === last + 1, `lane ${lane}: ${last} acknowledged, ${steps} there`);
-    assert.equal(seen.scopes.get(rightOf(lane).pillarenv)?.[0]?.value, BigInt(steps));
+    assert.equal(snapshot.scopes.get(rightOf(lane).pillarenv)?.[0]?.value, BigInt(steps));
     const numbers = Array.from({ length: steps }, (_, i) => i + 1);
-    const pids = seen.scopes.get(stepEnv(lane))?.map(({ pid }) => pid);
+    const pids = snapshot.scopes.get(stepEnv(lane))?.map(({ pid }) => pid);
     assert.deepEqual(pids?.toSorted(), numbers.map((i) => stepPid(lane, i)).sort());
     for (const { pid } of [leftOf(lane), rightOf(lane)]) {
       const versions = await store.listVersions(pid);
@@ -111,30 +111,40 @@ export function testCrashes(create: h.CreateHarness): void {
       await using reader = await harness.openReader();
       const child = harness.spawnWriter();
       const exited = once(child, 'exit');
-      let seen = 0;
-      for await (const { lane, step, tick } of acksOf(child)) {
+      let ackCount = 0;
+      for await (const { lane, step, tick } of readAcks(child)) {
         // The writer is far ahead by now, and each check takes longer than the last.
-        if (seen++ >= 300) child.kill('SIGKILL');
-        else await checkFreshAndWhole(reader, lane, step, tick);
+        if (ackCount++ >= 300) child.kill('SIGKILL');
+        else await assertFreshAndAtomic(reader, lane, step, tick);
       }
       await exited;
-      assert.ok(seen >= 300);
+      assert.ok(ackCount >= 300);
     });
   });
 }
 
-async function checkFreshAndWhole(
+async function assertFreshAndAtomic(
   reader: EstateReader,
   lane: number,
   step: number,
   tick: number,
 ): Promise<void> {
   const [left, right] = [leftOf(lane), rightOf(lane)];
-  const seen = await h.look(reader, { scopes: [left.pillarenv, right.pillarenv, stepEnv(lane)] });
-  const [a, b] = [seen.scopes.get(left.pillarenv)?.[0], seen.scopes.get(right.pillarenv)?.[0]];
-  assert.ok(seen.clock.tick >= tick && Number(a?.value) >= step, 'as new as its acknowledgement');
-  assert.deepEqual([b?.value, b?.tick], [a?.value, a?.tick], 'both scopes of a batch or none');
-  const ticks = [...seen.scopes.values()].flat().map((pillar) => pillar.tick);
-  assert.ok(Math.max(...ticks) <= seen.clock.tick, 'nothing newer than the clock it is given with');
-  assert.equal(seen.scopes.get(stepEnv(lane))?.length, Number(a?.value));
+  const snapshot = await h.look(reader, { scopes: [left.pillarenv, right.pillarenv, stepEnv(lane)] });
+  const [leftPillar, rightPillar] = [
+    snapshot.scopes.get(left.pillarenv)?.[0],
+    snapshot.scopes.get(right.pillarenv)?.[0],
+  ];
+  assert.ok(
+    snapshot.clock.tick >= tick && Number(leftPillar?.value) >= step,
+    'as new as its acknowledgement',
+  );
+  assert.deepEqual(
+    [rightPillar?.value, rightPillar?.tick],
+    [leftPillar?.value, leftPillar?.tick],
+    'both scopes of a batch or none',
+  );
+  const ticks = [...snapshot.scopes.values()].flat().map((pillar) => pillar.tick);
+  assert.ok(Math.max(...ticks) <= snapshot.clock.tick, 'nothing newer than the clock it is given with');
+  assert.equal(snapshot.scopes.get(stepEnv(lane))?.length, Number(leftPillar?.value));
 }

@@ -6,10 +6,12 @@ import * as h from './harness.ts';
 
 type Bookkeeping = 'proposals' | 'proposed' | 'former' | 'notes' | 'minion_states' | 'reports';
 /** The ticks are left out, because they depend on the order of the writes. */
-type Tick = 'tick' | 'createdTick' | 'ownsSince' | 'appliedTick';
-export type FullRecords = { [T in Exclude<keyof Records, Bookkeeping>]: Required<Omit<Records[T], Tick>> };
+type TickField = 'tick' | 'createdTick' | 'ownsSince' | 'appliedTick';
+export type FullRecords = {
+  [T in Exclude<keyof Records, Bookkeeping>]: Required<Omit<Records[T], TickField>>;
+};
 
-const written = { createdBy: 'ada', updatedBy: 'ada', createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS };
+const writeMetadata = { createdBy: 'ada', updatedBy: 'ada', createdAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS };
 const identity = { kind: 'person', issuer: 'https://id.example', subject: 'ada' } as const;
 const start = { seq: 0, atMs: 0 };
 
@@ -32,7 +34,7 @@ export const FULL: FullRecords = {
     receivedAtMs: h.NOW_MS,
     accepted: true,
   },
-  templates: { id: 'deploy', name: 'Deploy', schema: fromPlain({ type: 'object' }), ...written },
+  templates: { id: 'deploy', name: 'Deploy', schema: fromPlain({ type: 'object' }), ...writeMetadata },
   tasks: {
     id: 'deploy-1',
     templateId: 'deploy',
@@ -42,7 +44,7 @@ export const FULL: FullRecords = {
     expiresAtMs: 4_000_000_001_000,
     endedAtMs: 4_000_000_000_000,
     delivery: `{"permit":"${'a'.repeat(64)}"}`,
-    ...written,
+    ...writeMetadata,
   },
   services: {
     id: 'shop',
@@ -128,7 +130,7 @@ export async function writeFullRecords(store: EstateStore): Promise<void> {
 
 /** Reads the fields that `FULL` has. Those of a missing record are undefined. */
 export async function readFullRecords(store: EstateStore): Promise<FullRecords> {
-  const found: { [T in keyof FullRecords]: object | undefined } = {
+  const records: { [T in keyof FullRecords]: object | undefined } = {
     collections: await store.getCollection('web'),
     masters: await store.getMaster('east'),
     minions: await store.getMinion('east', 'web-1'),
@@ -141,7 +143,7 @@ export async function readFullRecords(store: EstateStore): Promise<FullRecords> 
     repositories: await store.getRepository('main'),
     protections: await store.getProtection('prod'),
   };
-  const tables = Object.entries(found).map(([table, record = {}]) => {
+  const tables = Object.entries(records).map(([table, record = {}]) => {
     const names = Object.keys(FULL[table as keyof FullRecords]);
     return [table, Object.fromEntries(names.map((name) => [name, Reflect.get(record, name)]))];
   });

@@ -15,15 +15,16 @@ export function testFleet(create: h.CreateHarness): void {
         h.putToken('old', { ...admin, expiresAtMs: h.NOW_MS }),
         h.putToken('v'),
       );
-      const drop = (id: string, by: string) =>
+      const deleteToken = (id: string, adminId: string) =>
         store.write(
           h.batch([
-            { kind: 'token.requireAdmin', id: by },
+            { kind: 'token.requireAdmin', id: adminId },
             { kind: 'token.delete', id, expect: undefined },
           ]),
         );
-      for (const by of ['old', 'v', 'none']) await h.assertRefused(drop('a', by), 'conflict', by);
-      const outcomes = await Promise.allSettled([drop('a', 'b'), drop('b', 'a')]);
+      for (const adminId of ['old', 'v', 'none'])
+        await h.assertRefused(deleteToken('a', adminId), 'conflict', adminId);
+      const outcomes = await Promise.allSettled([deleteToken('a', 'b'), deleteToken('b', 'a')]);
       h.assertOneWins(outcomes, 'conflict');
       assert.deepEqual((await store.listTokens()).length, 3);
     });
@@ -70,26 +71,26 @@ export function testFleet(create: h.CreateHarness): void {
 
   test('memberships by rule come before named ones, and setting one kind keeps the other', async () => {
     await h.withStore(create, async (store) => {
-      const made = ['a', 'b', 'c', 'z'].map((id) => h.putCollection(id));
+      const creations = ['a', 'b', 'c', 'z'].map((id) => h.putCollection(id));
       const first = await h.writeTick(
         store,
-        ...made,
+        ...creations,
         h.putMaster('m1'),
         h.putMinion('m1', 'web1', ['z', 'a']),
       );
-      const ruled = (collections: string[], expect?: number): Mutation => ({
+      const setRuleMemberships = (collections: string[], expect?: number): Mutation => ({
         kind: 'minion.ruled',
         master: 'm1',
         id: 'web1',
         expect,
         collections,
       });
-      const look = async (id = 'web1') => {
+      const readMemberships = async (id = 'web1') => {
         const { collections, byRule, tick } = (await store.getMinion('m1', id)) ?? assert.fail();
         return [collections.join(), byRule?.join(), tick];
       };
-      const tick = await h.writeTick(store, ruled(['c', 'a', 'b'], first));
-      assert.deepEqual(await look(), ['c,b,z,a', 'c,b', tick]);
+      const tick = await h.writeTick(store, setRuleMemberships(['c', 'a', 'b'], first));
+      assert.deepEqual(await readMemberships(), ['c,b,z,a', 'c,b', tick]);
       const { rows } = await store.listMinions({ collections: ['b'] }, { after: undefined, limit: 5 });
       assert.deepEqual(rows, [await store.getMinion('m1', 'web1')]);
       const minions = [{ master: 'm1', id: 'web1' }];
@@ -101,20 +102,26 @@ export function testFleet(create: h.CreateHarness): void {
         minions,
       });
       assert.deepEqual(snapshot.minions.get('m1/web1'), rows[0]);
-      const named = await h.writeTick(store, { ...h.putMinion('m1', 'web1', ['b']), expect: tick });
-      assert.deepEqual(await look(), ['c,b', 'c', named]);
+      const explicitTick = await h.writeTick(store, { ...h.putMinion('m1', 'web1', ['b']), expect: tick });
+      assert.deepEqual(await readMemberships(), ['c,b', 'c', explicitTick]);
       await h.assertRefused(
         store.write(h.batch([{ kind: 'collection.delete', id: 'c', expect: undefined }])),
         'conflict',
       );
-      await h.assertRefused(store.write(h.batch([ruled(['c'], tick)])), 'precondition_failed');
-      await h.assertRefused(store.write(h.batch([ruled(['nope'])])), 'not_found');
-      await h.assertRefused(store.write(h.batch([ruled(['c', 'c'])])), 'bad_request');
-      await h.assertRefused(store.write(h.batch([{ ...ruled([]), id: 'web2' } as Mutation])), 'not_found');
-      const none = await h.writeTick(store, ruled([], named));
-      assert.deepEqual(await look(), ['b', undefined, none]);
-      const born = await h.writeTick(store, { ...h.putMinion('m1', 'web2', ['z', 'a']), byRule: ['b', 'a'] });
-      assert.deepEqual(await look('web2'), ['b,z,a', 'b', born]);
+      await h.assertRefused(store.write(h.batch([setRuleMemberships(['c'], tick)])), 'precondition_failed');
+      await h.assertRefused(store.write(h.batch([setRuleMemberships(['nope'])])), 'not_found');
+      await h.assertRefused(store.write(h.batch([setRuleMemberships(['c', 'c'])])), 'bad_request');
+      await h.assertRefused(
+        store.write(h.batch([{ ...setRuleMemberships([]), id: 'web2' } as Mutation])),
+        'not_found',
+      );
+      const clearedTick = await h.writeTick(store, setRuleMemberships([], explicitTick));
+      assert.deepEqual(await readMemberships(), ['b', undefined, clearedTick]);
+      const createdTick = await h.writeTick(store, {
+        ...h.putMinion('m1', 'web2', ['z', 'a']),
+        byRule: ['b', 'a'],
+      });
+      assert.deepEqual(await readMemberships('web2'), ['b,z,a', 'b', createdTick]);
     });
   });
 
@@ -125,26 +132,26 @@ export function testFleet(create: h.CreateHarness): void {
         ...[h.putCollection('c1'), h.putCollection('c2'), h.putMaster('m1'), h.putMaster('m2')],
         ...[h.putMinion('m2', 'a', ['c1', 'c2']), h.putMinion('m1', 'b', ['c2']), h.putMinion('m1', 'a')],
       );
-      const keys = async (filter: MinionFilter) =>
+      const listKeys = async (filter: MinionFilter) =>
         (await store.listMinions(filter, { after: undefined, limit: 10 })).rows.map(
-          (m) => `${m.master}/${m.id}`,
+          (minion) => `${minion.master}/${minion.id}`,
         );
-      assert.deepEqual(await keys({}), ['m1/a', 'm1/b', 'm2/a']);
-      assert.deepEqual(await keys({ master: 'm1' }), ['m1/a', 'm1/b']);
-      assert.deepEqual(await keys({ collections: ['c2'] }), ['m1/b', 'm2/a']);
-      assert.deepEqual(await keys({ master: 'm2', collections: ['c1'] }), ['m2/a']);
-      assert.deepEqual(await keys({ collections: ['c1', 'c2', 'c3'] }), ['m1/b', 'm2/a']);
-      assert.deepEqual(await keys({ collections: [] }), []);
+      assert.deepEqual(await listKeys({}), ['m1/a', 'm1/b', 'm2/a']);
+      assert.deepEqual(await listKeys({ master: 'm1' }), ['m1/a', 'm1/b']);
+      assert.deepEqual(await listKeys({ collections: ['c2'] }), ['m1/b', 'm2/a']);
+      assert.deepEqual(await listKeys({ master: 'm2', collections: ['c1'] }), ['m2/a']);
+      assert.deepEqual(await listKeys({ collections: ['c1', 'c2', 'c3'] }), ['m1/b', 'm2/a']);
+      assert.deepEqual(await listKeys({ collections: [] }), []);
       const page = { after: undefined, limit: 1 };
       const { next } = await store.listMinions({ collections: ['c1', 'c2'] }, page);
       assert.equal(next, 'm1/b', 'who is in both is on one page only');
       const rest = await store.listMinions({ collections: ['c1', 'c2'] }, { ...page, after: next });
       assert.deepEqual([rest.rows.map(({ id }) => id), rest.next], [['a'], undefined]);
-      assert.deepEqual(await keys({ master: 'm3' }), []);
+      assert.deepEqual(await listKeys({ master: 'm3' }), []);
       await h.writeTick(store, h.putMinion('m1', 'Web.1', ['c1']), h.putMinion('m2', 'old-web-1'));
-      assert.deepEqual(await keys({ search: 'wEB' }), ['m1/Web.1', 'm2/old-web-1']);
-      assert.deepEqual(await keys({ search: 'b.1' }), ['m1/Web.1'], 'a dot is no pattern');
-      assert.deepEqual(await keys({ search: 'web', collections: ['c1'] }), ['m1/Web.1']);
+      assert.deepEqual(await listKeys({ search: 'wEB' }), ['m1/Web.1', 'm2/old-web-1']);
+      assert.deepEqual(await listKeys({ search: 'b.1' }), ['m1/Web.1'], 'a dot is no pattern');
+      assert.deepEqual(await listKeys({ search: 'web', collections: ['c1'] }), ['m1/Web.1']);
       const later = await store.listMinions({ search: 'web' }, { after: 'm1/Web.1', limit: 5 });
       assert.deepEqual(
         later.rows.map(({ id }) => id),
@@ -160,32 +167,35 @@ export function testFleet(create: h.CreateHarness): void {
         store,
         ...['m1', 'm1.b', 'xm1'].flatMap((id) => [h.putMinion(id, 'a'), h.putMinion(id, 'é')]),
       );
-      const of = (master: string, minion: string) => minionTarget(minion, master);
+      const toTarget = (master: string, minion: string) => minionTarget(minion, master);
       await h.writeTick(
         store,
-        ...[h.createPillar('p1', of('m1', 'a')), h.createPillar('p2', { ...of('m1', 'é'), name: 'n' })],
         ...[
-          h.createPillar('p3', of('m1.b', 'a')),
-          h.createPillar('p4', of('xm1', 'a')),
+          h.createPillar('p1', toTarget('m1', 'a')),
+          h.createPillar('p2', { ...toTarget('m1', 'é'), name: 'n' }),
+        ],
+        ...[
+          h.createPillar('p3', toTarget('m1.b', 'a')),
+          h.createPillar('p4', toTarget('xm1', 'a')),
           h.createPillar('p5'),
         ],
       );
-      const pidsOf = async (master: string, more = {}, limit = 9) => {
-        const filter = { tgtTypes: ['minion', 'root'] as const, master, ...more };
+      const listPids = async (master: string, overrides = {}, limit = 9) => {
+        const filter = { tgtTypes: ['minion', 'root'] as const, master, ...overrides };
         return (await store.listPillars(filter, { after: undefined, limit })).rows.map(({ pid }) => pid);
       };
-      assert.deepEqual(await pidsOf('m1'), ['p1', 'p2']);
-      assert.deepEqual(await pidsOf('m1', {}, 1), ['p1']);
-      assert.deepEqual(await pidsOf('m1', { name: 'n' }), ['p2']);
-      assert.deepEqual(await pidsOf('m1', { tgtId: 'a' }), ['p1']);
-      assert.deepEqual([await pidsOf('m1.b'), await pidsOf('nobody')], [['p3'], []]);
-      const place = { ...of('xm1', 'é'), name: 'n' };
+      assert.deepEqual(await listPids('m1'), ['p1', 'p2']);
+      assert.deepEqual(await listPids('m1', {}, 1), ['p1']);
+      assert.deepEqual(await listPids('m1', { name: 'n' }), ['p2']);
+      assert.deepEqual(await listPids('m1', { tgtId: 'a' }), ['p1']);
+      assert.deepEqual([await listPids('m1.b'), await listPids('nobody')], [['p3'], []]);
+      const place = { ...toTarget('xm1', 'é'), name: 'n' };
       const { tgtType, tgtId, pillarenv, name } = place;
       const move = { kind: 'pillar.move', pid: 'p2', expectTick: 3, value: 1n } as const;
       await h.writeTick(store, { ...move, place: { tgtType, tgtId, pillarenv, name } });
-      assert.deepEqual([await pidsOf('m1'), await pidsOf('xm1')], [['p1'], ['p2', 'p4']]);
+      assert.deepEqual([await listPids('m1'), await listPids('xm1')], [['p1'], ['p2', 'p4']]);
       await h.writeTick(store, { ...move, expectTick: 4, place: { ...rootTarget, name } });
-      assert.deepEqual(await pidsOf('xm1'), ['p4']);
+      assert.deepEqual(await listPids('xm1'), ['p4']);
     });
   });
 
@@ -227,14 +237,14 @@ export function testFleet(create: h.CreateHarness): void {
         { role: 'editor', tgt_types: ['minion', 'root'], name_prefixes: ['a"', 'é'] },
         { role: 'viewer', collections: ['web'] },
       ] as const;
-      const more = {
+      const overrides = {
         roles,
         expiresAtMs: h.NOW_MS + 1,
         lastUsedAtMs: h.NOW_MS,
         scopedRoles: structuredClone(scopedRoles) as unknown as ApiTokenRecord['scopedRoles'],
       };
-      const next = await h.writeTick(store, { ...h.putToken('t1', more), expect: tick });
-      assert.deepEqual(await store.listTokens(), [{ ...record, ...more, tick: next }]);
+      const next = await h.writeTick(store, { ...h.putToken('t1', overrides), expect: tick });
+      assert.deepEqual(await store.listTokens(), [{ ...record, ...overrides, tick: next }]);
       await h.writeTick(store, { kind: 'token.delete', id: 't1', expect: next });
       assert.deepEqual(await store.listTokens(), []);
       assert.equal(await store.getToken('t1'), undefined);
@@ -244,12 +254,12 @@ export function testFleet(create: h.CreateHarness): void {
   test("records a token's last use without a tick, and never moves it backward", async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.putToken('t1'));
-      const noted = async () => (await store.getToken('t1'))?.lastUsedAtMs;
-      assert.equal(await noted(), undefined);
+      const readLastUse = async () => (await store.getToken('t1'))?.lastUsedAtMs;
+      assert.equal(await readLastUse(), undefined);
       await store.noteTokenUse('t1', h.NOW_MS + 400 * 86_400_000);
       await store.noteTokenUse('t1', h.NOW_MS + 5);
       await store.noteTokenUse('t1', h.NOW_MS + 3);
-      assert.equal(await noted(), h.NOW_MS + 5);
+      assert.equal(await readLastUse(), h.NOW_MS + 5);
       await store.noteTokenUse('gone', h.NOW_MS);
       assert.equal((await store.listTokens()).length, 1);
       const { clock } = await h.look(store);

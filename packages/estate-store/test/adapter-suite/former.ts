@@ -4,7 +4,7 @@ import type { EstateStore, RecordsWithHistory } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 /** Summarizes each state as its first tick, its end and one field. */
-async function statesOf<T extends keyof RecordsWithHistory>(
+async function summarizeStates<T extends keyof RecordsWithHistory>(
   store: EstateStore,
   table: T,
   key: string,
@@ -19,7 +19,9 @@ export function testFormer(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       const start = [h.putMaster('m'), h.putCollection('a'), h.putCollection('b')];
       await h.writeTick(store, ...start, h.putMinion('m', 'web', ['a']), h.putMinion('m', 'web1'));
-      assert.deepEqual(await statesOf(store, 'minions', 'm/web', 'collections'), [[1, undefined, ['a']]]);
+      assert.deepEqual(await summarizeStates(store, 'minions', 'm/web', 'collections'), [
+        [1, undefined, ['a']],
+      ]);
       const change = { ...h.putMinion('m', 'web'), expect: 1 };
       await store.write(h.batch([change], [], { by: 'bob', reason: 'Außer Dienst' }));
       const name = { master: 'm', id: 'web' };
@@ -27,7 +29,7 @@ export function testFormer(create: h.CreateHarness): void {
       await store.stageImport('i', [{ ...h.putMinion('m', 'web', ['a']), expect: 3 }]);
       await store.applyImport('i', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [], reason: 'moved in' });
       await h.writeTick(store, { kind: 'minion.delete', ...name, expect: 4 });
-      assert.deepEqual(await statesOf(store, 'minions', 'm/web', 'collections'), [
+      assert.deepEqual(await summarizeStates(store, 'minions', 'm/web', 'collections'), [
         [1, 2, ['a']],
         [2, 3, []],
         [3, 4, ['b']],
@@ -50,15 +52,15 @@ export function testFormer(create: h.CreateHarness): void {
         h.putCollection('a'),
         h.putCollection('b', { parentId: 'a' }),
       );
-      const owned = { ...h.putCollection('a', { owner: 'bob' }), expect: 1 };
-      await h.writeTick(store, owned, { ...h.putMaster('m', { envs: [] }), expect: 1 });
+      const ownerChange = { ...h.putCollection('a', { owner: 'bob' }), expect: 1 };
+      await h.writeTick(store, ownerChange, { ...h.putMaster('m', { envs: [] }), expect: 1 });
       await h.writeTick(store, { kind: 'collection.rule', id: 'b', expect: 2, rule: '{}' });
-      const gone = [
+      const deletions = [
         { kind: 'collection.delete', id: 'b', expect: 3 },
         { kind: 'master.delete', id: 'm', expect: 2 },
       ] as const;
-      await store.write(h.batch(gone, [], { atMs: h.NOW_MS + 10 }));
-      assert.deepEqual(await statesOf(store, 'collections', 'b', 'owner'), [
+      await store.write(h.batch(deletions, [], { atMs: h.NOW_MS + 10 }));
+      assert.deepEqual(await summarizeStates(store, 'collections', 'b', 'owner'), [
         [1, 2, 'ada'],
         [2, 3, 'bob'],
         [3, 4, 'bob'],
@@ -68,7 +70,7 @@ export function testFormer(create: h.CreateHarness): void {
       const trim = (beforeMs?: number) => store.trimHistory({ keep: 1, beforeMs }, { after: undefined });
       assert.deepEqual(await trim(), { removed: 0, next: undefined });
       assert.deepEqual(await trim(h.NOW_MS + 1), { removed: 4, next: undefined });
-      assert.deepEqual(await statesOf(store, 'masters', 'm', 'envs'), [[2, 4, []]]);
+      assert.deepEqual(await summarizeStates(store, 'masters', 'm', 'envs'), [[2, 4, []]]);
     });
   });
 }

@@ -45,14 +45,14 @@ export const NOW_MS = 1_700_000_000_000;
 export function batch(
   mutations: readonly Mutation[],
   events: readonly OutboxDraft[] = [],
-  more: Partial<WriteBatch> = {},
+  overrides: Partial<WriteBatch> = {},
 ): WriteBatch {
-  return { mutations, events, by: 'ada', atMs: NOW_MS, ...more };
+  return { mutations, events, by: 'ada', atMs: NOW_MS, ...overrides };
 }
 
 type PillarDraft = Extract<Mutation, { kind: 'pillar.create' }>['record'];
 
-export function createPillar(pid: string, more: Partial<PillarDraft> = {}): Mutation {
+export function createPillar(pid: string, overrides: Partial<PillarDraft> = {}): Mutation {
   const value = fromPlain({ of: pid });
   const record = {
     pid,
@@ -63,7 +63,7 @@ export function createPillar(pid: string, more: Partial<PillarDraft> = {}): Muta
     value,
     isSecret: false,
   };
-  return { kind: 'pillar.create', record: { ...(record as PillarDraft), ...more } };
+  return { kind: 'pillar.create', record: { ...(record as PillarDraft), ...overrides } };
 }
 
 export function updatePillar(pid: string, value: Value, expectTick?: number): Mutation {
@@ -74,24 +74,30 @@ export function deletePillar(pid: string, expectTick?: number): Mutation {
   return { kind: 'pillar.delete', pid, expectTick };
 }
 
-type PutOf<K extends Mutation['kind']> = Extract<Mutation, { kind: K }>;
+type MutationByKind<K extends Mutation['kind']> = Extract<Mutation, { kind: K }>;
 
 export function putCollection(
   id: string,
-  more: Partial<PutOf<'collection.put'>['record']> = {},
-): PutOf<'collection.put'> {
+  overrides: Partial<MutationByKind<'collection.put'>['record']> = {},
+): MutationByKind<'collection.put'> {
   return {
     kind: 'collection.put',
     expect: 'absent',
-    record: { id, name: id, parentId: undefined, owner: 'ada', ...more },
+    record: { id, name: id, parentId: undefined, owner: 'ada', ...overrides },
   };
 }
 
 export function putMaster(
   id: string,
-  more: Partial<PutOf<'master.put'>['record']> = {},
-): PutOf<'master.put'> {
-  const record = { id, envs: ['prod'], tokenIds: ['jti-1'], onUnknownMinion: 'register' as const, ...more };
+  overrides: Partial<MutationByKind<'master.put'>['record']> = {},
+): MutationByKind<'master.put'> {
+  const record = {
+    id,
+    envs: ['prod'],
+    tokenIds: ['jti-1'],
+    onUnknownMinion: 'register' as const,
+    ...overrides,
+  };
   return { kind: 'master.put', expect: 'absent', record };
 }
 
@@ -99,31 +105,34 @@ export function putMinion(
   master: string,
   id: string,
   collections: readonly string[] = [],
-): PutOf<'minion.put'> {
+): MutationByKind<'minion.put'> {
   return { kind: 'minion.put', expect: 'absent', record: { master, id, collections, registeredBy: 'ada' } };
 }
 
-export function putToken(id: string, more: Partial<PutOf<'token.put'>['record']> = {}): PutOf<'token.put'> {
+export function putToken(
+  id: string,
+  overrides: Partial<MutationByKind<'token.put'>['record']> = {},
+): MutationByKind<'token.put'> {
   const record = { id, hash: 'ab'.repeat(32), sub: 'ada', roles: ['viewer' as const], createdAtMs: NOW_MS };
   const unset = { scopedRoles: [], expiresAtMs: undefined, lastUsedAtMs: undefined };
-  return { kind: 'token.put', expect: 'absent', record: { ...record, ...unset, ...more } };
+  return { kind: 'token.put', expect: 'absent', record: { ...record, ...unset, ...overrides } };
 }
 
 export function putTemplate(
   id: string,
-  more: Partial<PutOf<'template.put'>['record']> = {},
-): PutOf<'template.put'> {
-  return { kind: 'template.put', expect: 'absent', record: { id, name: id, schema: true, ...more } };
+  overrides: Partial<MutationByKind<'template.put'>['record']> = {},
+): MutationByKind<'template.put'> {
+  return { kind: 'template.put', expect: 'absent', record: { id, name: id, schema: true, ...overrides } };
 }
 
 /** A task from the template `t1`, for `web1` of `m1`. */
 export function createTask(
   id: string,
-  more: Partial<PutOf<'task.create'>['record']> = {},
-): PutOf<'task.create'> {
+  overrides: Partial<MutationByKind<'task.create'>['record']> = {},
+): MutationByKind<'task.create'> {
   const minions = [{ master: 'm1', id: 'web1' }];
   const record = { id, templateId: 't1', minions, collections: [], expiresAtMs: undefined };
-  return { kind: 'task.create', record: { ...record, ...more } };
+  return { kind: 'task.create', record: { ...record, ...overrides } };
 }
 
 export function event(data: unknown): OutboxDraft {
@@ -139,7 +148,7 @@ export async function writeTick(store: EstateStore, ...mutations: readonly Mutat
 export async function assertRefused(promise: Promise<unknown>, code: ErrorCode, label = ''): Promise<void> {
   const outcome = await promise.then(
     () => 'nothing was refused',
-    (thrown: unknown) => thrown,
+    (error: unknown) => error,
   );
   assert.ok(outcome instanceof ColonnadeError, `${label}: ${String(outcome)}`);
   assert.equal(outcome.code, code, `${label}: ${outcome.message}`);
@@ -175,16 +184,16 @@ export function look(
 
 /** Reads everything that the store exposes of a small estate, for before-and-after comparisons. */
 export async function dump(store: EstateStore): Promise<unknown> {
-  const everything = { after: undefined, limit: 500 };
+  const fullPage = { after: undefined, limit: 500 };
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
-  const pillars = await store.listPillars({ tgtTypes }, everything);
+  const pillars = await store.listPillars({ tgtTypes }, fullPage);
   return {
     clock: (await look(store)).clock,
     pillars,
     versions: await Promise.all(pillars.rows.map(({ pid }) => store.listVersions(pid))),
     collections: await store.listCollections(),
     masters: await store.listMasters(),
-    minions: await store.listMinions({}, everything),
+    minions: await store.listMinions({}, fullPage),
     tokens: await store.listTokens(),
     outbox: await store.readOutbox(10_000),
   };
@@ -195,12 +204,12 @@ export function showBigint(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 
-/** Polls until `ask` returns a value. The default limit is generous because the machine may be busy. */
-export async function waitFor<T>(ask: () => Promise<T | undefined>, limitMs = 10_000): Promise<T> {
-  const deadline = performance.now() + limitMs;
+/** Polls until `poll` returns a value. The default limit is generous because the machine may be busy. */
+export async function waitFor<T>(poll: () => Promise<T | undefined>, timeoutMs = 10_000): Promise<T> {
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
+    const result = await poll();
+    if (result !== undefined) return result;
     assert.ok(performance.now() < deadline, 'waited in vain');
     await delay(5);
   }

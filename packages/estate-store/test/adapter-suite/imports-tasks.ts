@@ -10,26 +10,26 @@ const TYPES = parseValue(
 );
 const FACTS = parseValue('{"$os":"Debian","cpus":2,"load":1.0}');
 
-type Copy = Extract<ImportChange, { kind: 'task.copy' }>;
-const copy = (id: string, more: Partial<Copy['record']> = {}): Copy => {
+type TaskCopyChange = Extract<ImportChange, { kind: 'task.copy' }>;
+const copyTask = (id: string, overrides: Partial<TaskCopyChange['record']> = {}): TaskCopyChange => {
   const targets = { minions: [{ master: 'm1', id: 'gone' }], collections: [] };
   const times = { expiresAtMs: undefined, endedAtMs: undefined };
   return {
     kind: 'task.copy',
-    record: { id, templateId: 't1', state: 'running', ...targets, ...times, ...more },
+    record: { id, templateId: 't1', state: 'running', ...targets, ...times, ...overrides },
   };
 };
-const facts = (id: string): ImportChange => ({
+const putInventory = (id: string): ImportChange => ({
   kind: 'inventory.put',
   expect: 'absent',
   record: { master: 'm1', id, facts: FACTS },
 });
-const pillarOf = (pid: string, id: string) =>
+const createTaskPillar = (pid: string, id: string) =>
   h.createPillar(pid, { tgtType: 'task', tgtId: id, pillarenv: `task:${id}` });
-const OVER = { state: 'failed', endedAtMs: h.NOW_MS - 5 } as const;
+const ENDED = { state: 'failed', endedAtMs: h.NOW_MS - 5 } as const;
 
-async function apply(store: EstateStore, id: string, ...given: readonly unknown[]) {
-  const changes = given as ImportChange[];
+async function apply(store: EstateStore, id: string, ...rawChanges: readonly unknown[]) {
+  const changes = rawChanges as ImportChange[];
   await store.stageImport(id, changes);
   const batch = { changes: changes.length, by: 'bob', atMs: h.NOW_MS, events: [] };
   return (await store.applyImport(id, batch)).clock.tick;
@@ -50,13 +50,13 @@ export function testImportsOfTasks(create: h.CreateHarness): void {
       const tick = await apply(
         store,
         'i',
-        ...[pillarOf('p1', 'k1'), pillarOf('p2', 'k2')],
+        ...[createTaskPillar('p1', 'k1'), createTaskPillar('p2', 'k2')],
         h.createPillar('p3', { tgtType: 'task_tpl', tgtId: 't1', pillarenv: 'task_tpl:t1;user:eve' }),
-        ...[h.putMaster('m1'), h.putMinion('m1', 'web1'), facts('web1'), facts('web2')],
-        ...[h.putTemplate('t1', { schema: SCHEMA }), copy('k1', { expiresAtMs }), copy('k2', OVER)],
-        copy('k3', { ...OVER, templateId: 'gone' }),
+        ...[h.putMaster('m1'), h.putMinion('m1', 'web1'), putInventory('web1'), putInventory('web2')],
+        ...[h.putTemplate('t1', { schema: SCHEMA }), copyTask('k1', { expiresAtMs }), copyTask('k2', ENDED)],
+        copyTask('k3', { ...ENDED, templateId: 'gone' }),
       );
-      const written = {
+      const writeMetadata = {
         createdBy: 'bob',
         updatedBy: 'bob',
         createdAtMs: h.NOW_MS,
@@ -65,59 +65,63 @@ export function testImportsOfTasks(create: h.CreateHarness): void {
       };
       await using view = await store.openView();
       assert.deepEqual(await readAll(view, 'templates'), [
-        { id: 't1', name: 't1', schema: SCHEMA, ...written },
+        { id: 't1', name: 't1', schema: SCHEMA, ...writeMetadata },
       ]);
       const tasks = await readAll(view, 'tasks');
       assert.deepEqual(
         tasks.map(({ id, templateId, state, endedAtMs }) => [id, templateId, state, endedAtMs]),
         [
           ['k1', 't1', 'running', undefined],
-          ['k2', 't1', 'failed', OVER.endedAtMs],
-          ['k3', 'gone', 'failed', OVER.endedAtMs],
+          ['k2', 't1', 'failed', ENDED.endedAtMs],
+          ['k3', 'gone', 'failed', ENDED.endedAtMs],
         ],
       );
-      assert.deepEqual(tasks[0], { ...copy('k1', { expiresAtMs }).record, ...written });
+      assert.deepEqual(tasks[0], { ...copyTask('k1', { expiresAtMs }).record, ...writeMetadata });
       assert.deepEqual(
-        (await readAll(view, 'inventories')).map(({ id, facts: told, accepted }) => [id, told, accepted]),
+        (await readAll(view, 'inventories')).map(({ id, facts: storedFacts, accepted }) => [
+          id,
+          storedFacts,
+          accepted,
+        ]),
         [
           ['web1', FACTS, true],
           ['web2', FACTS, false],
         ],
       );
-      const seen = await h.look(reader, { since, scopes: ['task:k1', 'task:k2'], tasks: ['k1', 'k2'] });
+      const snapshot = await h.look(reader, { since, scopes: ['task:k1', 'task:k2'], tasks: ['k1', 'k2'] });
       for (const key of ['task:k1', 'scope:task:k1', 'task:k2'] as const)
-        assert.ok(seen.changed.includes(key));
+        assert.ok(snapshot.changed.includes(key));
       assert.deepEqual(
-        [...seen.scopes.values()].map((rows) => rows.map(({ pid }) => pid)),
+        [...snapshot.scopes.values()].map((rows) => rows.map(({ pid }) => pid)),
         [['p1'], ['p2']],
       );
-      assert.equal(seen.tasks.get('k2')?.state, 'failed');
+      assert.equal(snapshot.tasks.get('k2')?.state, 'failed');
     });
   });
 
   test("an import can advance an existing task's state, and an invalid one changes nothing", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'), h.putTemplate('t1'));
-      await apply(store, 'i', copy('k1'), copy('k2', OVER), pillarOf('p2', 'k2'));
+      await apply(store, 'i', copyTask('k1'), copyTask('k2', ENDED), createTaskPillar('p2', 'k2'));
       const setState = { kind: 'task.setState', id: 'k1', expectTick: undefined, state: 'succeeded' };
       await apply(store, 'on', setState);
       assert.equal((await store.getTask('k1'))?.state, 'succeeded');
       const before = await h.dump(store);
       const cases: [why: string, change: unknown, code: Parameters<typeof h.assertRefused>[1]][] = [
-        ['made meanwhile', copy('k1'), 'precondition_failed'],
+        ['made meanwhile', copyTask('k1'), 'precondition_failed'],
         ['backwards', { ...setState, id: 'k2', state: 'running' }, 'conflict'],
         ['changed meanwhile', { ...setState, expectTick: 1 }, 'precondition_failed'],
-        ['no template', copy('k3', { templateId: 'gone' }), 'not_found'],
-        ['an end that is none', copy('k3', { endedAtMs: 5 }), 'bad_request'],
-        ['no end', copy('k3', { state: 'failed' }), 'bad_request'],
-        ['for nobody', copy('k3', { minions: [] }), 'bad_request'],
-        ['of a task that had ended', pillarOf('p3', 'k2'), 'conflict'],
+        ['no template', copyTask('k3', { templateId: 'gone' }), 'not_found'],
+        ['an end that is none', copyTask('k3', { endedAtMs: 5 }), 'bad_request'],
+        ['no end', copyTask('k3', { state: 'failed' }), 'bad_request'],
+        ['for nobody', copyTask('k3', { minions: [] }), 'bad_request'],
+        ['of a task that had ended', createTaskPillar('p3', 'k2'), 'conflict'],
         ['template made meanwhile', h.putTemplate('t1'), 'precondition_failed'],
       ];
-      for (const [why, change, code] of cases) {
-        await h.assertRefused(apply(store, why, h.createPillar(`fine ${why}`), change), code, why);
-        assert.deepEqual(await h.dump(store), before, why);
-        assert.equal(await store.getTask('k3'), undefined, why);
+      for (const [label, change, code] of cases) {
+        await h.assertRefused(apply(store, label, h.createPillar(`fine ${label}`), change), code, label);
+        assert.deepEqual(await h.dump(store), before, label);
+        assert.equal(await store.getTask('k3'), undefined, label);
       }
     });
   });

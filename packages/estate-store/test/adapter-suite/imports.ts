@@ -5,7 +5,7 @@ import { canonicalText, parseValue } from '@colonnade/value';
 import * as h from './harness.ts';
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
-const changesOf = (...changes: readonly unknown[]) => changes as ImportChange[];
+const asChanges = (...changes: readonly unknown[]) => changes as ImportChange[];
 
 async function apply(
   store: EstateStore,
@@ -23,7 +23,7 @@ async function readAll<K extends keyof ViewRows>(view: EstateView, table: K): Pr
   return rows;
 }
 
-async function valueOfPillar(store: EstateStore, pid: string): Promise<string | undefined> {
+async function readValueText(store: EstateStore, pid: string): Promise<string | undefined> {
   const pillar = await store.getPillar(pid);
   return pillar && canonicalText(pillar.value);
 }
@@ -32,14 +32,14 @@ export function testImports(create: h.CreateHarness): void {
   test("an import's last changes follow the staged ones, and can differ on a retry", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'w1', []));
-      await store.stageImport('i', changesOf(h.putCollection('c')));
-      const tryWith = (expect: number) => {
-        const last = changesOf({ kind: 'minion.ruled', master: 'm1', id: 'w1', expect, collections: ['c'] });
+      await store.stageImport('i', asChanges(h.putCollection('c')));
+      const applyExpecting = (expect: number) => {
+        const last = asChanges({ kind: 'minion.ruled', master: 'm1', id: 'w1', expect, collections: ['c'] });
         return store.applyImport('i', { changes: 1, last, by: 'bob', atMs: h.NOW_MS, events: [] });
       };
-      await assert.rejects(tryWith(7), { code: 'precondition_failed' });
+      await assert.rejects(applyExpecting(7), { code: 'precondition_failed' });
       assert.equal(await store.getCollection('c'), undefined);
-      await tryWith(1);
+      await applyExpecting(1);
       assert.deepEqual((await store.getMinion('m1', 'w1'))?.byRule, ['c']);
     });
   });
@@ -53,7 +53,7 @@ export function testImports(create: h.CreateHarness): void {
       // Stage the pillars first. Applying the import must still write them after their targets.
       await store.stageImport(
         'i',
-        changesOf(
+        asChanges(
           h.createPillar('p1', minion),
           h.createPillar('p2', collection),
           h.updatePillar('old', 2n, 1),
@@ -61,7 +61,7 @@ export function testImports(create: h.CreateHarness): void {
       );
       await store.stageImport(
         'i',
-        changesOf(
+        asChanges(
           h.putMaster('m1'),
           h.putCollection('c'),
           h.putCollection('d', { parentId: 'c' }),
@@ -75,17 +75,17 @@ export function testImports(create: h.CreateHarness): void {
       const { clock } = await store.applyImport('i', { changes: 7, by: 'bob', atMs: h.NOW_MS, events });
       assert.equal(clock.tick, since.tick + 1);
       const scopes = ['base', minion.pillarenv, collection.pillarenv];
-      const seen = await h.look(reader, { since, scopes, minions: [{ master: 'm1', id: 'w1' }] });
-      assert.deepEqual(seen.clock, clock);
-      assert.deepEqual([...seen.changed].sort(), [
+      const snapshot = await h.look(reader, { since, scopes, minions: [{ master: 'm1', id: 'w1' }] });
+      assert.deepEqual(snapshot.clock, clock);
+      assert.deepEqual([...snapshot.changed].sort(), [
         ...['collections', 'master:m1', 'minion:m1/w1'],
         ...scopes.map((scope) => `scope:${scope}`).sort(),
       ]);
       assert.deepEqual(
-        scopes.map((scope) => seen.scopes.get(scope)?.map(({ pid, tick }) => [pid, tick])),
+        scopes.map((scope) => snapshot.scopes.get(scope)?.map(({ pid, tick }) => [pid, tick])),
         [[['old', 2]], [['p1', 2]], [['p2', 2]]],
       );
-      assert.deepEqual(seen.minions.get('m1/w1')?.collections, ['d']);
+      assert.deepEqual(snapshot.minions.get('m1/w1')?.collections, ['d']);
       const old = await store.getPillar('old');
       assert.deepEqual([old?.value, old?.createdBy, old?.updatedBy], [2n, 'ada', 'bob']);
       for (const [pid, ops] of [
@@ -133,13 +133,13 @@ export function testImports(create: h.CreateHarness): void {
         ...['{"$ref":1,"$id":2}', '{"_bsontype":"Long","__proto__":{"a":1}}', '{"a.b":1,"$x":[1.5]}'],
       ];
       const changes = texts.map((text, i) => h.createPillar(`p${i}`, { value: parseValue(text) }));
-      await apply(store, 'i', changesOf(...changes));
+      await apply(store, 'i', asChanges(...changes));
       for (const [i, text] of texts.entries()) {
         const canonical = canonicalText(parseValue(text));
-        assert.equal(await valueOfPillar(store, `p${i}`), canonical);
-        const again = parseValue(`[${text}]`);
-        await apply(store, `again-${i}`, changesOf(h.updatePillar(`p${i}`, again)));
-        assert.equal(await valueOfPillar(store, `p${i}`), canonicalText(again));
+        assert.equal(await readValueText(store, `p${i}`), canonical);
+        const newValue = parseValue(`[${text}]`);
+        await apply(store, `again-${i}`, asChanges(h.updatePillar(`p${i}`, newValue)));
+        assert.equal(await readValueText(store, `p${i}`), canonicalText(newValue));
       }
     });
   });
@@ -147,7 +147,7 @@ export function testImports(create: h.CreateHarness): void {
   test('an outdated import changes nothing', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('old'), h.putCollection('c'), h.putMaster('m1'));
-      const stale: [why: string, change: unknown, code: Parameters<typeof h.assertRefused>[1]][] = [
+      const staleCases: [why: string, change: unknown, code: Parameters<typeof h.assertRefused>[1]][] = [
         ['changed', h.updatePillar('old', 2n, 7), 'precondition_failed'],
         ['deleted', h.updatePillar('gone', 2n, 1), 'precondition_failed'],
         ['made', h.createPillar('new', { name: 'old' }), 'precondition_failed'],
@@ -171,22 +171,22 @@ export function testImports(create: h.CreateHarness): void {
         ],
       ];
       const before = await h.dump(store);
-      for (const [why, change, code] of stale) {
-        const changes = changesOf(h.putMinion('m1', 'w9'), h.createPillar(`fine ${why}`), change);
-        await h.assertRefused(apply(store, why, changes), code, why);
-        assert.deepEqual(await h.dump(store), before, why);
-        await store.dropImport(why);
+      for (const [label, change, code] of staleCases) {
+        const changes = asChanges(h.putMinion('m1', 'w9'), h.createPillar(`fine ${label}`), change);
+        await h.assertRefused(apply(store, label, changes), code, label);
+        assert.deepEqual(await h.dump(store), before, label);
+        await store.dropImport(label);
       }
-      await store.stageImport('short', changesOf(h.createPillar('p1')));
-      const more = store.applyImport('short', { changes: 2, by: 'bob', atMs: 1, events: [] });
-      await h.assertRefused(more, 'conflict');
+      await store.stageImport('short', asChanges(h.createPillar('p1')));
+      const miscountedApply = store.applyImport('short', { changes: 2, by: 'bob', atMs: 1, events: [] });
+      await h.assertRefused(miscountedApply, 'conflict');
       await store.dropImport('short');
       await h.assertRefused(
         store.applyImport('short', { changes: 1, by: 'bob', atMs: 1, events: [] }),
         'conflict',
       );
       await h.assertRefused(
-        store.stageImport('big', changesOf(...range(201).map((i) => h.createPillar(`b${i}`)))),
+        store.stageImport('big', asChanges(...range(201).map((i) => h.createPillar(`b${i}`)))),
         'bad_request',
       );
       assert.deepEqual(await h.dump(store), before);
@@ -196,9 +196,9 @@ export function testImports(create: h.CreateHarness): void {
   test('a sweep removes idle imports, but keeps active imports and applied changes', async () => {
     await h.withStore(create, async (store) => {
       for (let i = 0; i < 6; i++) {
-        await store.stageImport('left', changesOf(...range(150).map((n) => h.createPillar(`l${i}-${n}`))));
+        await store.stageImport('left', asChanges(...range(150).map((n) => h.createPillar(`l${i}-${n}`))));
       }
-      await store.stageImport('other', changesOf(h.createPillar('p1')));
+      await store.stageImport('other', asChanges(h.createPillar('p1')));
       assert.equal(await store.sweepImports(60_000), 0);
       assert.equal(await store.sweepImports(-60_000), 2);
       assert.equal(await store.sweepImports(-60_000), 0);
@@ -206,7 +206,7 @@ export function testImports(create: h.CreateHarness): void {
         store.applyImport('other', { changes: 1, by: 'b', atMs: 1, events: [] }),
         'conflict',
       );
-      await apply(store, 'left', changesOf(h.createPillar('l0-0')));
+      await apply(store, 'left', asChanges(h.createPillar('l0-0')));
       assert.equal((await h.look(store, { scopes: ['base'] })).scopes.get('base')?.length, 1);
     });
   });
@@ -273,20 +273,20 @@ export function testImports(create: h.CreateHarness): void {
           }),
         ),
       );
-      const in2 = h.createPillar('q', {
+      const collectionPillar = h.createPillar('q', {
         tgtType: 'collection',
         tgtId: 'c',
         pillarenv: 'collection:c;user:ada',
         name: 'N.1',
       });
-      await store.write(h.batch([in2], [], { by: 'eve', atMs: h.NOW_MS + 5000 }));
-      const all = { tgtTypes: ['root', 'collection', 'minion'] } as const;
+      await store.write(h.batch([collectionPillar], [], { by: 'eve', atMs: h.NOW_MS + 5000 }));
+      const baseSearch = { tgtTypes: ['root', 'collection', 'minion'] } as const;
       const find = async (search: object, limit = 50) => {
         const pids: string[] = [];
         let after: string | undefined;
         for (let calls = 0; ; calls++) {
           assert.ok(calls < 500);
-          const { rows, next } = await store.searchPillars({ ...all, ...search }, { after, limit });
+          const { rows, next } = await store.searchPillars({ ...baseSearch, ...search }, { after, limit });
           assert.ok(rows.length <= limit);
           pids.push(...rows.map(({ pid }) => pid));
           if (next === undefined) return pids;
@@ -303,7 +303,7 @@ export function testImports(create: h.CreateHarness): void {
       assert.deepEqual(await find({ value: '8007,"host"' }), []);
       assert.deepEqual(await find({ value: 'h50.example' }), [], 'a secret is never found by its value');
       assert.deepEqual(await find({ pillarenvs: ['collection:c;user:ada', 'x'] }), ['q']);
-      const inScope = { ...all, pillarenvs: ['collection:c;user:ada'] };
+      const inScope = { ...baseSearch, pillarenvs: ['collection:c;user:ada'] };
       const { rows, next } = await store.searchPillars(inScope, { after: undefined, limit: 50 });
       assert.deepEqual([rows.length, next], [1, undefined], 'a scope is found without the slices before it');
       assert.equal((await find({ pillarenvs: ['base'], namePrefix: 'n44' }, 3)).length, 11);
@@ -312,7 +312,7 @@ export function testImports(create: h.CreateHarness): void {
       assert.deepEqual([await find({ createdBy: 'eve' }), await find({ updatedBy: 'nobody' })], [['q'], []]);
       assert.deepEqual(await find({ sinceMs: h.NOW_MS + 5000 }), ['q']);
       assert.equal((await find({ untilMs: h.NOW_MS + 5000 })).length, 450);
-      await h.assertRefused(store.searchPillars(all, { after: undefined, limit: 501 }), 'bad_request');
+      await h.assertRefused(store.searchPillars(baseSearch, { after: undefined, limit: 501 }), 'bad_request');
     });
   });
 }

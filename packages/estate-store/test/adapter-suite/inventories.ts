@@ -5,7 +5,7 @@ import { parseValue } from '@colonnade/value';
 import * as h from './harness.ts';
 
 const FACTS = parseValue('{"$os":"Debian","cpus":2,"load":1.0,"ips":["192.0.2.1"]}');
-const EVERYTHING = { after: undefined, limit: 500 };
+const FULL_PAGE = { after: undefined, limit: 500 };
 
 type Put = Extract<Mutation, { kind: 'inventory.put' }>;
 const put = (id: string, expect: Put['expect'] = 'absent', master = 'm1', facts = FACTS): Put => ({
@@ -20,8 +20,8 @@ const drop = (id: string, expect?: number): Mutation => ({
   expect,
 });
 
-async function ids(store: EstateStore, filter: Parameters<EstateStore['listInventories']>[0]) {
-  const { rows } = await store.listInventories(filter, EVERYTHING);
+async function listKeys(store: EstateStore, filter: Parameters<EstateStore['listInventories']>[0]) {
+  const { rows } = await store.listInventories(filter, FULL_PAGE);
   return rows.map(({ master, id }) => `${master}/${id}`);
 }
 
@@ -40,11 +40,11 @@ export function testInventories(create: h.CreateHarness): void {
         tick,
       };
       assert.deepEqual(await store.getInventory('m1', 'web1'), first);
-      const again = put('web1', tick, 'm1', null);
-      await store.write(h.batch([again], [], { by: 'bob', atMs: h.NOW_MS + 5 }));
+      const replacement = put('web1', tick, 'm1', null);
+      await store.write(h.batch([replacement], [], { by: 'bob', atMs: h.NOW_MS + 5 }));
       const second = { facts: null, receivedBy: 'bob', receivedAtMs: h.NOW_MS + 5, tick: tick + 1 };
       assert.deepEqual(await store.getInventory('m1', 'web1'), { ...first, ...second });
-      await h.assertRefused(store.write(h.batch([again])), 'precondition_failed');
+      await h.assertRefused(store.write(h.batch([replacement])), 'precondition_failed');
       await h.assertRefused(store.write(h.batch([put('web1')])), 'already_exists');
       await h.assertRefused(store.write(h.batch([{ ...put('web2'), expect: undefined }])), 'not_found');
       await h.assertRefused(store.write(h.batch([put('web1', 'absent', 'm9')])), 'unknown_master');
@@ -91,10 +91,10 @@ export function testInventories(create: h.CreateHarness): void {
         h.putMinion('m1', 'b'),
       );
       await h.writeTick(store, h.putMinion('m2', 'a'));
-      assert.deepEqual(await ids(store, {}), ['m1/a', 'm1/b', 'm1/é', 'm2/a']);
-      assert.deepEqual(await ids(store, { master: 'm1' }), ['m1/a', 'm1/b', 'm1/é']);
-      assert.deepEqual(await ids(store, { accepted: false }), ['m1/a', 'm1/é']);
-      assert.deepEqual(await ids(store, { accepted: true, master: 'm2' }), ['m2/a']);
+      assert.deepEqual(await listKeys(store, {}), ['m1/a', 'm1/b', 'm1/é', 'm2/a']);
+      assert.deepEqual(await listKeys(store, { master: 'm1' }), ['m1/a', 'm1/b', 'm1/é']);
+      assert.deepEqual(await listKeys(store, { accepted: false }), ['m1/a', 'm1/é']);
+      assert.deepEqual(await listKeys(store, { accepted: true, master: 'm2' }), ['m2/a']);
       const page = await store.listInventories({ accepted: false }, { after: undefined, limit: 1 });
       assert.deepEqual([page.rows[0]?.id, page.next], ['a', 'm1/a']);
       const rest = await store.listInventories({ accepted: false }, { after: page.next, limit: 1 });

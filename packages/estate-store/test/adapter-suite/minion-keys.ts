@@ -6,7 +6,7 @@ import * as h from './harness.ts';
 
 /** The last two IDs sort differently by bytes than by UTF-16 code units. */
 const IDS = ['a', 'b', 'ｚ', '😀'];
-const page = (ids: readonly string[], fingerprint = 'first') => ({
+const buildKeyPage = (ids: readonly string[], fingerprint = 'first') => ({
   accepted: ids.map((id) => ({ id, fingerprint })),
 });
 
@@ -20,7 +20,7 @@ async function prepare(store: EstateStore) {
     ...minions.map(({ master, id }) => h.putMinion(master, id)),
   );
   const { clock } = await h.look(store);
-  await store.noteMinions({ clock, nowMs: 1, status: { master: 'm2', host: 'x', keys: page(IDS) } });
+  await store.noteMinions({ clock, nowMs: 1, status: { master: 'm2', host: 'x', keys: buildKeyPage(IDS) } });
   const report = async (host: string, keys: KeyPage, nowMs = h.NOW_MS) => {
     await store.noteMinions({ clock, nowMs, status: { master: 'm1', host, keys } });
     const rows = await store.getMinionStates(clock.incarnation, minions);
@@ -33,10 +33,10 @@ export function testMinionKeys(create: h.CreateHarness): void {
   test("a page of keys affects only its range of its own master's minions, and the clock stays", async () => {
     await h.withStore(create, async (store) => {
       const { clock, incarnation, report } = await prepare(store);
-      assert.deepEqual(await report('x', page(['a'])), []);
-      await report('x', page(IDS));
+      assert.deepEqual(await report('x', buildKeyPage(['a'])), []);
+      await report('x', buildKeyPage(IDS));
       assert.deepEqual(await report('x', { after: 'a', up_to: 'ｚ', accepted: [] }), ['b', 'ｚ']);
-      assert.deepEqual(await report('x', { after: 'a', ...page(['b'], 'second') }, h.NOW_MS + 1), [
+      assert.deepEqual(await report('x', { after: 'a', ...buildKeyPage(['b'], 'second') }, h.NOW_MS + 1), [
         'ｚ',
         '😀',
       ]);
@@ -70,10 +70,10 @@ export function testMinionKeys(create: h.CreateHarness): void {
       const refuse = () => store.noteMinions({ clock, nowMs: h.NOW_MS, outcomes });
       const read = async () => (await store.getRefusedMinions(incarnation, 'm1')).map(({ id }) => id);
       await refuse();
-      for (const host of ['x', 'y']) await report(host, page(['a', 'new']));
+      for (const host of ['x', 'y']) await report(host, buildKeyPage(['a', 'new']));
       await refuse();
-      await report('x', page(['a']));
-      await report('y', { up_to: 'b', ...page(['a']) });
+      await report('x', buildKeyPage(['a']));
+      await report('y', { up_to: 'b', ...buildKeyPage(['a']) });
       await report('y', { after: 'new', accepted: [] });
       assert.deepEqual(await read(), ['new', 'ssh']);
       await report('y', { after: 'b', up_to: 'new', accepted: [] });
@@ -84,15 +84,15 @@ export function testMinionKeys(create: h.CreateHarness): void {
   test('a forgotten host makes nothing gone, and has no say in later deletions', async () => {
     await h.withStore(create, async (store) => {
       const { clock, incarnation, report } = await prepare(store);
-      await report('retired', page(IDS), 1);
-      await report('x', page(['a', 'b', 'ｚ']));
-      assert.deepEqual(await report('x', page(['a', 'b'])), []);
+      await report('retired', buildKeyPage(IDS), 1);
+      await report('x', buildKeyPage(['a', 'b', 'ｚ']));
+      assert.deepEqual(await report('x', buildKeyPage(['a', 'b'])), []);
       const silence = { master: 'm1', silentBeforeMs: 2, forgetBeforeMs: 2 };
       await store.noteMinions({ clock, nowMs: h.NOW_MS, silence });
-      assert.deepEqual(await report('x', page(['a', 'b'])), []);
-      assert.deepEqual(await report('x', page(['a'])), ['b']);
+      assert.deepEqual(await report('x', buildKeyPage(['a', 'b'])), []);
+      assert.deepEqual(await report('x', buildKeyPage(['a'])), ['b']);
 
-      for (let i = 0; i < 33; i++) await report(`host-${i}`, page(['a']));
+      for (let i = 0; i < 33; i++) await report(`host-${i}`, buildKeyPage(['a']));
       assert.equal(readHosts((await store.getMasterReports(incarnation, ['m1']))[0]).hosts.length, 32);
     });
   });

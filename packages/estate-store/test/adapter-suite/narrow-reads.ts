@@ -47,13 +47,13 @@ export function testNarrowReads(create: h.CreateHarness): void {
   test('finds the members of collections, each once', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...FLEET);
-      const keys = async (collections?: string[], limit?: number) =>
+      const listKeys = async (collections?: string[], limit?: number) =>
         (await store.pickMinionKeys({ collections, ...(limit && { limit }) })).toSorted().join();
-      assert.equal(await keys(['web', 'db']), 'm1/a,m1/b');
-      assert.equal(await keys(['web', 'db'], 2), 'm1/a,m1/b');
-      assert.equal(await keys(['idle']), '');
-      assert.equal(await keys(), 'm1/a,m1/b,m1/c');
-      assert.equal((await keys(undefined, 2)).split(',').length, 2);
+      assert.equal(await listKeys(['web', 'db']), 'm1/a,m1/b');
+      assert.equal(await listKeys(['web', 'db'], 2), 'm1/a,m1/b');
+      assert.equal(await listKeys(['idle']), '');
+      assert.equal(await listKeys(), 'm1/a,m1/b,m1/c');
+      assert.equal((await listKeys(undefined, 2)).split(',').length, 2);
       assert.equal(await store.hasMinion({ inEach: [['web'], ['idle', 'db']] }), true);
       assert.equal(await store.hasMinion({ inEach: [['idle'], ['db']] }), false);
       assert.equal(await store.hasMinion({ masters: ['m2'], inEach: [['web'], ['db']] }), false);
@@ -63,17 +63,17 @@ export function testNarrowReads(create: h.CreateHarness): void {
   test('a write can require that no shared scope has changed', async () => {
     await h.withStore(create, async (store) => {
       let since = await h.writeTick(store, ...FLEET);
-      const require = (): Mutation => ({ kind: 'scope.requireSharedUnchanged', since });
+      const requireUnchanged = (): Mutation => ({ kind: 'scope.requireSharedUnchanged', since });
       await h.writeTick(store, h.createPillar('own', minionTarget('a', 'm1')));
-      since = await h.writeTick(store, require(), h.createPillar('first'));
+      since = await h.writeTick(store, requireUnchanged(), h.createPillar('first'));
       const shared = [rootTarget, { ...rootTarget, pillarenv: 'dev' }, collectionTarget('idle', 'ada')];
       for (const [n, target] of shared.entries()) {
         const tick = await h.writeTick(store, h.createPillar(`p${n}`, target));
-        await h.assertRefused(store.write(h.batch([require()])), 'precondition_failed');
+        await h.assertRefused(store.write(h.batch([requireUnchanged()])), 'precondition_failed');
         since = tick;
       }
       since += 100;
-      await h.assertRefused(store.write(h.batch([require()])), 'precondition_failed');
+      await h.assertRefused(store.write(h.batch([requireUnchanged()])), 'precondition_failed');
     });
   });
 }

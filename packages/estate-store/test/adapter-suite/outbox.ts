@@ -4,14 +4,14 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 
-const NAME = 'relay';
+const LEASE_NAME = 'relay';
 const TTL_MS = 60_000;
 
-const positions = async (store: EstateStore, limit = 100) =>
+const readPositions = async (store: EstateStore, limit = 100) =>
   (await store.readOutbox(limit)).map(({ tick, index }) => `${tick}.${index}`);
 
 async function mustAcquire(store: EstateStore, holder: string, ttlMs = TTL_MS) {
-  const lease = await store.acquireLease(NAME, holder, ttlMs);
+  const lease = await store.acquireLease(LEASE_NAME, holder, ttlMs);
   assert.ok(lease !== undefined);
   return lease;
 }
@@ -46,7 +46,7 @@ export function testOutbox(create: h.CreateHarness): void {
         },
       ]);
       const eleven = Array.from({ length: 11 }, (_, n) => `3.${n}`);
-      assert.deepEqual(await positions(store), ['1.0', '1.1', ...eleven]);
+      assert.deepEqual(await readPositions(store), ['1.0', '1.1', ...eleven]);
     });
   });
 
@@ -57,11 +57,11 @@ export function testOutbox(create: h.CreateHarness): void {
       }
       const lease = await mustAcquire(store, 'r1');
       await store.dropOutbox({ tick: 2, index: 0 }, lease);
-      assert.deepEqual(await positions(store), ['2.1', '3.0', '3.1']);
+      assert.deepEqual(await readPositions(store), ['2.1', '3.0', '3.1']);
       await store.dropOutbox({ tick: 2, index: 0 }, lease);
-      assert.deepEqual(await positions(store), ['2.1', '3.0', '3.1']);
+      assert.deepEqual(await readPositions(store), ['2.1', '3.0', '3.1']);
       await store.dropOutbox({ tick: 9, index: 9 }, lease);
-      assert.deepEqual(await positions(store), []);
+      assert.deepEqual(await readPositions(store), []);
       assert.equal((await h.look(store)).clock.tick, 3, 'the relay does not move the clock');
     });
   });
@@ -69,24 +69,31 @@ export function testOutbox(create: h.CreateHarness): void {
   test('a lease has one holder, who can renew it, and the next holder gets a higher fence', async () => {
     await h.withStore(create, async (store) => {
       const first = await mustAcquire(store, 'r1');
-      assert.equal(await store.acquireLease(NAME, 'r2', TTL_MS), undefined);
+      assert.equal(await store.acquireLease(LEASE_NAME, 'r2', TTL_MS), undefined);
       const renewed = await mustAcquire(store, 'r1', 2 * TTL_MS);
       assert.equal(renewed.fence, first.fence);
       assert.ok(renewed.expiresAtMs > first.expiresAtMs);
       assert.deepEqual(
         { ...renewed, expiresAtMs: 0 },
-        { name: NAME, holder: 'r1', fence: first.fence, expiresAtMs: 0 },
+        { name: LEASE_NAME, holder: 'r1', fence: first.fence, expiresAtMs: 0 },
       );
-      assert.deepEqual([await store.getLease(NAME), await store.getLease('none')], [renewed, undefined]);
-      await store.releaseLease(NAME, 'r2');
-      assert.equal(await store.acquireLease(NAME, 'r2', TTL_MS), undefined, 'only its holder releases it');
-      await store.releaseLease(NAME, 'r1');
-      assert.equal((await store.getLease(NAME))?.expiresAtMs, 0);
+      assert.deepEqual(
+        [await store.getLease(LEASE_NAME), await store.getLease('none')],
+        [renewed, undefined],
+      );
+      await store.releaseLease(LEASE_NAME, 'r2');
+      assert.equal(
+        await store.acquireLease(LEASE_NAME, 'r2', TTL_MS),
+        undefined,
+        'only its holder releases it',
+      );
+      await store.releaseLease(LEASE_NAME, 'r1');
+      assert.equal((await store.getLease(LEASE_NAME))?.expiresAtMs, 0);
       const second = await mustAcquire(store, 'r2');
       assert.ok(second.fence > first.fence);
       assert.notEqual(await store.acquireLease('another', 'r1', TTL_MS), undefined);
       for (const ttlMs of [0, -1, 1.5, Number.NaN]) {
-        await h.assertRefused(store.acquireLease(NAME, 'r2', ttlMs), 'bad_request', String(ttlMs));
+        await h.assertRefused(store.acquireLease(LEASE_NAME, 'r2', ttlMs), 'bad_request', String(ttlMs));
       }
     });
   });
@@ -95,8 +102,8 @@ export function testOutbox(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       // Simulate a lease taken while the clock was an hour ahead.
       await mustAcquire(store, 'r1', 60 * 60 * 1000);
-      assert.equal(await store.acquireLease(NAME, 'r2', 50), undefined);
-      const next = await h.waitFor(() => store.acquireLease(NAME, 'r2', 50));
+      assert.equal(await store.acquireLease(LEASE_NAME, 'r2', 50), undefined);
+      const next = await h.waitFor(() => store.acquireLease(LEASE_NAME, 'r2', 50));
       assert.equal(next.holder, 'r2');
     });
   });
@@ -106,7 +113,7 @@ export function testOutbox(create: h.CreateHarness): void {
       await using other = await harness.openStore();
       await store.write(h.batch([h.createPillar('p1')], [h.event({})]));
       const old = await mustAcquire(store, 'r1', 50);
-      const next = await h.waitFor(() => other.acquireLease(NAME, 'r2', TTL_MS));
+      const next = await h.waitFor(() => other.acquireLease(LEASE_NAME, 'r2', TTL_MS));
       assert.ok(next.fence > old.fence);
       await h.assertRefused(store.dropOutbox({ tick: 1, index: 0 }, old), 'conflict');
       await h.assertRefused(store.dropOutbox({ tick: 1, index: 0 }, { ...next, name: 'nope' }), 'conflict');
@@ -114,9 +121,9 @@ export function testOutbox(create: h.CreateHarness): void {
         store.dropOutbox({ tick: 1, index: 0 }, { ...next, fence: next.fence + 1 }),
         'conflict',
       );
-      assert.deepEqual(await positions(store), ['1.0']);
+      assert.deepEqual(await readPositions(store), ['1.0']);
       await other.dropOutbox({ tick: 1, index: 0 }, next);
-      assert.deepEqual(await positions(store), []);
+      assert.deepEqual(await readPositions(store), []);
     });
   });
 }

@@ -12,14 +12,14 @@ const outline = (value: Value, generated = false) =>
 const toSecret = (pid: string, value: Value, purgesHistory = false): Mutation => {
   return { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: true, purgesHistory };
 };
-const pidsOf = (pillars: readonly { pid: string }[]) => pillars.map(({ pid }) => pid);
-const purgedOf = async (store: EstateStore, pid: string) =>
+const toPids = (pillars: readonly { pid: string }[]) => pillars.map(({ pid }) => pid);
+const readPurgedFlags = async (store: EstateStore, pid: string) =>
   (await store.listVersions(pid)).map(({ purged }) => purged);
 
 export function testOutlines(create: h.CreateHarness): void {
   test('the list of outlines follows every change, and leaves out generated values', async () => {
     await h.withStore(create, async (store) => {
-      const listed = async () => pidsOf((await store.listOutlines({ after: undefined, limit: 10 })).rows);
+      const listPids = async () => toPids((await store.listOutlines({ after: undefined, limit: 10 })).rows);
       await h.writeTick(
         store,
         h.createPillar('p1', { value: outline(1n), isSecret: true }),
@@ -28,16 +28,16 @@ export function testOutlines(create: h.CreateHarness): void {
         h.createPillar('p4', { value: SEALED, isSecret: true }),
         h.createPillar('p5', { value: outline(5n, true), isSecret: true }),
       );
-      assert.deepEqual(await listed(), ['p1', 'p2']);
+      assert.deepEqual(await listPids(), ['p1', 'p2']);
       const first = await store.listOutlines({ after: undefined, limit: 1 });
       const second = await store.listOutlines({ after: first.next, limit: 1 });
-      assert.deepEqual([pidsOf(first.rows), pidsOf(second.rows), second.next], [['p1'], ['p2'], undefined]);
+      assert.deepEqual([toPids(first.rows), toPids(second.rows), second.next], [['p1'], ['p2'], undefined]);
       await h.writeTick(store, h.updatePillar('p1', 1n), h.deletePillar('p2'), toSecret('p3', outline(3n)));
-      assert.deepEqual(await listed(), ['p3']);
-      assert.deepEqual(pidsOf(await store.pickPillars({ pillarenv: ['base'], hasOutline: true })), ['p3']);
+      assert.deepEqual(await listPids(), ['p3']);
+      assert.deepEqual(toPids(await store.pickPillars({ pillarenv: ['base'], hasOutline: true })), ['p3']);
       assert.deepEqual((await store.keepOutlined(['p1', 'p2', 'p4', 'p5'])).toSorted(), ['p1', 'p2']);
       await h.writeTick(store, toSecret('p3', SEALED));
-      assert.deepEqual(await listed(), []);
+      assert.deepEqual(await listPids(), []);
     });
   });
 
@@ -45,13 +45,13 @@ export function testOutlines(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'));
       await h.writeTick(store, toSecret('p1', outline(1n)), toSecret('p2', outline(1n)));
-      assert.deepEqual(await purgedOf(store, 'p1'), [false, false]);
+      assert.deepEqual(await readPurgedFlags(store, 'p1'), [false, false]);
       await h.writeTick(store, toSecret('p1', outline(2n), true), h.updatePillar('p2', 2n));
-      assert.deepEqual(await purgedOf(store, 'p1'), [true, true, false]);
+      assert.deepEqual(await readPurgedFlags(store, 'p1'), [true, true, false]);
       assert.deepEqual((await store.getPillar('p1'))?.value, outline(2n));
-      assert.deepEqual(await purgedOf(store, 'p2'), [false, false, false]);
+      assert.deepEqual(await readPurgedFlags(store, 'p2'), [false, false, false]);
       await h.writeTick(store, toSecret('p2', SEALED));
-      assert.deepEqual(await purgedOf(store, 'p2'), [true, true, true, false]);
+      assert.deepEqual(await readPurgedFlags(store, 'p2'), [true, true, true, false]);
     });
   });
 
@@ -68,10 +68,10 @@ export function testOutlines(create: h.CreateHarness): void {
       await using view = await store.openView();
       await h.writeTick(store, h.deletePillar('p1'), h.putMinion('m1', 'web2'));
       const pillarenv = ['base', 'prod'];
-      assert.deepEqual(pidsOf(await view.pickPillars({ pillarenv, name: ['p1'] })), ['p1', 'p3']);
-      assert.deepEqual(pidsOf(await view.pickPillars({ pid: ['p1', 'p9'] })), ['p1']);
-      assert.deepEqual(pidsOf(await store.pickPillars({ pillarenv })), ['p2', 'p3']);
-      assert.deepEqual(pidsOf(await store.pickPillars({ pillarenv, isSecret: true })), ['p2']);
+      assert.deepEqual(toPids(await view.pickPillars({ pillarenv, name: ['p1'] })), ['p1', 'p3']);
+      assert.deepEqual(toPids(await view.pickPillars({ pid: ['p1', 'p9'] })), ['p1']);
+      assert.deepEqual(toPids(await store.pickPillars({ pillarenv })), ['p2', 'p3']);
+      assert.deepEqual(toPids(await store.pickPillars({ pillarenv, isSecret: true })), ['p2']);
       const minions = await view.pickMinions(['m1/web1', 'm1/web2']);
       assert.deepEqual([minions.get('m1/web1')?.id, minions.get('m1/web2')], ['web1', undefined]);
     });

@@ -6,28 +6,28 @@ import * as h from './harness.ts';
 /** Reads all pages, with a write between each page and the next. */
 async function readPages<T>(
   read: (page: { after: string | undefined; limit: number }) => Promise<Page<T>>,
-  between: (page: number) => Promise<unknown>,
+  writeBetweenPages: (page: number) => Promise<unknown>,
 ): Promise<T[]> {
   const rows: T[] = [];
   let after: string | undefined;
   for (let page = 0; ; page++) {
-    const { rows: found, next } = await read({ after, limit: 7 });
-    rows.push(...found);
+    const { rows: pageRows, next } = await read({ after, limit: 7 });
+    rows.push(...pageRows);
     if (next === undefined) return rows;
-    assert.equal(found.length, 7, 'only the last page is short');
+    assert.equal(pageRows.length, 7, 'only the last page is short');
     after = next;
-    await between(page);
+    await writeBetweenPages(page);
   }
 }
 
-const number = (i: number) => String(i).padStart(3, '0');
+const padNumber = (i: number) => String(i).padStart(3, '0');
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 
-function assertEachOnce(seen: readonly string[], throughout: readonly string[]): void {
+function assertEachOnce(seen: readonly string[], stableKeys: readonly string[]): void {
   assert.equal(new Set(seen).size, seen.length, 'nothing is seen twice');
-  const all = new Set(seen);
+  const seenKeys = new Set(seen);
   assert.deepEqual(
-    throughout.filter((key) => !all.has(key)),
+    stableKeys.filter((key) => !seenKeys.has(key)),
     [],
     'nothing is left out',
   );
@@ -36,27 +36,31 @@ function assertEachOnce(seen: readonly string[], throughout: readonly string[]):
 export function testPaging(create: h.CreateHarness): void {
   test('paging through pillars stays correct while they are created, changed and deleted', async () => {
     await h.withStore(create, async (store) => {
-      await h.writeTick(store, ...range(60).map((i) => h.createPillar(`p${number(i)}`)));
-      const between = (page: number) => {
-        const fresh = range(3).map((i) => h.createPillar(`p${number(page * 9 + i * 20)}-${page}`));
-        const changed = range(10).map((i) => h.updatePillar(`p${number(i * 6 + 1)}`, BigInt(page)));
+      await h.writeTick(store, ...range(60).map((i) => h.createPillar(`p${padNumber(i)}`)));
+      const writeBetweenPages = (page: number) => {
+        const fresh = range(3).map((i) => h.createPillar(`p${padNumber(page * 9 + i * 20)}-${page}`));
+        const changed = range(10).map((i) => h.updatePillar(`p${padNumber(i * 6 + 1)}`, BigInt(page)));
         return h.writeTick(
           store,
           ...fresh,
           ...changed,
-          h.deletePillar(`p${number(page * 6)}`),
-          h.deletePillar(`p${number(60 - 6 * (page + 1))}`),
+          h.deletePillar(`p${padNumber(page * 6)}`),
+          h.deletePillar(`p${padNumber(60 - 6 * (page + 1))}`),
         );
       };
-      const limited = (page: number) => (page < 5 ? between(page) : Promise.resolve());
-      const rows = await readPages((page) => store.listPillars({ tgtTypes: ['root'] }, page), limited);
+      const writeBetweenFirstPages = (page: number) =>
+        page < 5 ? writeBetweenPages(page) : Promise.resolve();
+      const rows = await readPages(
+        (page) => store.listPillars({ tgtTypes: ['root'] }, page),
+        writeBetweenFirstPages,
+      );
       const deleted = new Set(range(5).flatMap((page) => [page * 6, 60 - 6 * (page + 1)]));
-      const throughout = range(60)
+      const stableKeys = range(60)
         .filter((i) => !deleted.has(i))
-        .map((i) => `p${number(i)}`);
+        .map((i) => `p${padNumber(i)}`);
       assertEachOnce(
         rows.map(({ pid }) => pid),
-        throughout,
+        stableKeys,
       );
     });
   });
@@ -65,14 +69,14 @@ export function testPaging(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putCollection('c'), h.putMaster('m1'), h.putMaster('m2'));
       const minion = (i: number, collections: string[] = []) =>
-        h.putMinion(`m${(i % 2) + 1}`, `w${number(i)}`, collections);
+        h.putMinion(`m${(i % 2) + 1}`, `w${padNumber(i)}`, collections);
       await h.writeTick(store, ...range(40).map((i) => minion(i)));
-      const between = (page: number) => {
-        const gone = page * 4;
+      const writeBetweenPages = (page: number) => {
+        const deletedIndex = page * 4;
         const removal: Mutation = {
           kind: 'minion.delete',
-          master: `m${(gone % 2) + 1}`,
-          id: `w${number(gone)}`,
+          master: `m${(deletedIndex % 2) + 1}`,
+          id: `w${padNumber(deletedIndex)}`,
           expect: undefined,
         };
         return h.writeTick(
@@ -82,15 +86,16 @@ export function testPaging(create: h.CreateHarness): void {
           removal,
         );
       };
-      const limited = (page: number) => (page < 5 ? between(page) : Promise.resolve());
-      const rows = await readPages((page) => store.listMinions({}, page), limited);
+      const writeBetweenFirstPages = (page: number) =>
+        page < 5 ? writeBetweenPages(page) : Promise.resolve();
+      const rows = await readPages((page) => store.listMinions({}, page), writeBetweenFirstPages);
       const deleted = new Set(range(5).map((page) => page * 4));
-      const throughout = range(40)
+      const stableKeys = range(40)
         .filter((i) => !deleted.has(i))
-        .map((i) => `w${number(i)}`);
+        .map((i) => `w${padNumber(i)}`);
       assertEachOnce(
         rows.map(({ id }) => id),
-        throughout,
+        stableKeys,
       );
     });
   });

@@ -46,15 +46,15 @@ export function testPillars(create: h.CreateHarness): void {
         { ...updated, op: 'update', purged: false },
         { ...updated, updatedBy: 'eve', updatedAtMs: h.NOW_MS + 9, tick: 3, op: 'delete', purged: false },
       ]);
-      const opsAfter = async (after: number, limit: number) =>
+      const listOpsAfter = async (after: number, limit: number) =>
         (await store.listVersions('p1', { after, limit })).map((version) => version.op);
-      assert.deepEqual(await opsAfter(0, 2), ['create', 'update']);
-      assert.deepEqual(await opsAfter(2, 2), ['delete']);
-      assert.deepEqual(await opsAfter(3, 2), []);
-      const opsBefore = async (after?: number) =>
+      assert.deepEqual(await listOpsAfter(0, 2), ['create', 'update']);
+      assert.deepEqual(await listOpsAfter(2, 2), ['delete']);
+      assert.deepEqual(await listOpsAfter(3, 2), []);
+      const listOpsBefore = async (after?: number) =>
         (await store.listVersions('p1', { after, limit: 2, newestFirst: true })).map(({ op }) => op);
-      assert.deepEqual(await opsBefore(), ['delete', 'update']);
-      assert.deepEqual(await opsBefore(2), ['create']);
+      assert.deepEqual(await listOpsBefore(), ['delete', 'update']);
+      assert.deepEqual(await listOpsBefore(2), ['create']);
     });
   });
 
@@ -91,22 +91,30 @@ export function testPillars(create: h.CreateHarness): void {
   test("a collection's or minion's pillar requires its target to exist", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putCollection('c1'), h.putMaster('m1'), h.putMinion('m1', 'web1'));
-      const ofCollection = {
+      const collectionTarget = {
         tgtType: 'collection',
         tgtId: 'c1',
         pillarenv: 'collection:c1;user:ada',
       } as const;
-      const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
-      await h.writeTick(store, h.createPillar('p1', ofCollection), h.createPillar('p2', ofMinion));
+      const minionTarget = {
+        tgtType: 'minion',
+        tgtId: 'web1',
+        pillarenv: 'minion_id:web1;master:m1',
+      } as const;
+      await h.writeTick(store, h.createPillar('p1', collectionTarget), h.createPillar('p2', minionTarget));
       const refusals = [
-        ['not_found', { ...ofCollection, tgtId: 'c2' }],
-        ['conflict', { ...ofCollection, pillarenv: 'collection:c1;user:bob' }],
-        ['unknown_minion', { ...ofMinion, tgtId: 'web2', pillarenv: 'minion_id:web2;master:m1' }],
-        ['bad_request', { ...ofMinion, pillarenv: 'minion_id:web2;master:m1' }],
-        ['bad_request', { ...ofMinion, pillarenv: 'base' }],
+        ['not_found', { ...collectionTarget, tgtId: 'c2' }],
+        ['conflict', { ...collectionTarget, pillarenv: 'collection:c1;user:bob' }],
+        ['unknown_minion', { ...minionTarget, tgtId: 'web2', pillarenv: 'minion_id:web2;master:m1' }],
+        ['bad_request', { ...minionTarget, pillarenv: 'minion_id:web2;master:m1' }],
+        ['bad_request', { ...minionTarget, pillarenv: 'base' }],
       ] as const;
-      for (const [code, more] of refusals) {
-        await h.assertRefused(store.write(h.batch([h.createPillar('p3', more)])), code, JSON.stringify(more));
+      for (const [code, overrides] of refusals) {
+        await h.assertRefused(
+          store.write(h.batch([h.createPillar('p3', overrides)])),
+          code,
+          JSON.stringify(overrides),
+        );
       }
     });
   });
@@ -122,14 +130,14 @@ export function testPillars(create: h.CreateHarness): void {
         h.createPillar('p3', { name: 'a', tgtType: 'task', tgtId: 't1', pillarenv: 'task:t1' }),
         h.createPillar('p4', { name: 'b', tgtType: 'task', tgtId: 't2', pillarenv: 'task:t2' }),
       );
-      const pids = async (filter: Parameters<typeof store.listPillars>[0]) =>
+      const listPids = async (filter: Parameters<typeof store.listPillars>[0]) =>
         (await store.listPillars(filter, { after: undefined, limit: 10 })).rows.map(({ pid }) => pid);
-      assert.deepEqual(await pids({ tgtTypes: [] }), []);
-      assert.deepEqual(await pids({ tgtTypes: ['root'] }), ['p1', 'p2']);
-      assert.deepEqual(await pids({ tgtTypes: ['root', 'task'], name: 'a' }), ['p1', 'p2', 'p3']);
-      assert.deepEqual(await pids({ tgtTypes: ['task'], tgtId: 't2' }), ['p4']);
-      assert.deepEqual(await pids({ tgtTypes: ['task'], tgtId: ['t0', 't1'] }), ['p3']);
-      assert.deepEqual(await pids({ tgtTypes: ['root', 'task'], pillarenv: 'prod', name: 'a' }), ['p2']);
+      assert.deepEqual(await listPids({ tgtTypes: [] }), []);
+      assert.deepEqual(await listPids({ tgtTypes: ['root'] }), ['p1', 'p2']);
+      assert.deepEqual(await listPids({ tgtTypes: ['root', 'task'], name: 'a' }), ['p1', 'p2', 'p3']);
+      assert.deepEqual(await listPids({ tgtTypes: ['task'], tgtId: 't2' }), ['p4']);
+      assert.deepEqual(await listPids({ tgtTypes: ['task'], tgtId: ['t0', 't1'] }), ['p3']);
+      assert.deepEqual(await listPids({ tgtTypes: ['root', 'task'], pillarenv: 'prod', name: 'a' }), ['p2']);
     });
   });
 }

@@ -12,7 +12,7 @@ const toSecret = (pid: string, expectTick?: number) =>
 const purge = (pid: string) => ({ kind: 'pillar.purgeHistory', pid }) as const;
 
 /** Returns the value of each version, with `-` for purged ones. */
-async function valuesOf(store: EstateStore, pid: string): Promise<unknown[]> {
+async function listValues(store: EstateStore, pid: string): Promise<unknown[]> {
   const versions = await store.listVersions(pid);
   for (const { purged, value } of versions) if (purged) assert.equal(value, null);
   return versions.map(({ purged, value }: PillarVersion) => (purged ? '-' : value));
@@ -25,7 +25,7 @@ export function testPurging(create: h.CreateHarness): void {
       await h.writeTick(store, h.updatePillar('p1', `${EXPOSED}-2`));
       const before = await store.listVersions('p1');
       const tick = await h.writeTick(store, toSecret('p1', 2));
-      assert.deepEqual(await valuesOf(store, 'p1'), ['-', '-', SEALED]);
+      assert.deepEqual(await listValues(store, 'p1'), ['-', '-', SEALED]);
       const after = await store.listVersions('p1');
       assert.deepEqual(
         after.slice(0, 2),
@@ -35,7 +35,7 @@ export function testPurging(create: h.CreateHarness): void {
         [(await store.getPillar('p1'))?.isSecret, (await store.getPillar('p1'))?.tick],
         [true, tick],
       );
-      assert.deepEqual(await valuesOf(store, 'p2'), [fromPlain({ of: 'p2' })]);
+      assert.deepEqual(await listValues(store, 'p2'), [fromPlain({ of: 'p2' })]);
       assert.ok(!JSON.stringify(await h.dump(store), h.showBigint).includes(EXPOSED));
     });
   });
@@ -46,7 +46,7 @@ export function testPurging(create: h.CreateHarness): void {
       await h.writeTick(store, h.updatePillar('p1', 1n));
       await h.writeTick(store, toSecret('p1'));
       await h.writeTick(store, toSecret('p1'));
-      assert.deepEqual(await valuesOf(store, 'p1'), [SEALED, '-', SEALED, SEALED]);
+      assert.deepEqual(await listValues(store, 'p1'), [SEALED, '-', SEALED, SEALED]);
     });
   });
 
@@ -54,9 +54,9 @@ export function testPurging(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.createPillar('p1', { value: 1n }));
       await h.assertRefused(store.write(h.batch([toSecret('p1', tick + 5)])), 'precondition_failed');
-      const twice = h.batch([toSecret('p1'), h.deletePillar('p2')]);
-      await h.assertRefused(store.write(twice), 'not_found');
-      assert.deepEqual(await valuesOf(store, 'p1'), [1n]);
+      const failingBatch = h.batch([toSecret('p1'), h.deletePillar('p2')]);
+      await h.assertRefused(store.write(failingBatch), 'not_found');
+      assert.deepEqual(await listValues(store, 'p1'), [1n]);
     });
   });
 
@@ -67,8 +67,8 @@ export function testPurging(create: h.CreateHarness): void {
       await h.writeTick(store, h.deletePillar('p1'));
       const { tick } = await h.look(store).then(({ clock }) => clock);
       assert.equal(await h.writeTick(store, purge('p1'), purge('p2')), tick + 1);
-      assert.deepEqual(await valuesOf(store, 'p1'), ['-', '-']);
-      assert.deepEqual(await valuesOf(store, 'p2'), ['-', 2n]);
+      assert.deepEqual(await listValues(store, 'p1'), ['-', '-']);
+      assert.deepEqual(await listValues(store, 'p2'), ['-', 2n]);
       assert.deepEqual([(await store.getPillar('p2'))?.value, (await store.getPillar('p2'))?.tick], [2n, 2]);
       assert.deepEqual(
         (await store.listVersions('p1')).map(({ op }) => op),

@@ -35,8 +35,8 @@ export function testRaces(create: h.CreateHarness): void {
           rival.write(h.batch([h.createPillar(`b${round}`, { name })], [h.event({ round })])),
         ]);
         const winner = h.assertOneWins(outcomes, 'already_exists');
-        const found = await store.findPillar('root', 'root', name, 'base');
-        assert.equal(found?.pid, `${winner === 0 ? 'a' : 'b'}${round}`);
+        const pillar = await store.findPillar('root', 'root', name, 'base');
+        assert.equal(pillar?.pid, `${winner === 0 ? 'a' : 'b'}${round}`);
       }
       assert.equal((await store.readOutbox(1000)).length, ROUNDS);
       assert.equal((await h.look(store)).clock.tick, ROUNDS);
@@ -67,13 +67,13 @@ export function testRaces(create: h.CreateHarness): void {
       for (let round = 0; round < 20; round++) {
         const [a, b] = [`a${round}`, `b${round}`];
         await h.writeTick(store, h.putCollection(a), h.putCollection(b));
-        const under = (id: string, parentId: string) => ({
+        const moveUnder = (id: string, parentId: string) => ({
           ...h.putCollection(id, { parentId }),
           expect: undefined,
         });
         const outcomes = await Promise.allSettled([
-          store.write(h.batch([under(a, b)])),
-          rival.write(h.batch([under(b, a)])),
+          store.write(h.batch([moveUnder(a, b)])),
+          rival.write(h.batch([moveUnder(b, a)])),
         ]);
         h.assertOneWins(outcomes, 'conflict');
       }

@@ -92,7 +92,7 @@ const REFUSALS: readonly (readonly [ErrorCode, string, Mutation])[] = [
   ['precondition_failed', 'delete of an older token', { kind: 'token.delete', id: 't1', expect: 0 }],
 ];
 
-async function fill(store: EstateStore): Promise<void> {
+async function seedEstate(store: EstateStore): Promise<void> {
   await h.writeTick(
     store,
     ...[h.putCollection('top'), h.putCollection('leaf', { parentId: 'top' }), h.putCollection('club')],
@@ -107,7 +107,7 @@ async function fill(store: EstateStore): Promise<void> {
 export function testRefusals(create: h.CreateHarness): void {
   test('every refusal leaves the clock and all rows as they were', async () => {
     await h.withStore(create, async (store) => {
-      await fill(store);
+      await seedEstate(store);
       const before = await h.dump(store);
       const { clock } = await h.look(store);
       for (const [code, label, mutation] of REFUSALS) {
@@ -117,8 +117,8 @@ export function testRefusals(create: h.CreateHarness): void {
           response: null,
           expiresAtMs: Date.now() + 60_000,
         };
-        const good = [h.updatePillar('p2', 99n), h.createPillar('p9'), h.putCollection('c8')];
-        const refused = h.batch([...good, mutation], [h.event({ label })], { idempotency });
+        const validMutations = [h.updatePillar('p2', 99n), h.createPillar('p9'), h.putCollection('c8')];
+        const refused = h.batch([...validMutations, mutation], [h.event({ label })], { idempotency });
         await h.assertRefused(store.write(refused), code, label);
         assert.deepEqual(await h.dump(store), before, label);
         assert.equal(await store.findIdempotent('s'), undefined, label);
@@ -131,7 +131,7 @@ export function testRefusals(create: h.CreateHarness): void {
   test('refuses an empty batch and a value that cannot be stored', async () => {
     await h.withStore(create, async (store) => {
       await h.assertRefused(store.write(h.batch([])), 'bad_request');
-      const unfit: readonly unknown[] = [
+      const invalidValues: readonly unknown[] = [
         2n ** 63n,
         Number.NaN,
         '\ud800',
@@ -139,7 +139,7 @@ export function testRefusals(create: h.CreateHarness): void {
         undefined,
         new Date(0),
       ];
-      for (const value of unfit) {
+      for (const value of invalidValues) {
         const refused = store.write(h.batch([h.createPillar('p1', { value: value as Value })]));
         await h.assertRefused(refused, 'value_invalid', String(value));
       }

@@ -33,15 +33,15 @@ export function testReopening(create: h.CreateHarness): void {
 
   test('a reader works without a writer', async () => {
     await using harness = await create();
-    await using early = await harness.openReader();
+    await using earlyReader = await harness.openReader();
     const tick = await (async () => {
       await using store = await harness.openStore();
       const tick = await h.writeTick(store, h.createPillar('p1'));
-      assert.equal((await h.look(early)).clock.tick, tick);
+      assert.equal((await h.look(earlyReader)).clock.tick, tick);
       return tick;
     })();
-    await using late = await harness.openReader();
-    for (const reader of [early, late]) assert.equal((await h.look(reader)).clock.tick, tick);
+    await using lateReader = await harness.openReader();
+    for (const reader of [earlyReader, lateReader]) assert.equal((await h.look(reader)).clock.tick, tick);
   });
 
   test('closing the store finishes pending writes, and later calls are unavailable', async () => {

@@ -4,13 +4,13 @@ import type { EstateStore, Retention } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 const DAY_MS = 86_400_000;
-const at = (day: number) => h.NOW_MS + day * DAY_MS;
+const dayToMs = (day: number) => h.NOW_MS + day * DAY_MS;
 
 /** Writes one version a day. */
-async function age(store: EstateStore, pid: string, days: number): Promise<void> {
+async function writeDailyVersions(store: EstateStore, pid: string, days: number): Promise<void> {
   for (let day = 0; day < days; day++) {
     const mutation = day === 0 ? h.createPillar(pid, { value: 0n }) : h.updatePillar(pid, BigInt(day));
-    await store.write(h.batch([mutation], [], { atMs: at(day) }));
+    await store.write(h.batch([mutation], [], { atMs: dayToMs(day) }));
   }
 }
 
@@ -18,32 +18,32 @@ async function trimAll(store: EstateStore, retention: Partial<Retention>): Promi
   let removed = 0;
   let after: string | undefined;
   for (let batches = 0; batches < 100; batches++) {
-    const done = await store.trimHistory({ keep: undefined, beforeMs: undefined, ...retention }, { after });
-    assert.ok(done.removed <= 200, 'a batch is small');
-    removed += done.removed;
-    if (done.next === undefined) return removed;
-    after = done.next;
+    const result = await store.trimHistory({ keep: undefined, beforeMs: undefined, ...retention }, { after });
+    assert.ok(result.removed <= 200, 'a batch is small');
+    removed += result.removed;
+    if (result.next === undefined) return removed;
+    after = result.next;
   }
   return assert.fail('it does not end');
 }
 
-const valuesOf = async (store: EstateStore, pid: string) =>
+const listValues = async (store: EstateStore, pid: string) =>
   (await store.listVersions(pid)).map(({ op, value }) => (op === 'delete' ? op : Number(value)));
 
 export function testRetention(create: h.CreateHarness): void {
   test('retention by count keeps the newest versions, and retention by age keeps those current since the cutoff', async () => {
     await h.withStore(create, async (store) => {
-      await age(store, 'p1', 6);
-      await age(store, 'p2', 2);
+      await writeDailyVersions(store, 'p1', 6);
+      await writeDailyVersions(store, 'p2', 2);
       const before = await h.look(store);
       assert.equal(await trimAll(store, {}), 0);
       assert.equal(await trimAll(store, { keep: 4 }), 2);
-      assert.deepEqual(await valuesOf(store, 'p1'), [2, 3, 4, 5]);
-      assert.equal(await trimAll(store, { beforeMs: at(4) }), 1 + 1);
-      assert.deepEqual(await valuesOf(store, 'p1'), [3, 4, 5], 'day 3 was current when day 4 began');
-      assert.deepEqual(await valuesOf(store, 'p2'), [1], 'what is now stays, however old');
-      assert.equal(await trimAll(store, { keep: 1, beforeMs: at(99) }), 2);
-      assert.deepEqual(await valuesOf(store, 'p1'), [5]);
+      assert.deepEqual(await listValues(store, 'p1'), [2, 3, 4, 5]);
+      assert.equal(await trimAll(store, { beforeMs: dayToMs(4) }), 1 + 1);
+      assert.deepEqual(await listValues(store, 'p1'), [3, 4, 5], 'day 3 was current when day 4 began');
+      assert.deepEqual(await listValues(store, 'p2'), [1], 'what is now stays, however old');
+      assert.equal(await trimAll(store, { keep: 1, beforeMs: dayToMs(99) }), 2);
+      assert.deepEqual(await listValues(store, 'p1'), [5]);
       assert.deepEqual([(await store.getPillar('p1'))?.value, await h.look(store)], [5n, before]);
       assert.equal(
         (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor
@@ -55,18 +55,21 @@ export function testRetention(create: h.CreateHarness): void {
 
   test('only retention by age drops a deleted pillar entirely, and it raises the history floor', async () => {
     await h.withStore(create, async (store) => {
-      await age(store, 'p1', 2);
-      await store.write(h.batch([h.deletePillar('p1')], [], { atMs: at(3) }));
-      await age(store, 'p2', 1);
-      const floor = async () =>
+      await writeDailyVersions(store, 'p1', 2);
+      await store.write(h.batch([h.deletePillar('p1')], [], { atMs: dayToMs(3) }));
+      await writeDailyVersions(store, 'p2', 1);
+      const readFloor = async () =>
         (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor;
       assert.equal(await trimAll(store, { keep: 1 }), 2);
-      assert.deepEqual(await valuesOf(store, 'p1'), ['delete']);
-      assert.equal(await trimAll(store, { beforeMs: at(3) }), 0);
-      assert.deepEqual(await floor(), { tick: 0, atMs: 0 });
-      assert.equal(await trimAll(store, { beforeMs: at(3) + 1 }), 1);
-      assert.deepEqual([await valuesOf(store, 'p1'), await floor()], [[], { tick: 3, atMs: at(3) }]);
-      assert.deepEqual(await valuesOf(store, 'p2'), [0]);
+      assert.deepEqual(await listValues(store, 'p1'), ['delete']);
+      assert.equal(await trimAll(store, { beforeMs: dayToMs(3) }), 0);
+      assert.deepEqual(await readFloor(), { tick: 0, atMs: 0 });
+      assert.equal(await trimAll(store, { beforeMs: dayToMs(3) + 1 }), 1);
+      assert.deepEqual(
+        [await listValues(store, 'p1'), await readFloor()],
+        [[], { tick: 3, atMs: dayToMs(3) }],
+      );
+      assert.deepEqual(await listValues(store, 'p2'), [0]);
     });
   });
 

@@ -5,7 +5,7 @@ import type { Clearance, Mutation, RepositoryDraft } from '@colonnade/estate-sto
 import * as h from './harness.ts';
 
 const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root' }], trusts: [] };
-const reviews = (isOn: boolean): Mutation => ({ kind: 'reviews.switch', isOn });
+const switchReviews = (isOn: boolean): Mutation => ({ kind: 'reviews.switch', isOn });
 
 export function testReviews(create: h.CreateHarness): void {
   test('a schema requires reviews, marks its scope as changed, has a history, and is deleted with its collection', async () => {
@@ -18,40 +18,45 @@ export function testReviews(create: h.CreateHarness): void {
           record: { id, collectionId, name: 'a', isRequired: true, document },
         } as const;
       };
-      const keysOf = async (mutation: Mutation) => {
+      const writeAndListChanges = async (mutation: Mutation) => {
         const { clock: since } = await h.look(store);
         await h.writeTick(store, mutation);
         return [...(await h.look(store, { since })).changed].sort();
       };
       await h.assertRefused(store.write(h.batch([put(undefined, 'absent')])), 'conflict', 'without reviews');
-      await h.writeTick(store, reviews(true), h.putCollection('web'));
+      await h.writeTick(store, switchReviews(true), h.putCollection('web'));
       await h.assertRefused(
         store.write(h.batch([put('db', 'absent')])),
         'not_found',
         'without its collection',
       );
-      const ofWeb = `scope:${collectionEnv('web', (await store.getCollection('web'))?.owner)}`;
-      assert.deepEqual(await keysOf(put(undefined, 'absent')), ['scope:base']);
-      assert.deepEqual(await keysOf(put('web', 'absent')), [ofWeb]);
+      const webScopeKey = `scope:${collectionEnv('web', (await store.getCollection('web'))?.owner)}`;
+      assert.deepEqual(await writeAndListChanges(put(undefined, 'absent')), ['scope:base']);
+      assert.deepEqual(await writeAndListChanges(put('web', 'absent')), [webScopeKey]);
       assert.deepEqual([await store.hasSchemas(['b', 'a']), await store.hasSchemas(['b'])], [true, false]);
       await store.stageImport('i', [put(undefined, 2, 'false')]);
       await store.applyImport('i', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [] });
-      const written = { updatedBy: 'ada', updatedAtMs: h.NOW_MS, tick: 4 };
-      assert.deepEqual(await store.getSchema('root:a'), { ...put(undefined, 2, 'false').record, ...written });
+      const writeMetadata = { updatedBy: 'ada', updatedAtMs: h.NOW_MS, tick: 4 };
+      assert.deepEqual(await store.getSchema('root:a'), {
+        ...put(undefined, 2, 'false').record,
+        ...writeMetadata,
+      });
 
-      assert.deepEqual(await keysOf({ kind: 'collection.delete', id: 'web', expect: 1 }), [
+      assert.deepEqual(await writeAndListChanges({ kind: 'collection.delete', id: 'web', expect: 1 }), [
         'collections',
-        ofWeb,
+        webScopeKey,
       ]);
       const states = await store.readStates('schemas', 'collection:web:a');
       assert.deepEqual(
         states.map(({ end }) => end?.isDeleted),
         [true],
       );
-      await h.assertRefused(store.write(h.batch([reviews(false)])), 'conflict', 'with a schema');
-      assert.deepEqual(await keysOf({ kind: 'schema.delete', id: 'root:a', expect: 4 }), ['scope:base']);
+      await h.assertRefused(store.write(h.batch([switchReviews(false)])), 'conflict', 'with a schema');
+      assert.deepEqual(await writeAndListChanges({ kind: 'schema.delete', id: 'root:a', expect: 4 }), [
+        'scope:base',
+      ]);
       assert.equal(await store.hasSchemas(), false);
-      await h.writeTick(store, reviews(false));
+      await h.writeTick(store, switchReviews(false));
     });
   });
 
@@ -59,7 +64,7 @@ export function testReviews(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,
-        reviews(true),
+        switchReviews(true),
         h.putCollection('prod'),
         h.putCollection('linux'),
         h.createPillar('p1'),
@@ -79,9 +84,9 @@ export function testReviews(create: h.CreateHarness): void {
       const passes = [{ id: 'prod', tick }];
       const write = (mutation: Mutation, clearance: Clearance = {}) =>
         store.write({ ...h.batch([mutation]), clearance });
-      const moved = { ...h.putCollection('linux', { parentId: 'prod' }), expect: undefined };
-      const listed = { ...h.putMaster('m1', { envs: ['dev'] }), expect: undefined };
-      for (const mutation of [h.deletePillar('p1'), moved, listed])
+      const collectionMove = { ...h.putCollection('linux', { parentId: 'prod' }), expect: undefined };
+      const envChange = { ...h.putMaster('m1', { envs: ['dev'] }), expect: undefined };
+      for (const mutation of [h.deletePillar('p1'), collectionMove, envChange])
         await assert.rejects(write(mutation), { code: 'conflict', protections: ['prod'] });
       assert.equal(await store.hasMinion({ inEach: [['prod'], ['linux']] }), true);
       assert.equal(await store.hasMinion({ masters: ['m2'], inEach: [] }), false);
@@ -91,61 +96,61 @@ export function testReviews(create: h.CreateHarness): void {
         const proposal = { id, state: 'open', pids: id === 'a' ? ['p1'] : [], about: '{}' } as const;
         await write({ kind: 'proposal.put', expect: 'absent', record: proposal, content: 'values' });
       }
-      const idsOf = async (state?: 'open', after?: string) =>
+      const listIds = async (state?: 'open', after?: string) =>
         (await store.listProposals(state, { after, limit: 10 })).rows.map(({ id }) => id);
-      assert.deepEqual([await idsOf(), await idsOf('open', 'b')], [['b', 'a'], ['a']]);
+      assert.deepEqual([await listIds(), await listIds('open', 'b')], [['b', 'a'], ['a']]);
       await write({ kind: 'pillar.purge', pid: 'p1', expectTick: undefined }, { passes });
       assert.deepEqual(
-        [await idsOf('open'), await store.getProposed('a'), await store.getProposed('b')],
+        [await listIds('open'), await store.getProposed('a'), await store.getProposed('b')],
         [['b'], undefined, 'values'],
       );
 
       await write({ kind: 'protection.delete', id: 'prod', expect: tick }, { passes });
-      await h.assertRefused(write(reviews(false)), 'conflict', 'with an open proposal');
+      await h.assertRefused(write(switchReviews(false)), 'conflict', 'with an open proposal');
       const { tick: expect, ...open } = (await store.getProposal('b')) ?? assert.fail();
       await h.writeTick(
         store,
         { kind: 'proposal.put', expect, record: { ...open, state: 'closed' } },
-        reviews(false),
+        switchReviews(false),
       );
       await h.writeTick(store, { kind: 'proposal.delete', id: 'a' });
-      assert.deepEqual(await idsOf(), ['b']);
+      assert.deepEqual(await listIds(), ['b']);
     });
   });
 
   test('a repository requires reviews, keeps its applied commit, and records when its scopes changed', async () => {
     await h.withStore(create, async (store) => {
-      const put = (expect: number | 'absent', more: Partial<RepositoryDraft> = {}): Mutation => ({
+      const put = (expect: number | 'absent', overrides: Partial<RepositoryDraft> = {}): Mutation => ({
         kind: 'repository.put',
         expect,
-        record: { ...MAIN, ...more },
+        record: { ...MAIN, ...overrides },
       });
       await h.assertRefused(store.write(h.batch([put('absent')])), 'conflict', 'without reviews');
-      await h.writeTick(store, reviews(true));
-      await h.writeTick(store, reviews(true));
-      const created = await h.writeTick(store, put('absent'));
-      const mark = {
+      await h.writeTick(store, switchReviews(true));
+      await h.writeTick(store, switchReviews(true));
+      const createdTick = await h.writeTick(store, put('absent'));
+      const markApplied = {
         kind: 'repository.applied',
         id: 'main',
-        expect: created,
+        expect: createdTick,
         commit: 'c1',
-        comparedTick: created,
+        comparedTick: createdTick,
       } as const;
-      const applied = await h.writeTick(store, mark);
-      await h.assertRefused(store.write(h.batch([mark])), 'precondition_failed', 'a second apply');
-      const trusted = await h.writeTick(
+      const applied = await h.writeTick(store, markApplied);
+      await h.assertRefused(store.write(h.batch([markApplied])), 'precondition_failed', 'a second apply');
+      const trustedTick = await h.writeTick(
         store,
         put(applied, { trusts: [{ ci: 'a', may: 'plan', allow: [] }] }),
       );
       const { ownsSince, appliedCommit, appliedTick } = (await store.getRepository('main')) ?? {};
-      assert.deepEqual([ownsSince, appliedCommit, appliedTick], [created, 'c1', applied]);
-      assert.deepEqual([await store.wasApplied(applied), await store.wasApplied(trusted)], [true, false]);
-      const widened = await h.writeTick(store, put(trusted, { owns: [{ kind: 'all' }] }));
-      assert.equal((await store.getRepository('main'))?.ownsSince, widened);
+      assert.deepEqual([ownsSince, appliedCommit, appliedTick], [createdTick, 'c1', applied]);
+      assert.deepEqual([await store.wasApplied(applied), await store.wasApplied(trustedTick)], [true, false]);
+      const widenedTick = await h.writeTick(store, put(trustedTick, { owns: [{ kind: 'all' }] }));
+      assert.equal((await store.getRepository('main'))?.ownsSince, widenedTick);
 
-      await h.assertRefused(store.write(h.batch([reviews(false)])), 'conflict', 'with a repository');
-      await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect: widened });
-      await h.writeTick(store, reviews(false));
+      await h.assertRefused(store.write(h.batch([switchReviews(false)])), 'conflict', 'with a repository');
+      await h.writeTick(store, { kind: 'repository.delete', id: 'main', expect: widenedTick });
+      await h.writeTick(store, switchReviews(false));
       assert.equal(await store.hasReviews(), false);
     });
   });

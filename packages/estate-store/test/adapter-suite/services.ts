@@ -7,10 +7,10 @@ import * as h from './harness.ts';
 const TYPES = parseValue('[{"type":"order.placed","schema":{"$ref":"#/$defs/a","maximum":1.0}}]');
 
 type Put = Extract<Mutation, { kind: 'service.put' }>;
-const put = (id: string, expect: Put['expect'] = 'absent', more: Partial<Put['record']> = {}): Put => ({
+const put = (id: string, expect: Put['expect'] = 'absent', overrides: Partial<Put['record']> = {}): Put => ({
   kind: 'service.put',
   expect,
-  record: { id, types: TYPES, enrolmentIds: ['b', 'a'], ...more },
+  record: { id, types: TYPES, enrolmentIds: ['b', 'a'], ...overrides },
 });
 const drop = (id: string, expect?: number): Mutation => ({ kind: 'service.delete', id, expect });
 

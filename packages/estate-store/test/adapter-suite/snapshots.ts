@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ChangeKey, Clock, EstateStore, Mutation } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
-const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
+const minionTarget = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
 
 /** Each write, with the exact keys that it changes. */
 const STEPS: readonly (readonly [readonly ChangeKey[], readonly Mutation[]])[] = [
@@ -20,17 +20,17 @@ const STEPS: readonly (readonly [readonly ChangeKey[], readonly Mutation[]])[] =
   [['master:m1'], [h.putMaster('m1')]],
   [['minion:m1/web1'], [h.putMinion('m1', 'web1', ['c1'])]],
   [['minion:m1/web1'], [{ ...h.putMinion('m1', 'web1'), expect: undefined }]],
-  [['scope:minion_id:web1;master:m1'], [h.createPillar('p3', ofMinion)]],
+  [['scope:minion_id:web1;master:m1'], [h.createPillar('p3', minionTarget)]],
   [['scope:minion_id:web1;master:m1'], [h.deletePillar('p3')]],
   [['minion:m1/web1'], [{ kind: 'minion.delete', master: 'm1', id: 'web1', expect: undefined }]],
   [['master:m1'], [{ kind: 'master.delete', id: 'm1', expect: undefined }]],
   [[], [h.putToken('t1')]],
 ];
 
-const sorted = (keys: readonly ChangeKey[] | 'all') => (keys === 'all' ? keys : [...keys].sort());
+const sortKeys = (keys: readonly ChangeKey[] | 'all') => (keys === 'all' ? keys : [...keys].sort());
 
-async function changedSince(store: EstateStore, since: Clock | undefined) {
-  return sorted((await h.look(store, { since })).changed);
+async function readChangesSince(store: EstateStore, since: Clock | undefined) {
+  return sortKeys((await h.look(store, { since })).changed);
 }
 
 export function testSnapshots(create: h.CreateHarness): void {
@@ -39,12 +39,12 @@ export function testSnapshots(create: h.CreateHarness): void {
       const clocks = [(await h.look(store)).clock];
       for (const [keys, mutations] of STEPS) {
         await h.writeTick(store, ...mutations);
-        assert.deepEqual(await changedSince(store, clocks.at(-1)), sorted(keys), JSON.stringify(keys));
+        assert.deepEqual(await readChangesSince(store, clocks.at(-1)), sortKeys(keys), JSON.stringify(keys));
         clocks.push((await h.look(store)).clock);
       }
       for (const [index, since] of clocks.entries()) {
         const keys = new Set(STEPS.slice(index).flatMap(([changed]) => changed));
-        assert.deepEqual(await changedSince(store, since), sorted([...keys]), `since ${since.tick}`);
+        assert.deepEqual(await readChangesSince(store, since), sortKeys([...keys]), `since ${since.tick}`);
       }
     });
   });
@@ -53,10 +53,10 @@ export function testSnapshots(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1'));
       const { clock } = await h.look(store);
-      assert.deepEqual(await changedSince(store, clock), []);
-      assert.equal(await changedSince(store, undefined), 'all');
-      assert.equal(await changedSince(store, { ...clock, incarnation: 'other' }), 'all');
-      assert.equal(await changedSince(store, { ...clock, tick: clock.tick + 1 }), 'all');
+      assert.deepEqual(await readChangesSince(store, clock), []);
+      assert.equal(await readChangesSince(store, undefined), 'all');
+      assert.equal(await readChangesSince(store, { ...clock, incarnation: 'other' }), 'all');
+      assert.equal(await readChangesSince(store, { ...clock, tick: clock.tick + 1 }), 'all');
     });
   });
 
@@ -67,11 +67,15 @@ export function testSnapshots(create: h.CreateHarness): void {
     const test = async (store: EstateStore, harness: h.EstateHarness) => {
       await write(store);
       const { clock } = await h.look(store);
-      const since = (tick: number) => changedSince(store, { ...clock, tick });
+      const since = (tick: number) => readChangesSince(store, { ...clock, tick });
       assert.deepEqual(await since(7), ['scope:e10', 'scope:e8', 'scope:e9']);
       for (const tick of [6, 1, 0]) assert.equal(await since(tick), 'all');
-      await using patient = await harness.openStore({ changeTicksKept: 1000 });
-      assert.equal(await changedSince(patient, { ...clock, tick: 6 }), 'all', 'forgotten stays forgotten');
+      await using longHistoryStore = await harness.openStore({ changeTicksKept: 1000 });
+      assert.equal(
+        await readChangesSince(longHistoryStore, { ...clock, tick: 6 }),
+        'all',
+        'forgotten stays forgotten',
+      );
     };
     await h.withStore(create, test, { changeTicksKept: 3 });
   });
@@ -95,19 +99,22 @@ export function testSnapshots(create: h.CreateHarness): void {
         { master: 'm1', id: 'nope' },
       ];
       const query = { scopes: ['base', 'nope'], collections: true, masters: ['m1', 'nope'], minions };
-      const seen = await h.look(reader, query);
-      assert.deepEqual(seen.scopes.get('base'), [await store.getPillar('p1'), await store.getPillar('p2')]);
-      assert.deepEqual(seen.scopes.get('nope'), []);
-      assert.deepEqual(seen.collections, await store.listCollections());
+      const snapshot = await h.look(reader, query);
+      assert.deepEqual(snapshot.scopes.get('base'), [
+        await store.getPillar('p1'),
+        await store.getPillar('p2'),
+      ]);
+      assert.deepEqual(snapshot.scopes.get('nope'), []);
+      assert.deepEqual(snapshot.collections, await store.listCollections());
       assert.deepEqual(
-        [...seen.masters],
+        [...snapshot.masters],
         [
           ['m1', await store.getMaster('m1')],
           ['nope', undefined],
         ],
       );
       assert.deepEqual(
-        [...seen.minions],
+        [...snapshot.minions],
         [
           ['m1/web1', await store.getMinion('m1', 'web1')],
           ['m1/nope', undefined],
@@ -127,9 +134,9 @@ export function testSnapshots(create: h.CreateHarness): void {
       await h.writeTick(store, h.createPillar('p1'));
       for (let i = 0; i < 100; i++) {
         const tick = await h.writeTick(store, h.updatePillar('p1', BigInt(i)));
-        const seen = await h.look(reader, { scopes: ['base'] });
-        assert.equal(seen.clock.tick, tick);
-        assert.equal(seen.scopes.get('base')?.[0]?.value, BigInt(i));
+        const snapshot = await h.look(reader, { scopes: ['base'] });
+        assert.equal(snapshot.clock.tick, tick);
+        assert.equal(snapshot.scopes.get('base')?.[0]?.value, BigInt(i));
       }
     });
   });
@@ -139,13 +146,16 @@ export function testSnapshots(create: h.CreateHarness): void {
       await using reader = await harness.openReader();
       await h.writeTick(store, h.createPillar('p1'));
       const { clock: since, scopes } = await h.look(reader, { scopes: ['base'] });
-      const look = () => h.look(reader, { since, scopes: ['base'] });
-      for (const quiet of [await look(), await look()])
-        assert.deepEqual([quiet.clock, quiet.changed, quiet.scopes], [since, [], scopes]);
+      const readBase = () => h.look(reader, { since, scopes: ['base'] });
+      for (const idleSnapshot of [await readBase(), await readBase()])
+        assert.deepEqual(
+          [idleSnapshot.clock, idleSnapshot.changed, idleSnapshot.scopes],
+          [since, [], scopes],
+        );
       const tick = await h.writeTick(store, h.updatePillar('p1', 2n));
-      const seen = await look();
-      assert.deepEqual([seen.clock.tick, seen.changed], [tick, ['scope:base']]);
-      assert.equal(seen.scopes.get('base')?.[0]?.value, 2n);
+      const snapshot = await readBase();
+      assert.deepEqual([snapshot.clock.tick, snapshot.changed], [tick, ['scope:base']]);
+      assert.equal(snapshot.scopes.get('base')?.[0]?.value, 2n);
     });
   });
 
@@ -184,7 +194,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     assert.ok(clock.tick > before.tick + 1_000_000, 'far beyond what may have been written after the backup');
     assert.equal(changed, 'all');
     assert.equal(await h.writeTick(restored, h.createPillar('p2')), clock.tick + 1);
-    assert.deepEqual(await changedSince(restored, clock), ['scope:base']);
+    assert.deepEqual(await readChangesSince(restored, clock), ['scope:base']);
     assert.deepEqual((await restored.getPillar('p1'))?.tick, before.tick);
   });
 }

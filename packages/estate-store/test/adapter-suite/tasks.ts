@@ -6,11 +6,14 @@ import { parseValue } from '@colonnade/value';
 import * as h from './harness.ts';
 
 const SCHEMA = parseValue('{"$schema":"x","$ref":"#/$defs/a","$defs":{"a":{"minimum":1.0,"maximum":2}}}');
-const EVERYTHING = { after: undefined, limit: 500 };
+const FULL_PAGE = { after: undefined, limit: 500 };
 
-const del = (id: string): Mutation => ({ kind: 'task.delete', id, expectTick: undefined });
+const deleteTask = (id: string): Mutation => ({ kind: 'task.delete', id, expectTick: undefined });
 const dropTemplate = (id: string): Mutation => ({ kind: 'template.delete', id, expect: undefined });
-const state = (id: string, to: 'created' | 'running' | 'succeeded' | 'failed' | 'cancelled'): Mutation => ({
+const setState = (
+  id: string,
+  to: 'created' | 'running' | 'succeeded' | 'failed' | 'cancelled',
+): Mutation => ({
   kind: 'task.setState',
   id,
   expectTick: undefined,
@@ -18,7 +21,7 @@ const state = (id: string, to: 'created' | 'running' | 'succeeded' | 'failed' | 
 });
 const taskPillar = (pid: string, id: string, env = `task:${id}`) =>
   h.createPillar(pid, { tgtType: 'task', tgtId: id, pillarenv: env });
-const tplPillar = (pid: string, id: string, env = `task_tpl:${id};user:ada`) =>
+const templatePillar = (pid: string, id: string, env = `task_tpl:${id};user:ada`) =>
   h.createPillar(pid, { tgtType: 'task_tpl', tgtId: id, pillarenv: env });
 
 async function withFleet(create: h.CreateHarness, run: Parameters<typeof h.withStore>[1]): Promise<void> {
@@ -35,8 +38,12 @@ export function testTasks(create: h.CreateHarness): void {
     withFleet(create, async (store) => {
       const names = ['rule/a', 'rule/b', 'a/rule/c'];
       await h.writeTick(store, ...names.map((name, i) => h.createPillar(`p${i}`, { name })));
-      const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
-      await h.writeTick(store, h.createPillar('own', { ...ofMinion, name: 'rule/a' }));
+      const minionTarget = {
+        tgtType: 'minion',
+        tgtId: 'web1',
+        pillarenv: 'minion_id:web1;master:m1',
+      } as const;
+      await h.writeTick(store, h.createPillar('own', { ...minionTarget, name: 'rule/a' }));
       assert.deepEqual([await store.countMinions(), await store.countPillarsNamed('rule/')], [2, 2]);
     }));
 
@@ -71,8 +78,8 @@ export function testTasks(create: h.CreateHarness): void {
       await using reader = await harness.openReader();
       const { clock } = await h.look(reader);
       const draft = h.createTask('k1', { collections: ['c1'], expiresAtMs: h.NOW_MS + 60_000 });
-      const tick = await h.writeTick(store, draft, taskPillar('p1', 'k1'), tplPillar('p2', 't1'));
-      const made = {
+      const tick = await h.writeTick(store, draft, taskPillar('p1', 'k1'), templatePillar('p2', 't1'));
+      const expectedTask = {
         id: 'k1',
         templateId: 't1',
         state: 'created',
@@ -86,25 +93,25 @@ export function testTasks(create: h.CreateHarness): void {
         endedAtMs: undefined,
         tick,
       };
-      assert.deepEqual(await store.getTask('k1'), made);
-      const seen = await h.look(reader, { since: clock, scopes: ['task:k1'], tasks: ['k1', 'k2'] });
-      assert.deepEqual([...seen.tasks], [
-        ['k1', made],
+      assert.deepEqual(await store.getTask('k1'), expectedTask);
+      const snapshot = await h.look(reader, { since: clock, scopes: ['task:k1'], tasks: ['k1', 'k2'] });
+      assert.deepEqual([...snapshot.tasks], [
+        ['k1', expectedTask],
         ['k2', undefined],
       ] as never);
-      assert.deepEqual(seen.scopes.get('task:k1'), [await store.getPillar('p1')]);
+      assert.deepEqual(snapshot.scopes.get('task:k1'), [await store.getPillar('p1')]);
       const keys = ['scope:task:k1', 'scope:task_tpl:t1;user:ada', 'task:k1'];
-      assert.deepEqual([...seen.changed].sort(), keys);
+      assert.deepEqual([...snapshot.changed].sort(), keys);
 
-      await h.writeTick(store, state('k1', 'running'));
+      await h.writeTick(store, setState('k1', 'running'));
       assert.equal((await store.getTask('k1'))?.endedAtMs, undefined);
-      await store.write(h.batch([state('k1', 'failed')], [], { by: 'bob', atMs: h.NOW_MS + 9 }));
+      await store.write(h.batch([setState('k1', 'failed')], [], { by: 'bob', atMs: h.NOW_MS + 9 }));
       const ended = await store.getTask('k1');
       assert.deepEqual([ended?.state, ended?.endedAtMs, ended?.updatedBy], ['failed', h.NOW_MS + 9, 'bob']);
-      assert.deepEqual((await h.look(reader, { since: seen.clock })).changed, ['task:k1']);
+      assert.deepEqual((await h.look(reader, { since: snapshot.clock })).changed, ['task:k1']);
 
-      await h.assertRefused(store.write(h.batch([del('k1')])), 'conflict', 'has pillars');
-      await h.writeTick(store, h.deletePillar('p1'), del('k1'));
+      await h.assertRefused(store.write(h.batch([deleteTask('k1')])), 'conflict', 'has pillars');
+      await h.writeTick(store, h.deletePillar('p1'), deleteTask('k1'));
       assert.equal(await store.getTask('k1'), undefined);
     });
   });
@@ -113,8 +120,11 @@ export function testTasks(create: h.CreateHarness): void {
     await withFleet(create, async (store) => {
       const expiresAtMs = h.NOW_MS + 60_000;
       await h.writeTick(store, h.createTask('k1', { expiresAtMs }));
-      await h.assertRefused(store.write(h.batch([del('k1')], [], { atMs: expiresAtMs - 1 })), 'conflict');
-      await store.write(h.batch([del('k1')], [], { atMs: expiresAtMs }));
+      await h.assertRefused(
+        store.write(h.batch([deleteTask('k1')], [], { atMs: expiresAtMs - 1 })),
+        'conflict',
+      );
+      await store.write(h.batch([deleteTask('k1')], [], { atMs: expiresAtMs }));
       assert.equal(await store.getTask('k1'), undefined);
     });
   });
@@ -123,25 +133,25 @@ export function testTasks(create: h.CreateHarness): void {
     await withFleet(create, async (store) => {
       for (const end of ['succeeded', 'failed', 'cancelled'] as const) {
         const tick = await h.writeTick(store, h.createTask(end));
-        await h.assertRefused(store.write(h.batch([state(end, 'created')])), 'conflict');
-        const late = { ...state(end, end), expectTick: tick - 1 } as Mutation;
-        await h.assertRefused(store.write(h.batch([late])), 'precondition_failed');
-        await h.writeTick(store, { ...state(end, end), expectTick: tick } as Mutation);
+        await h.assertRefused(store.write(h.batch([setState(end, 'created')])), 'conflict');
+        const staleChange = { ...setState(end, end), expectTick: tick - 1 } as Mutation;
+        await h.assertRefused(store.write(h.batch([staleChange])), 'precondition_failed');
+        await h.writeTick(store, { ...setState(end, end), expectTick: tick } as Mutation);
         for (const to of ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const) {
-          await h.assertRefused(store.write(h.batch([state(end, to)])), 'conflict', `${end} to ${to}`);
+          await h.assertRefused(store.write(h.batch([setState(end, to)])), 'conflict', `${end} to ${to}`);
         }
       }
-      await h.assertRefused(store.write(h.batch([state('nope', 'running')])), 'not_found');
+      await h.assertRefused(store.write(h.batch([setState('nope', 'running')])), 'not_found');
     });
   });
 
   test('the records that a task and its pillars depend on must exist', async () => {
     await withFleet(create, async (store) => {
       await h.writeTick(store, h.createTask('k1'), h.createTask('k2'));
-      await h.writeTick(store, state('k2', 'cancelled'));
+      await h.writeTick(store, setState('k2', 'cancelled'));
       const before = await dumpTasks(store);
       const minions = (...ids: string[]) => ({ minions: ids.map((id) => ({ master: 'm1', id })) });
-      const many = Array.from({ length: LIMITS.minionsPerTask + 1 }, (_, i) => `w${i}`);
+      const tooManyIds = Array.from({ length: LIMITS.minionsPerTask + 1 }, (_, i) => `w${i}`);
       const refusals = [
         ['already_exists', h.createTask('k1')],
         ['not_found', h.createTask('k3', { templateId: 'nope' })],
@@ -149,17 +159,17 @@ export function testTasks(create: h.CreateHarness): void {
         ['not_found', h.createTask('k3', { collections: ['c1', 'nope'] })],
         ['bad_request', h.createTask('k3', minions())],
         ['bad_request', h.createTask('k3', minions('web1', 'web1'))],
-        ['bad_request', h.createTask('k3', minions(...many))],
+        ['bad_request', h.createTask('k3', minions(...tooManyIds))],
         ['not_found', taskPillar('p1', 'nope')],
         ['conflict', taskPillar('p1', 'k2')],
         ['bad_request', taskPillar('p1', 'k1', 'task:k2')],
         ['bad_request', taskPillar('p1', 'k1', 'base')],
-        ['not_found', tplPillar('p1', 'nope')],
-        ['bad_request', tplPillar('p1', 't1', 'task_tpl:t1')],
-        ['bad_request', tplPillar('p1', 't1', 'task_tpl:t2;user:ada')],
-        ['bad_request', tplPillar('p1', 't1', 'task_tpl:t1;user:a;b')],
-        ['conflict', del('k1')],
-        ['not_found', del('nope')],
+        ['not_found', templatePillar('p1', 'nope')],
+        ['bad_request', templatePillar('p1', 't1', 'task_tpl:t1')],
+        ['bad_request', templatePillar('p1', 't1', 'task_tpl:t2;user:ada')],
+        ['bad_request', templatePillar('p1', 't1', 'task_tpl:t1;user:a;b')],
+        ['conflict', deleteTask('k1')],
+        ['not_found', deleteTask('nope')],
         ['conflict', dropTemplate('t1')],
         ['not_found', dropTemplate('nope')],
       ] as const;
@@ -172,11 +182,11 @@ export function testTasks(create: h.CreateHarness): void {
 
   test('a template can be deleted only when it has no defaults and no unfinished tasks', async () => {
     await withFleet(create, async (store) => {
-      await h.writeTick(store, h.createTask('k1'), tplPillar('p1', 't1'));
+      await h.writeTick(store, h.createTask('k1'), templatePillar('p1', 't1'));
       await h.assertRefused(store.write(h.batch([dropTemplate('t1')])), 'conflict', 'both');
       await h.writeTick(store, h.deletePillar('p1'));
       await h.assertRefused(store.write(h.batch([dropTemplate('t1')])), 'conflict', 'a task');
-      await h.writeTick(store, state('k1', 'succeeded'));
+      await h.writeTick(store, setState('k1', 'succeeded'));
       await h.writeTick(store, dropTemplate('t1'));
       assert.equal((await store.getTask('k1'))?.templateId, 't1');
     });
@@ -188,9 +198,14 @@ export function testTasks(create: h.CreateHarness): void {
       const ids = Array.from({ length: 9 }, (_, i) => `k${i}`);
       const tasks = ids.map((id, i) => h.createTask(id, { templateId: i % 2 === 0 ? 't1' : 't2' }));
       await h.writeTick(store, ...tasks);
-      await h.writeTick(store, state('k2', 'running'), state('k3', 'running'), state('k4', 'running'));
+      await h.writeTick(
+        store,
+        setState('k2', 'running'),
+        setState('k3', 'running'),
+        setState('k4', 'running'),
+      );
       const list = async (filter: Parameters<EstateStore['listTasks']>[0]) =>
-        (await store.listTasks(filter, EVERYTHING)).rows.map(({ id }) => id);
+        (await store.listTasks(filter, FULL_PAGE)).rows.map(({ id }) => id);
       assert.deepEqual(await list({}), ids);
       assert.deepEqual(await list({ templateId: 't2' }), ['k1', 'k3', 'k5', 'k7']);
       assert.deepEqual(await list({ state: 'running' }), ['k2', 'k3', 'k4']);
@@ -208,6 +223,6 @@ export function testTasks(create: h.CreateHarness): void {
 }
 
 async function dumpTasks(store: EstateStore): Promise<unknown> {
-  const [templates, tasks] = [await store.listTemplates(EVERYTHING), await store.listTasks({}, EVERYTHING)];
+  const [templates, tasks] = [await store.listTemplates(FULL_PAGE), await store.listTasks({}, FULL_PAGE)];
   return { templates, tasks, rest: await h.dump(store) };
 }

@@ -58,16 +58,16 @@ export function testValues(create: h.CreateHarness): void {
       const outbox = await reopened.readOutbox(100);
       const { scopes } = await h.look(reader, { scopes: values.map((_, i) => pid(i)) });
       for (const [i, value] of values.entries()) {
-        const places = [
+        const storedCopies = [
           (await reopened.getPillar(pid(i)))?.value,
           (await reopened.listVersions(pid(i)))[0]?.value,
           scopes.get(pid(i))?.[0]?.value,
           outbox[i]?.data,
           (await reopened.findIdempotent(pid(i)))?.response,
         ];
-        for (const found of places) {
-          assert.deepStrictEqual(found, value);
-          assert.equal(orderedText(found as Value), orderedText(value));
+        for (const actual of storedCopies) {
+          assert.deepStrictEqual(actual, value);
+          assert.equal(orderedText(actual as Value), orderedText(value));
         }
       }
     });
@@ -98,9 +98,9 @@ export function testValues(create: h.CreateHarness): void {
         ...names.map((name, i) => h.createPillar(`p${i}`, { name, value: BigInt(i) })),
       );
       for (const [i, name] of names.entries()) {
-        const found = await store.findPillar('root', 'root', name, 'base');
-        assert.equal(found?.pid, `p${i}`);
-        assert.equal(found?.name, name);
+        const pillar = await store.findPillar('root', 'root', name, 'base');
+        assert.equal(pillar?.pid, `p${i}`);
+        assert.equal(pillar?.name, name);
       }
     });
   });

@@ -6,14 +6,14 @@ import { fromPlain, parseValue, type Value } from '@colonnade/value';
  */
 
 const AT_MS = 1_700_000_000_000;
-const FAR_MS = 4_102_444_800_000;
+const FAR_FUTURE_MS = 4_102_444_800_000;
 
 type Put<K extends Mutation['kind']> = Extract<Mutation, { kind: K }>;
 type Draft = Put<'pillar.create'>['record'];
 
 const sealed = (kid: string, text = 'x'): Value => fromPlain({ $enc: { kid, v: 1n, text } });
 
-const pillar = (pid: string, text: string, more: Partial<Draft> = {}): Draft => ({
+const pillar = (pid: string, text: string, overrides: Partial<Draft> = {}): Draft => ({
   pid,
   tgtType: 'root',
   tgtId: 'root',
@@ -21,36 +21,40 @@ const pillar = (pid: string, text: string, more: Partial<Draft> = {}): Draft => 
   name: pid,
   value: parseValue(text),
   isSecret: false,
-  ...more,
+  ...overrides,
 });
-const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
-const ofCollection = { tgtType: 'collection', tgtId: 'web', pillarenv: 'collection:web;user:ada' } as const;
+const minionTarget = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
+const collectionTarget = {
+  tgtType: 'collection',
+  tgtId: 'web',
+  pillarenv: 'collection:web;user:ada',
+} as const;
 
 const collection = (
   id: string,
   parentId?: string,
-  more: Partial<Put<'collection.put'>> = {},
+  overrides: Partial<Put<'collection.put'>> = {},
 ): Put<'collection.put'> => ({
   kind: 'collection.put',
   expect: 'absent',
   record: { id, name: `The ${id}`, parentId, owner: 'ada' },
-  ...more,
+  ...overrides,
 });
 const minion = (id: string, collections: readonly string[], expect?: 'absent'): Mutation => ({
   kind: 'minion.put',
   expect,
   record: { master: 'm1', id, collections, registeredBy: 'm1' },
 });
-const task = (id: string, more: Partial<Put<'task.create'>['record']> = {}): Mutation => {
+const task = (id: string, overrides: Partial<Put<'task.create'>['record']> = {}): Mutation => {
   const record = { id, templateId: 'deploy', minions: [{ master: 'm1', id: 'web1' }], collections: ['web'] };
-  return { kind: 'task.create', record: { ...record, expiresAtMs: undefined, ...more } };
+  return { kind: 'task.create', record: { ...record, expiresAtMs: undefined, ...overrides } };
 };
 
 const WRITES: readonly (readonly Mutation[])[] = [
   [collection('all'), collection('web', 'all', { rule: '{"os":"Debian"}' }), collection('db', 'all')],
   [
-    { kind: 'master.put', expect: 'absent', record: masterOf(['prod', 'qa']) },
-    { kind: 'master.put', expect: 'absent', record: { ...masterOf([]), id: 'm2' } },
+    { kind: 'master.put', expect: 'absent', record: buildMaster(['prod', 'qa']) },
+    { kind: 'master.put', expect: 'absent', record: { ...buildMaster([]), id: 'm2' } },
     { kind: 'inventory.put', expect: 'absent', record: { master: 'm1', id: 'web1', facts: { $os: 'é' } } },
     {
       kind: 'inventory.put',
@@ -67,11 +71,15 @@ const WRITES: readonly (readonly Mutation[])[] = [
   ],
   [
     token('t1', { scopedRoles: [{ role: 'editor', collections: ['web'], name_prefixes: ['é'] }] }),
-    token('t2', { roles: ['admin', 'viewer'], expiresAtMs: FAR_MS, lastUsedAtMs: AT_MS }),
+    token('t2', { roles: ['admin', 'viewer'], expiresAtMs: FAR_FUTURE_MS, lastUsedAtMs: AT_MS }),
   ],
   [{ kind: 'template.put', expect: 'absent', record: template('Deploy', '{"$ref":1.0,"type":"object"}') }],
   [{ kind: 'template.put', expect: undefined, record: template('Deploys', '{"type":"object"}') }],
-  [task('t-1', { expiresAtMs: FAR_MS }), task('t-2', { minions: [] }), task('t-3', { collections: [] })],
+  [
+    task('t-1', { expiresAtMs: FAR_FUTURE_MS }),
+    task('t-2', { minions: [] }),
+    task('t-3', { collections: [] }),
+  ],
   [{ kind: 'task.setState', id: 't-2', expectTick: undefined, state: 'running' }],
   [{ kind: 'task.setState', id: 't-2', expectTick: undefined, state: 'failed' }],
   [
@@ -95,13 +103,13 @@ const WRITES: readonly (readonly Mutation[])[] = [
     '{"a":{"$set":2.0,"x.y":3},"b":[null,true]}',
   ].map((text, i): Mutation => ({ kind: 'pillar.create', record: pillar(`v${i}`, text) })),
   [
-    { kind: 'pillar.create', record: pillar('of-minion', '"m"', ofMinion) },
-    { kind: 'pillar.create', record: pillar('of-collection', '"c"', ofCollection) },
+    { kind: 'pillar.create', record: pillar('of-minion', '"m"', minionTarget) },
+    { kind: 'pillar.create', record: pillar('of-collection', '"c"', collectionTarget) },
     { kind: 'pillar.create', record: pillar('refs', '{"$id":1,"$ref":"a","a\\u0000":2}') },
     { kind: 'pillar.create', record: { ...pillar('secret', '0'), value: sealed('k1'), isSecret: true } },
     { kind: 'pillar.create', record: pillar('becomes-secret', '"plain"') },
     { kind: 'pillar.create', record: pillar('deleted', '"d"') },
-    { kind: 'pillar.create', record: pillar('moved', '"here"', ofMinion) },
+    { kind: 'pillar.create', record: pillar('moved', '"here"', minionTarget) },
     { kind: 'pillar.create', record: pillar('purged', '"p"') },
     { kind: 'pillar.create', record: pillar('emptied', '"first"') },
     { kind: 'pillar.create', record: pillar('restored', '"r"') },
@@ -136,7 +144,7 @@ const WRITES: readonly (readonly Mutation[])[] = [
   [{ kind: 'pillar.purgeHistory', pid: 'emptied' }],
 ];
 
-function masterOf(envs: readonly string[]): Put<'master.put'>['record'] {
+function buildMaster(envs: readonly string[]): Put<'master.put'>['record'] {
   return { id: 'm1', envs, tokenIds: ['jti'], onUnknownMinion: 'refuse' };
 }
 
@@ -144,33 +152,33 @@ function template(name: string, schema: string): Put<'template.put'>['record'] {
   return { id: 'deploy', name, schema: parseValue(schema) };
 }
 
-function token(id: string, more: Partial<Put<'token.put'>['record']>): Mutation {
+function token(id: string, overrides: Partial<Put<'token.put'>['record']>): Mutation {
   const record = { id, hash: 'ab'.repeat(32), sub: 'ada', roles: ['viewer'] as const, createdAtMs: AT_MS };
   const unset = { scopedRoles: [], expiresAtMs: undefined, lastUsedAtMs: undefined };
-  return { kind: 'token.put', expect: 'absent', record: { ...record, ...unset, ...more } };
+  return { kind: 'token.put', expect: 'absent', record: { ...record, ...unset, ...overrides } };
 }
 
 export async function fill(store: EstateStore): Promise<void> {
   let atMs = AT_MS;
-  const write = async (mutations: readonly Mutation[], more = {}) => {
+  const write = async (mutations: readonly Mutation[], overrides = {}) => {
     atMs += 1000;
     const events = [{ type: 'changed', subject: 's', data: parseValue('{"at":1,"f":1.0}') }];
-    return await store.write({ mutations, events, by: `user-${atMs % 3}`, atMs, ...more });
+    return await store.write({ mutations, events, by: `user-${atMs % 3}`, atMs, ...overrides });
   };
   for (const mutations of WRITES) await write(mutations);
   const { tick = 0 } = (await store.getPillar('moved')) as PillarRecord;
-  const place = { ...ofCollection, name: 'elsewhere' };
+  const place = { ...collectionTarget, name: 'elsewhere' };
   await write([{ kind: 'pillar.move', pid: 'moved', expectTick: tick, place, value: 'there' }]);
   const deletedAt = (await store.getVersion('restored'))?.tick ?? 0;
-  const record = pillar('restored', '"again"', { ...ofMinion, name: 'restored' });
+  const record = pillar('restored', '"again"', { ...minionTarget, name: 'restored' });
   await write([{ kind: 'pillar.restore', expectTick: deletedAt, record }]);
   const response = parseValue('{"f":1.0,"i":1}');
-  const idempotency = { scope: 'ada POST k', fingerprint: 'f', response, expiresAtMs: FAR_MS };
+  const idempotency = { scope: 'ada POST k', fingerprint: 'f', response, expiresAtMs: FAR_FUTURE_MS };
   await write([{ kind: 'pillar.create', record: pillar('answered', '1') }], { idempotency });
-  await importSome(store, atMs + 1000);
-  await store.noteTokenUse('t1', FAR_MS);
+  await seedImports(store, atMs + 1000);
+  await store.noteTokenUse('t1', FAR_FUTURE_MS);
   await store.trimHistory({ keep: 1, beforeMs: undefined }, { after: 'v' });
-  await store.trimHistory({ keep: undefined, beforeMs: FAR_MS }, { after: 'd' });
+  await store.trimHistory({ keep: undefined, beforeMs: FAR_FUTURE_MS }, { after: 'd' });
   await store.closeKids(['k3']);
   await store.writeRewrap({
     key: 'pillars',
@@ -185,13 +193,13 @@ export async function fill(store: EstateStore): Promise<void> {
   });
 }
 
-async function importSome(store: EstateStore, atMs: number): Promise<void> {
+async function seedImports(store: EstateStore, atMs: number): Promise<void> {
   const changes: readonly ImportChange[] = [
-    { kind: 'pillar.create', record: pillar('imported', '{"a":1.0}', ofMinion) },
+    { kind: 'pillar.create', record: pillar('imported', '{"a":1.0}', minionTarget) },
     { kind: 'pillar.update', pid: 'v1', expectTick: undefined, value: parseValue('2.0'), isSecret: false },
     collection('web', 'all', { expect: undefined }),
     collection('db', undefined, { expect: undefined, rule: null }),
-    { kind: 'task.copy', record: copyOf('t-4') },
+    { kind: 'task.copy', record: buildTaskCopy('t-4') },
     { kind: 'template.put', expect: undefined, record: template('Again', '{"$id":1.0}') },
     { kind: 'inventory.put', expect: undefined, record: { master: 'm1', id: 'new', facts: 7n } },
   ];
@@ -201,7 +209,7 @@ async function importSome(store: EstateStore, atMs: number): Promise<void> {
   await store.stageImport('waiting', changes.slice(0, 3));
 }
 
-function copyOf(id: string): Put<'task.copy'>['record'] {
+function buildTaskCopy(id: string): Put<'task.copy'>['record'] {
   const minions = [{ master: 'm9', id: 'elsewhere' }];
   const ended = { state: 'succeeded', expiresAtMs: undefined, endedAtMs: AT_MS } as const;
   return { id, templateId: 'unknown', minions, collections: [], ...ended };
@@ -215,7 +223,7 @@ export async function dump(store: EstateStore): Promise<string> {
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
   const pillars = (await store.listPillars({ tgtTypes }, page)).rows;
   const pids = [...pillars.map(({ pid }) => pid), 'deleted', 'purged'];
-  const scopes = ['base', ofMinion.pillarenv];
+  const scopes = ['base', minionTarget.pillarenv];
   const snapshot = await store.snapshot({
     since: undefined,
     scopes,
@@ -224,7 +232,7 @@ export async function dump(store: EstateStore): Promise<string> {
     tasks: ['t-1', 'none'],
     minions: [{ master: 'm1', id: 'web1' }],
   });
-  const all = {
+  const contents = {
     pillars,
     versions: await Promise.all(pids.map((pid) => store.listVersions(pid))),
     collections: await store.listCollections(),
@@ -244,7 +252,7 @@ export async function dump(store: EstateStore): Promise<string> {
     scopes: await Promise.all(scopes.map((scope) => readScopeHistory(store, scope))),
     snapshot: { ...snapshot, clock: snapshot.clock.tick },
   };
-  return `${JSON.stringify(all, storedValueReplacer, 1)}\n`;
+  return `${JSON.stringify(contents, storedValueReplacer, 1)}\n`;
 }
 
 /** Reads every version of every pillar that was ever in a scope, without values. */

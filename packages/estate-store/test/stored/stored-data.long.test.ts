@@ -22,30 +22,31 @@ const expected = String(await fixture('estate.txt'));
 
 test('a file from the first release reads the same as it did then, and a new file holds the same rows', async () => {
   await using dir = await tempDir('stored');
-  const [kept, fresh] = [path.join(dir.path, 'kept.db'), path.join(dir.path, 'fresh.db')];
-  await writeFile(kept, gunzipSync(await fixture('estate.sqlite.gz')));
-  const before = rowsOf(kept);
+  const [fixturePath, freshPath] = [path.join(dir.path, 'kept.db'), path.join(dir.path, 'fresh.db')];
+  await writeFile(fixturePath, gunzipSync(await fixture('estate.sqlite.gz')));
+  const before = readRows(fixturePath);
   {
     // A merger may be upgraded before any writer has added columns.
-    await using reader = await openSqliteReader({ path: kept });
-    const asked = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-    assert.ok((await reader.snapshot(asked)).scopes.get('base')?.some(({ isSecret }) => isSecret));
+    await using reader = await openSqliteReader({ path: fixturePath });
+    const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
+    assert.ok((await reader.snapshot(query)).scopes.get('base')?.some(({ isSecret }) => isSecret));
     assert.equal((await reader.listMasters()).length, 2);
   }
   {
-    await using store = await openSqliteStore({ path: kept });
+    await using store = await openSqliteStore({ path: fixturePath });
     assert.equal(await dump(store), expected);
   }
   {
-    await using store = await openSqliteStore({ path: fresh });
+    await using store = await openSqliteStore({ path: freshPath });
     await fill(store);
     assert.equal(await dump(store), expected);
   }
-  for (const [table, rows] of Object.entries(before)) assert.deepEqual(rowsOf(fresh)[table], rows, table);
+  for (const [table, rows] of Object.entries(before))
+    assert.deepEqual(readRows(freshPath)[table], rows, table);
 });
 
 /** Returns each table's rows as text, leaving out the fields that differ between runs. */
-function rowsOf(file: string): Record<string, string[]> {
+function readRows(file: string): Record<string, string[]> {
   using db = new DatabaseSync(file, { readOnly: true });
   const tables = db.prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' ORDER BY name").all();
   return Object.fromEntries(
@@ -76,13 +77,15 @@ test('a MongoDB database from the first release reads the same, and new document
   const { url, user, password } = mongo;
   const auth = user === undefined ? {} : { auth: { username: user, password: password ?? '' } };
   await using client = new MongoClient(url, auth);
-  const kept = BSON.EJSON.parse(String(await fixture('estate.mongo.json')), { relaxed: false }) as Documents;
+  const fixtureDocuments = BSON.EJSON.parse(String(await fixture('estate.mongo.json')), {
+    relaxed: false,
+  }) as Documents;
   const [from, to] = [mongo.freshDatabase(), mongo.freshDatabase()];
   const open = (database: string) =>
     openMongoStore({ url, user, password, database, selectTimeoutMs: 30_000 });
   // Create the estate first, so that it has its indexes.
   await (await open(from))[Symbol.asyncDispose]();
-  for (const [name, documents] of Object.entries(kept)) {
+  for (const [name, documents] of Object.entries(fixtureDocuments)) {
     await client.db(from).collection(name).deleteMany({});
     if (documents.length > 0) await client.db(from).collection(name).insertMany(documents);
   }
@@ -95,22 +98,25 @@ test('a MongoDB database from the first release reads the same, and new document
     await fill(store);
     assert.equal(await dump(store), expected);
   }
-  assert.deepEqual(await documentsOf(client.db(to), Object.keys(kept)), textsOf(kept));
+  assert.deepEqual(
+    await readDocuments(client.db(to), Object.keys(fixtureDocuments)),
+    serializeDocuments(fixtureDocuments),
+  );
 });
 
 type Documents = Record<string, Document[]>;
 
-async function documentsOf(db: Db, names: readonly string[]): Promise<Record<string, string[]>> {
-  const found: Documents = {};
+async function readDocuments(db: Db, names: readonly string[]): Promise<Record<string, string[]>> {
+  const documentsByName: Documents = {};
   for (const name of names)
-    found[name] = await db.collection(name, { promoteValues: false }).find({}).toArray();
-  return textsOf(found);
+    documentsByName[name] = await db.collection(name, { promoteValues: false }).find({}).toArray();
+  return serializeDocuments(documentsByName);
 }
 
 /** Serializes documents with their number types and sorted keys, leaving out the fields that differ between runs. */
-function textsOf(all: Documents): Record<string, string[]> {
+function serializeDocuments(documentsByName: Documents): Record<string, string[]> {
   return Object.fromEntries(
-    Object.entries(all).map(([name, documents]) => {
+    Object.entries(documentsByName).map(([name, documents]) => {
       const texts = documents.map(({ incarnation: _, touched_at: __, holder: ___, keys, ...document }) => {
         delete document.schema_version;
         if (typeof document._id === 'object') delete document._id;

@@ -25,14 +25,14 @@ before(async () => {
 });
 after(() => rm(root, { recursive: true }));
 
-async function freshDir(name: string): Promise<string> {
+async function createFreshDir(name: string): Promise<string> {
   const dir = path.join(root, name);
   openStateDir(dir);
   return dir;
 }
 
 test('creates folders as 0700 and files as 0600, and leaves no temporary files', async () => {
-  const dir = await freshDir('modes');
+  const dir = await createFreshDir('modes');
   const file = path.join(dir, 'a');
   assert.equal(await createStateFile(file, zNote, { note: 'one' }), true);
   assert.equal((await stat(dir)).mode & 0o777, 0o700);
@@ -47,18 +47,18 @@ test('creates folders as 0700 and files as 0600, and leaves no temporary files',
 });
 
 test('only one of several concurrent writers creates a file', async () => {
-  const dir = await freshDir('once');
+  const dir = await createFreshDir('once');
   const file = path.join(dir, 'a');
-  const made = await Promise.all(
+  const results = await Promise.all(
     Array.from({ length: 20 }, (_, i) => createStateFile(file, zNote, { note: String(i) })),
   );
-  assert.equal(made.filter(Boolean).length, 1);
-  assert.equal((await readStateFile(file, zNote))?.note, String(made.indexOf(true)));
+  assert.equal(results.filter(Boolean).length, 1);
+  assert.equal((await readStateFile(file, zNote))?.note, String(results.indexOf(true)));
   assert.deepEqual(await readdir(dir), ['a']);
 });
 
 test('a reader never sees a partial file', async () => {
-  const dir = await freshDir('whole');
+  const dir = await createFreshDir('whole');
   const file = path.join(dir, 'a');
   const notes = ['a'.repeat(100_000), 'b'.repeat(50)];
   await createStateFile(file, zNote, { note: notes[0] as string });
@@ -74,7 +74,7 @@ test('a reader never sees a partial file', async () => {
 });
 
 test('rejects a corrupt file, one that others can read, a link or a folder, and leaves it in place', async () => {
-  const dir = await freshDir('broken');
+  const dir = await createFreshDir('broken');
   const file = path.join(dir, 'a');
   await writeFile(file, '{"note":1}', { mode: 0o600 });
   await assert.rejects(readStateFile(file, zNote), /not a valid state file: note/u);
@@ -91,7 +91,7 @@ test('rejects a corrupt file, one that others can read, a link or a folder, and 
 });
 
 test('removes old temporary files at startup, but keeps recent ones that may belong to another replica', async () => {
-  const dir = await freshDir('temps');
+  const dir = await createFreshDir('temps');
   for (const name of ['.tmp-old', '.tmp-young', 'kept'])
     await writeFile(path.join(dir, name), 'x', { mode: 0o600 });
   await utimes(path.join(dir, '.tmp-old'), 1, 1);

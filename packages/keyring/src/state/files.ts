@@ -9,7 +9,7 @@ import type { z } from 'zod';
 /** Far more than any state file needs, so a larger file can't be ours. */
 const MAX_FILE_BYTES = 1024 * 1024;
 const TEMP_PREFIX = '.tmp-';
-const TEMP_KEEP_MS = 60 * 60 * 1000;
+const TEMP_MAX_AGE_MS = 60 * 60 * 1000;
 
 /**
  * Creates a state folder (mode 0700) and its parents, or checks the existing one. Also removes old temporary files left
@@ -25,12 +25,12 @@ export function openStateDir(dir: string): void {
     for (const name of readdirSync(dir)) {
       if (!name.startsWith(TEMP_PREFIX)) continue;
       const temp = path.join(dir, name);
-      const age = Date.now() - (statSync(temp, { throwIfNoEntry: false })?.mtimeMs ?? Date.now());
-      if (age > TEMP_KEEP_MS) rmSync(temp, { force: true });
+      const ageMs = Date.now() - (statSync(temp, { throwIfNoEntry: false })?.mtimeMs ?? Date.now());
+      if (ageMs > TEMP_MAX_AGE_MS) rmSync(temp, { force: true });
     }
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) throw thrown;
-    throw new ColonnadeError('misconfigured', `the state folder ${dir} cannot be used`, { cause: thrown });
+  } catch (error) {
+    if (error instanceof ColonnadeError) throw error;
+    throw new ColonnadeError('misconfigured', `the state folder ${dir} cannot be used`, { cause: error });
   }
 }
 
@@ -41,8 +41,8 @@ export function openStateDir(dir: string): void {
 export function listStateDir(dir: string): string[] {
   try {
     return readdirSync(dir).filter((name) => !name.startsWith('.'));
-  } catch (thrown) {
-    throw stateFault(thrown);
+  } catch (error) {
+    throw stateFault(error);
   }
 }
 
@@ -57,7 +57,7 @@ export async function readStateFile<S extends z.ZodType>(
   schema: S,
   maxBytes = MAX_FILE_BYTES,
 ): Promise<z.output<S> | undefined> {
-  const bytes = await readPrivate(file, maxBytes);
+  const bytes = await readPrivateFile(file, maxBytes);
   if (bytes === undefined) return undefined;
   try {
     return decodeEntry(file, schema, bytes);
@@ -73,12 +73,12 @@ export async function readStateFile<S extends z.ZodType>(
 export function decodeEntry<S extends z.ZodType>(file: string, schema: S, bytes: Uint8Array): z.output<S> {
   try {
     return decode(schema, bytes);
-  } catch (thrown) {
+  } catch (error) {
     // Decoding errors name fields and positions but never content, so they are safe to include.
-    const why = thrown instanceof ColonnadeError ? thrown.message : 'unreadable';
+    const reason = error instanceof ColonnadeError ? error.message : 'unreadable';
     throw new ColonnadeError(
       'misconfigured',
-      `${file} is not a valid state file: ${why}. Restore it from a backup, or move it aside`,
+      `${file} is not a valid state file: ${reason}. Restore it from a backup, or move it aside`,
     );
   }
 }
@@ -96,9 +96,9 @@ export async function createStateFile<S extends z.ZodType>(
   const temp = await writeTemp(path.dirname(file), encode(schema, content));
   try {
     await link(temp, file);
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw stateFault(thrown);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    throw stateFault(error);
   } finally {
     await rm(temp, { force: true });
   }
@@ -113,9 +113,9 @@ export async function replaceStateFile<S extends z.ZodType>(
 ): Promise<void> {
   const bytes = encode(schema, content);
   try {
-    await replaceFile(file, bytes, { mode: 0o600, draft: tempIn(path.dirname(file)) });
-  } catch (thrown) {
-    throw stateFault(thrown);
+    await replaceFile(file, bytes, { mode: 0o600, draft: createTempPath(path.dirname(file)) });
+  } catch (error) {
+    throw stateFault(error);
   } finally {
     bytes.fill(0);
   }
@@ -126,22 +126,22 @@ export async function removeStateFile(file: string): Promise<boolean> {
   try {
     // When several processes try at once, `unlink` succeeds for exactly one. `rm` would succeed for all.
     await unlink(file);
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw stateFault(thrown);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw stateFault(error);
   }
   await syncFolder(path.dirname(file));
   return true;
 }
 
-export function stateFault(thrown: unknown): ColonnadeError {
-  if (thrown instanceof ColonnadeError) return thrown;
+export function stateFault(error: unknown): ColonnadeError {
+  if (error instanceof ColonnadeError) return error;
   return new ColonnadeError('unavailable', 'the state folder of crypto-kms cannot be read or written', {
-    cause: thrown,
+    cause: error,
   });
 }
 
-async function readPrivate(file: string, maxBytes: number): Promise<Buffer | undefined> {
+async function readPrivateFile(file: string, maxBytes: number): Promise<Buffer | undefined> {
   try {
     await using handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW);
     const stat = await handle.stat();
@@ -150,26 +150,26 @@ async function readPrivate(file: string, maxBytes: number): Promise<Buffer | und
     if (stat.size > maxBytes)
       throw new ColonnadeError('misconfigured', `${file} is too large to be a state file`);
     return await handle.readFile();
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw stateFault(thrown);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw stateFault(error);
   }
 }
 
-function tempIn(dir: string): string {
+function createTempPath(dir: string): string {
   return path.join(dir, `${TEMP_PREFIX}${process.pid}-${randomUUID()}`);
 }
 
 async function writeTemp(dir: string, bytes: Uint8Array): Promise<string> {
-  const temp = tempIn(dir);
+  const temp = createTempPath(dir);
   try {
     await using handle = await open(temp, 'wx', 0o600);
     await handle.writeFile(bytes);
     await handle.sync();
     return temp;
-  } catch (thrown) {
+  } catch (error) {
     await rm(temp, { force: true });
-    throw stateFault(thrown);
+    throw stateFault(error);
   } finally {
     bytes.fill(0);
   }

@@ -14,36 +14,36 @@ import type { State } from './state.ts';
 
 /** Stores the state under `dir`, one file per entry. The file system settles races between processes. */
 export function folderState(dir: string): State {
-  const place = (name: string) => path.join(dir, name);
-  const stat = (name: string) => statSync(place(name), { throwIfNoEntry: false });
+  const locate = (name: string) => path.join(dir, name);
+  const stat = (name: string) => statSync(locate(name), { throwIfNoEntry: false });
   return {
-    place,
-    open: (group) => openStateDir(place(group)),
+    place: locate,
+    open: (group) => openStateDir(locate(group)),
     refresh: async () => {},
     settle: async () => {},
-    list: (group) => listStateDir(place(group)),
-    read: (name, schema) => readStateFile(place(name), schema),
-    create: (name, schema, content) => createStateFile(place(name), schema, content),
-    replace: (name, schema, content) => replaceStateFile(place(name), schema, content),
-    remove: (name) => removeStateFile(place(name)),
+    list: (group) => listStateDir(locate(group)),
+    read: (name, schema) => readStateFile(locate(name), schema),
+    create: (name, schema, content) => createStateFile(locate(name), schema, content),
+    replace: (name, schema, content) => replaceStateFile(locate(name), schema, content),
+    remove: (name) => removeStateFile(locate(name)),
     total: (name) => stat(name)?.size ?? 0,
     async has(name) {
       try {
         if (stat(name) !== undefined) return true;
         // A missing folder must not be mistaken for "nothing is revoked".
-        statSync(path.dirname(place(name)));
+        statSync(path.dirname(locate(name)));
         return false;
-      } catch (thrown) {
-        throw stateFault(thrown);
+      } catch (error) {
+        throw stateFault(error);
       }
     },
     async add(name, amount) {
       try {
-        await using handle = await open(place(name), 'a', 0o600);
+        await using handle = await open(locate(name), 'a', 0o600);
         await handle.write(Buffer.alloc(amount, '.'));
         await handle.datasync();
-      } catch (thrown) {
-        throw stateFault(thrown);
+      } catch (error) {
+        throw stateFault(error);
       }
     },
   };

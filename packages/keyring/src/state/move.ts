@@ -21,33 +21,35 @@ import { openSnapshotStream, type SnapshotStream, snapshotIn } from './snapshot-
 
 /**
  * Moves a folder's state into the stream, using the folder's copy of the stream if it has one and its files otherwise.
- * @param how `isNew` requires an empty folder, `replace` discards any state already in the stream, and `newKey` gives
+ * @param flags `isNew` requires an empty folder, `replace` discards any state already in the stream, and `newKey` gives
  * the state a new key
  * @returns the number of entries
  * @throws ColonnadeError `conflict` if keys would be lost, `misconfigured`, `bus_unavailable`
  */
 export async function moveToStream(
   options: ReplicaOptions,
-  how: { isNew?: boolean; replace?: boolean; newKey?: boolean } = {},
+  flags: { isNew?: boolean; replace?: boolean; newKey?: boolean } = {},
 ): Promise<number> {
   const { dir } = options;
   openStateDir(dir);
-  const snapshot = await snapshotOfFolder(options);
+  const snapshot = await readFolderSnapshot(options);
   const { size } = snapshot.entries;
-  if (how.isNew && size > 0) throw refuse(`${dir} already holds state: use \`to-stream\``);
-  if (!how.isNew && size === 0) throw refuse(`${dir} holds no state: check KMS_STATE_DIR, or use \`new\``);
+  if (flags.isNew && size > 0) throw createConflictError(`${dir} already holds state: use \`to-stream\``);
+  if (!flags.isNew && size === 0)
+    throw createConflictError(`${dir} holds no state: check KMS_STATE_DIR, or use \`new\``);
   const stream = openSnapshotStream(options.bus);
   const message = await stream.read();
-  const there = message === undefined || how.replace ? undefined : openSnapshot(snapshotIn(message), options);
-  if (there === undefined || (there.isMovedOut && !how.isNew)) await swap(stream, snapshot);
-  else if (!isDeepStrictEqual(there.entries, snapshot.entries)) {
-    throw refuse(
+  const existing =
+    message === undefined || flags.replace ? undefined : openSnapshot(snapshotIn(message), options);
+  if (existing === undefined || (existing.isMovedOut && !flags.isNew)) await swapOrThrow(stream, snapshot);
+  else if (!isDeepStrictEqual(existing.entries, snapshot.entries)) {
+    throw createConflictError(
       `the stream ${KMS_STATE_STREAM} holds another state; \`to-stream --replace\` discards its keys`,
     );
   }
   // Reading the state back also writes the copy that stops crypto-kms from using the folder's files.
   const replica = await openReplica(options);
-  if (how.newKey) await replica.update((newest) => withNewKey(options.root, newest));
+  if (flags.newKey) await replica.update((newest) => withNewKey(options.root, newest));
   return replica.snapshot().entries.size;
 }
 
@@ -57,22 +59,22 @@ export async function moveToStream(
  * @throws ColonnadeError `conflict` if `target` exists, `misconfigured`, `bus_unavailable`
  */
 export async function moveToFolder(options: ReplicaOptions, target: string): Promise<number> {
-  if (existsSync(target)) throw refuse(`${target} already exists: choose a new folder`);
+  if (existsSync(target)) throw createConflictError(`${target} already exists: choose a new folder`);
   const stream = openSnapshotStream(options.bus);
   const snapshot = openSnapshot(snapshotIn(await stream.read()), options);
-  const draft = await mkdtemp(`${target}.partial-`);
+  const tempDir = await mkdtemp(`${target}.partial-`);
   for (const [name, text] of snapshot.entries) {
-    const file = path.join(draft, name);
+    const file = path.join(tempDir, name);
     openStateDir(path.dirname(file));
     await writeFile(file, text, { mode: 0o600, flush: true });
   }
-  await swap(stream, nextSnapshot(snapshot, { isMovedOut: true }));
-  await rename(draft, target);
+  await swapOrThrow(stream, nextSnapshot(snapshot, { isMovedOut: true }));
+  await rename(tempDir, target);
   await syncFolder(path.dirname(target));
   return snapshot.entries.size;
 }
 
-async function snapshotOfFolder(options: ReplicaOptions): Promise<Snapshot> {
+async function readFolderSnapshot(options: ReplicaOptions): Promise<Snapshot> {
   const { dir, root } = options;
   const copy = await readCopy(dir);
   if (copy !== undefined) return openSnapshot(copy, options);
@@ -84,22 +86,22 @@ async function snapshotOfFolder(options: ReplicaOptions): Promise<Snapshot> {
     name: PILLARS_KEY,
   }).refresh();
   const entries: Entries = new Map();
-  for (const found of await readdir(dir, { recursive: true, withFileTypes: true })) {
-    const file = path.join(found.parentPath, found.name);
+  for (const dirent of await readdir(dir, { recursive: true, withFileTypes: true })) {
+    const file = path.join(dirent.parentPath, dirent.name);
     const name = path.relative(dir, file);
-    if (!found.isFile() || found.name.startsWith('.') || name.startsWith('used-grants/')) continue;
+    if (!dirent.isFile() || dirent.name.startsWith('.') || name.startsWith('used-grants/')) continue;
     entries.set(name, await readFile(file, 'utf8'));
   }
   return firstSnapshot(root, entries);
 }
 
-async function swap(stream: SnapshotStream, snapshot: Snapshot): Promise<void> {
+async function swapOrThrow(stream: SnapshotStream, snapshot: Snapshot): Promise<void> {
   if (await stream.swap(sealSnapshot(snapshot))) return;
-  throw refuse(
+  throw createConflictError(
     `the stream ${KMS_STATE_STREAM} changed during the move: stop every crypto-kms, then run this again`,
   );
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('conflict', why);
+function createConflictError(reason: string): ColonnadeError {
+  return new ColonnadeError('conflict', reason);
 }

@@ -16,7 +16,7 @@ import { openSnapshotStream, type StateBus, snapshotIn } from './snapshot-stream
 
 /** Holds the newest snapshot that a process has seen. It serves as a backup, and reveals a rollback of the stream. */
 export const COPY_FILE = 'stream-copy.json';
-const CHANGE_LIMIT_MS = 10_000;
+const CHANGE_TIMEOUT_MS = 10_000;
 
 export type ReplicaOptions = RootKeys & { bus: StateBus; dir: string };
 
@@ -54,7 +54,7 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
     if (message !== undefined && message === accepted) return;
     const sealed = snapshotIn(message);
     const newest = openSnapshot(sealed, options, [snapshot.key]);
-    checkFollows(newest, snapshot, file);
+    assertNoRollback(newest, snapshot, file);
     await replaceStateFile(file, zSealedSnapshot, sealed);
     [snapshot, accepted] = [newest, message];
   };
@@ -63,7 +63,7 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
     snapshot: () => snapshot,
     async update(decide) {
       await refresh();
-      for (const untilMs = performance.now() + CHANGE_LIMIT_MS; performance.now() < untilMs; ) {
+      for (const deadlineMs = performance.now() + CHANGE_TIMEOUT_MS; performance.now() < deadlineMs; ) {
         const changes = decide(snapshot);
         if (changes === undefined) return;
         const next = nextSnapshot(snapshot, changes);
@@ -81,14 +81,14 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   };
 }
 
-function checkFollows(newest: Snapshot, known: Snapshot, file: string): void {
-  const refuse = (why: string) =>
-    new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} ${why}`);
+function assertNoRollback(newest: Snapshot, previous: Snapshot, file: string): void {
+  const refuse = (reason: string) =>
+    new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} ${reason}`);
   if (newest.isMovedOut)
     throw refuse('was moved to a folder: set KMS_STATE=folder, and KMS_STATE_DIR to that folder');
-  if (descends(newest, known) !== false) return;
+  if (descends(newest, previous) !== false) return;
   throw refuse(
-    `was rolled back or replaced: its snapshot ${newest.number} does not follow snapshot ${known.number} in ${file}. ` +
+    `was rolled back or replaced: its snapshot ${newest.number} does not follow snapshot ${previous.number} in ${file}. ` +
       'Restore the stream with `node scripts/kms-state.ts to-stream --replace`. If the stream is correct, move that file aside',
   );
 }

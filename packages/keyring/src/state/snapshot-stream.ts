@@ -12,8 +12,8 @@ import { type SealedSnapshot, zSealedSnapshot } from './snapshot.ts';
 
 export type StateBus = Pick<Bus, 'readEntries' | 'appendEntry'>;
 
-const READ_LIMIT_MS = 5000;
-const READ_AGAIN_MS = 10;
+const READ_TIMEOUT_MS = 5000;
+const READ_RETRY_MS = 10;
 
 /** Reads and replaces the single snapshot in the KMS_STATE stream. Calls must not overlap. */
 export type SnapshotStream = {
@@ -42,9 +42,9 @@ export function openSnapshotStream(bus: StateBus): SnapshotStream {
       // The stream was recreated.
       if (barrierSeq <= seenSeq) [seenSeq, newest] = [0, undefined];
       for (
-        const untilMs = performance.now() + READ_LIMIT_MS;
-        performance.now() < untilMs;
-        await sleep(READ_AGAIN_MS)
+        const deadlineMs = performance.now() + READ_TIMEOUT_MS;
+        performance.now() < deadlineMs;
+        await sleep(READ_RETRY_MS)
       ) {
         // The server that answers may be lagging, and just after an election no server answers at all.
         for (const entry of await bus.readEntries(KMS_STATE_STREAM, seenSeq).catch(() => [])) {

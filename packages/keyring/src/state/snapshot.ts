@@ -44,19 +44,22 @@ export type Snapshot = {
 
 /** Creates an initial snapshot with a new key. */
 export function firstSnapshot(root: RootKey, entries: Snapshot['entries']): Snapshot {
-  return nextSnapshot({ ...makeKey(root), number: 0, lineage: [], isMovedOut: false, entries }, {});
+  return nextSnapshot(
+    { ...generateSnapshotKey(root), number: 0, lineage: [], isMovedOut: false, entries },
+    {},
+  );
 }
 
-/** Creates the successor of `last` by applying these changes. */
-export function nextSnapshot(last: Snapshot, changes: Partial<Snapshot>): Snapshot {
-  const lineage = [randomBytes(9).toString('base64'), ...last.lineage].slice(0, LINEAGE_LENGTH);
-  return { ...last, ...changes, number: last.number + 1, lineage };
+/** Creates the successor of `previous` by applying these changes. */
+export function nextSnapshot(previous: Snapshot, changes: Partial<Snapshot>): Snapshot {
+  const lineage = [randomBytes(9).toString('base64'), ...previous.lineage].slice(0, LINEAGE_LENGTH);
+  return { ...previous, ...changes, number: previous.number + 1, lineage };
 }
 
 /** Returns the changes that give the next snapshot a fresh key, which only `root` has ever encrypted. */
-export function withNewKey(root: RootKey, last: Snapshot): Partial<Snapshot> {
-  const formerKeys = keysOf(last).map((key) => key.export().toString('base64'));
-  return { ...makeKey(root), formerKeys, isKeyExposed: false };
+export function withNewKey(root: RootKey, previous: Snapshot): Partial<Snapshot> {
+  const formerKeys = keysOf(previous).map((key) => key.export().toString('base64'));
+  return { ...generateSnapshotKey(root), formerKeys, isKeyExposed: false };
 }
 
 /** Returns a snapshot's current key, followed by its previous ones. */
@@ -64,7 +67,7 @@ export function keysOf({ key, formerKeys = [] }: Snapshot): KeyObject[] {
   return [key, ...formerKeys.map((text) => createSecretKey(text, 'base64'))];
 }
 
-function makeKey(root: RootKey): Pick<Snapshot, 'key' | 'sealedKey'> {
+function generateSnapshotKey(root: RootKey): Pick<Snapshot, 'key' | 'sealedKey'> {
   const key = createSecretKey(randomBytes(KEY_BYTES));
   return { key, sealedKey: sealStateKey(root, key) };
 }
@@ -84,11 +87,11 @@ export function sealStateKey(root: RootKey, key: KeyObject): Snapshot['sealedKey
 export function sealSnapshot({ key, sealedKey, entries, ...rest }: Snapshot): SealedSnapshot {
   const content = deflateSync(JSON.stringify({ ...rest, entries: [...entries] }), { level: 1 });
   if (content.length > LIMITS.kmsStateBytes) {
-    const why = `the state of crypto-kms would be over ${LIMITS.kmsStateBytes} bytes`;
-    throw new ColonnadeError('too_large', `${why}: delete API tokens, or let one-time tokens expire`);
+    const reason = `the state of crypto-kms would be over ${LIMITS.kmsStateBytes} bytes`;
+    throw new ColonnadeError('too_large', `${reason}: delete API tokens, or let one-time tokens expire`);
   }
   const nonce = randomBytes(NONCE_BYTES);
-  const ct_b64 = encrypt(key, nonce, aadOf(sealedKey), content);
+  const ct_b64 = encrypt(key, nonce, buildAad(sealedKey), content);
   return { format: FORMAT, key: sealedKey, nonce_b64: nonce.toString('base64'), ct_b64 };
 }
 
@@ -102,12 +105,15 @@ export function openSnapshot(
   { root, oldRoot }: RootKeys,
   knownKeys: readonly KeyObject[] = [],
 ): Snapshot {
-  const fitting = [root, oldRoot].find((one) => one?.id === sealed.key.root);
-  for (const key of fitting === undefined ? knownKeys : []) {
-    const snapshot = decryptWith(key, sealed);
+  const matchingRoot = [root, oldRoot].find((candidate) => candidate?.id === sealed.key.root);
+  for (const key of matchingRoot === undefined ? knownKeys : []) {
+    const snapshot = decryptSnapshot(key, sealed);
     if (snapshot !== undefined) return snapshot;
   }
-  const snapshot = decryptWith(createSecretKey(openKey(fitting ?? root, KEY_CONTEXT, sealed.key)), sealed);
+  const snapshot = decryptSnapshot(
+    createSecretKey(openKey(matchingRoot ?? root, KEY_CONTEXT, sealed.key)),
+    sealed,
+  );
   if (snapshot !== undefined) return snapshot;
   throw new ColonnadeError(
     'misconfigured',
@@ -116,10 +122,10 @@ export function openSnapshot(
 }
 
 /** Returns undefined if the key is wrong or the snapshot was modified. */
-function decryptWith(key: KeyObject, sealed: SealedSnapshot): Snapshot | undefined {
+function decryptSnapshot(key: KeyObject, sealed: SealedSnapshot): Snapshot | undefined {
   try {
     const nonce = Buffer.from(sealed.nonce_b64, 'base64');
-    const content = decrypt(key, nonce, aadOf(sealed.key), Buffer.from(sealed.ct_b64, 'base64'));
+    const content = decrypt(key, nonce, buildAad(sealed.key), Buffer.from(sealed.ct_b64, 'base64'));
     const { entries, ...rest } = JSON.parse(inflateSync(content).toString());
     return { ...rest, key, sealedKey: sealed.key, entries: new Map(entries) };
   } catch {
@@ -127,6 +133,6 @@ function decryptWith(key: KeyObject, sealed: SealedSnapshot): Snapshot | undefin
   }
 }
 
-function aadOf({ root, nonce_b64, ct_b64 }: Snapshot['sealedKey']): string {
+function buildAad({ root, nonce_b64, ct_b64 }: Snapshot['sealedKey']): string {
   return [FORMAT, root, nonce_b64, ct_b64].join(':');
 }

@@ -44,13 +44,13 @@ export async function readOrCreate<S extends z.ZodType>(
   state: State,
   name: string,
   schema: S,
-  make: () => Promise<z.output<S>> | z.output<S>,
+  buildContent: () => Promise<z.output<S>> | z.output<S>,
 ): Promise<z.output<S>> {
-  const known = await state.read(name, schema);
-  if (known !== undefined) return known;
-  await state.create(name, schema, await make());
-  const made = await state.read(name, schema);
-  if (made !== undefined) return made;
+  const existing = await state.read(name, schema);
+  if (existing !== undefined) return existing;
+  await state.create(name, schema, await buildContent());
+  const created = await state.read(name, schema);
+  if (created !== undefined) return created;
   throw new ColonnadeError(
     'misconfigured',
     `${state.place(name)} disappeared while the service was starting`,
@@ -58,7 +58,7 @@ export async function readOrCreate<S extends z.ZodType>(
 }
 
 /** Entries are removed in batches, because a stream writes only one snapshot per batch. */
-const REMOVED_AT_ONCE = 200;
+const REMOVAL_BATCH_SIZE = 200;
 
 export async function removeExpired<S extends z.ZodType>(
   state: State,
@@ -71,5 +71,5 @@ export async function removeExpired<S extends z.ZodType>(
     const content = await state.read(`${group}/${name}`, schema);
     if (content !== undefined && hasExpired(content)) expired.push(`${group}/${name}`);
   }
-  while (expired.length > 0) await Promise.all(expired.splice(0, REMOVED_AT_ONCE).map(state.remove));
+  while (expired.length > 0) await Promise.all(expired.splice(0, REMOVAL_BATCH_SIZE).map(state.remove));
 }

@@ -19,12 +19,12 @@ type Edit = (entries: Entries) => boolean;
  */
 export async function openStreamState(options: ReplicaOptions): Promise<State> {
   const replica = await openReplica(options);
-  await replica.update((newest) => followRootKey(newest, options));
-  const { submit, ageMs } = createRounds(replica);
+  await replica.update((newest) => advanceRootKeyChange(newest, options));
+  const { submit, ageMs } = createEditBatcher(replica);
   const entries = () => replica.snapshot().entries;
-  const place = (name: string) => `${name} in the stream ${KMS_STATE_STREAM}`;
+  const locate = (name: string) => `${name} in the stream ${KMS_STATE_STREAM}`;
   return {
-    place,
+    place: locate,
     open() {},
     refresh: async () => void (await submit()),
     settle: () => sleep(1.1 * LEASE_MS),
@@ -32,19 +32,19 @@ export async function openStreamState(options: ReplicaOptions): Promise<State> {
       [...entries().keys()].filter((name) => path.dirname(name) === group).map((name) => path.basename(name)),
     async read(name, schema) {
       const text = entries().get(name);
-      return text === undefined ? undefined : decodeEntry(place(name), schema, Buffer.from(text));
+      return text === undefined ? undefined : decodeEntry(locate(name), schema, Buffer.from(text));
     },
     async has(name) {
       if (ageMs() >= LEASE_MS) await submit();
       return entries().has(name);
     },
     create: (name, schema, content) =>
-      submit((all) => !all.has(name) && put(all, name, textOf(schema, content))),
+      submit((draft) => !draft.has(name) && put(draft, name, encodeContent(schema, content))),
     replace: async (name, schema, content) =>
-      void (await submit((all) => put(all, name, textOf(schema, content)))),
-    remove: (name) => submit((all) => all.delete(name)),
+      void (await submit((draft) => put(draft, name, encodeContent(schema, content)))),
+    remove: (name) => submit((draft) => draft.delete(name)),
     add: async (name, amount) =>
-      void (await submit((all) => put(all, name, (all.get(name) ?? '') + '.'.repeat(amount)))),
+      void (await submit((draft) => put(draft, name, (draft.get(name) ?? '') + '.'.repeat(amount)))),
     total: (name) => entries().get(name)?.length ?? 0,
   };
 }
@@ -54,7 +54,7 @@ export async function openStreamState(options: ReplicaOptions): Promise<State> {
  * snapshot key to stay the same. The snapshot key is therefore replaced by the first process that starts without the
  * old root key.
  */
-function followRootKey(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<Snapshot> | undefined {
+function advanceRootKeyChange(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<Snapshot> | undefined {
   if (oldRoot === undefined || oldRoot.id === root.id)
     return newest.isKeyExposed ? withNewKey(root, newest) : undefined;
   if (newest.sealedKey.root !== oldRoot.id) return undefined;
@@ -65,12 +65,12 @@ function followRootKey(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<S
  * Batches access to the stream into rounds. All callers that arrive during one round share the next, which does one
  * read and one write for all their edits.
  */
-function createRounds(replica: Replica) {
+function createEditBatcher(replica: Replica) {
   let freshAtMs = Number.NEGATIVE_INFINITY;
-  let last: Promise<unknown> = Promise.resolve();
-  let next: { edits: Edit[]; results: Promise<boolean[]> } | undefined;
+  let lastBatch: Promise<unknown> = Promise.resolve();
+  let nextBatch: { edits: Edit[]; results: Promise<boolean[]> } | undefined;
   const run = async (edits: readonly Edit[]): Promise<boolean[]> => {
-    next = undefined;
+    nextBatch = undefined;
     const startedMs = performance.now();
     let results: boolean[] = [];
     await replica.update((newest) => {
@@ -85,13 +85,13 @@ function createRounds(replica: Replica) {
   return {
     ageMs: () => performance.now() - freshAtMs,
     async submit(edit?: Edit): Promise<boolean> {
-      if (next === undefined) {
+      if (nextBatch === undefined) {
         const edits: Edit[] = [];
-        next = { edits, results: last.then(() => run(edits)) };
-        last = next.results.catch(() => {});
+        nextBatch = { edits, results: lastBatch.then(() => run(edits)) };
+        lastBatch = nextBatch.results.catch(() => {});
       }
-      const at = edit === undefined ? -1 : next.edits.push(edit) - 1;
-      return (await next.results)[at] ?? false;
+      const index = edit === undefined ? -1 : nextBatch.edits.push(edit) - 1;
+      return (await nextBatch.results)[index] ?? false;
     },
   };
 }
@@ -102,6 +102,6 @@ function put(entries: Entries, name: string, text: string): boolean {
   return isChanged;
 }
 
-function textOf<S extends z.ZodType>(schema: S, content: z.output<S>): string {
+function encodeContent<S extends z.ZodType>(schema: S, content: z.output<S>): string {
   return Buffer.from(encode(schema, content)).toString();
 }

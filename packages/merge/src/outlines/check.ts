@@ -18,39 +18,39 @@ import type { Facts } from './resolve.ts';
  * Checks that a client's outline is well formed.
  * @throws ColonnadeError `value_invalid`
  */
-export function checkSent(sent: Value): void {
+export function checkSent(outline: Value): void {
   try {
-    checkOutline(sent, LIMITS.valueDepth);
-  } catch (thrown) {
-    throw thrown instanceof ValueError ? invalidOutline(thrown.message) : thrown;
+    checkOutline(outline, LIMITS.valueDepth);
+  } catch (error) {
+    throw error instanceof ValueError ? invalidOutline(error.message) : error;
   }
-  if (hasEncMarker(sent) || hasNestedEncMarker(sent))
+  if (hasEncMarker(outline) || hasNestedEncMarker(outline))
     throw invalidOutline('the key "$enc" marks a sealed value, and is not allowed in an outline');
 }
 
 /** @throws ColonnadeError `value_invalid` */
-export function readRecipe(found: Pick<FoundMarker, 'path' | 'marker'>): Recipe {
+export function readRecipe(foundMarker: Pick<FoundMarker, 'path' | 'marker'>): Recipe {
   try {
-    const recipe = decodeTree(zRecipe, recipeOf(found.marker));
+    const recipe = decodeTree(zRecipe, recipeOf(foundMarker.marker));
     fillFacts(recipe, { minion: 'm', host: 'h', master: 'm' });
     return recipe;
-  } catch (thrown) {
-    throw thrown instanceof ColonnadeError ? invalidMarker(found, `!generate: ${thrown.message}`) : thrown;
+  } catch (error) {
+    throw error instanceof ColonnadeError ? invalidMarker(foundMarker, `!generate: ${error.message}`) : error;
   }
 }
 
 /** @throws ColonnadeError `unprocessable` for pillars that must have a literal value */
 export function requireOutlinePlace({ tgtType, name }: Pick<PillarContext, 'tgtType' | 'name'>): void {
-  const isOfTask = tgtType === 'task' || tgtType === 'task_tpl';
+  const isTaskPillar = tgtType === 'task' || tgtType === 'task_tpl';
   const kind = kindOf(name);
-  const what = isOfTask
+  const subject = isTaskPillar
     ? 'a pillar of a task or template'
     : name === MERGE_OPTIONS
       ? name
       : kind && `a ${kind}`;
-  if (what === undefined) return;
-  const why = `outline: ${what} cannot be hidden, or have secret fields, references or number keys`;
-  throw new ColonnadeError('unprocessable', why, { field: 'outline' });
+  if (subject === undefined) return;
+  const reason = `outline: ${subject} cannot be hidden, or have secret fields, references or number keys`;
+  throw new ColonnadeError('unprocessable', reason, { field: 'outline' });
 }
 
 /**
@@ -59,13 +59,13 @@ export function requireOutlinePlace({ tgtType, name }: Pick<PillarContext, 'tgtT
  */
 export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
   if (recipe.type !== 'certificate' || recipe.names === undefined) return recipe;
-  const refuse = (why: string) => new ColonnadeError('value_invalid', `names: ${why}`);
+  const refuse = (reason: string) => new ColonnadeError('value_invalid', `names: ${reason}`);
   const fill = (name: string) =>
     parseText(name).map((piece) => {
       if (typeof piece === 'string') return piece;
       if (facts === undefined) throw refuse('facts can be used only with "per: minion"');
-      const [fact = '', ...more] = piece.keys;
-      if (piece.name === 'colonnade' && more.length === 0 && Object.hasOwn(facts, fact))
+      const [fact = '', ...extraKeys] = piece.keys;
+      if (piece.name === 'colonnade' && extraKeys.length === 0 && Object.hasOwn(facts, fact))
         return facts[fact as keyof Facts];
       throw refuse('only colonnade:minion, colonnade:host and colonnade:master can be filled in');
     });
@@ -73,15 +73,15 @@ export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
     const names = recipe.names.map((name) => fill(name).join(''));
     if (names.some((name) => name.length > 253)) throw refuse('a name has more than 253 characters');
     return { ...recipe, names };
-  } catch (thrown) {
-    throw thrown instanceof ValueError ? refuse(thrown.message) : thrown;
+  } catch (error) {
+    throw error instanceof ValueError ? refuse(error.message) : error;
   }
 }
 
-export function invalidMarker({ path }: Pick<FoundMarker, 'path'>, why: string): ColonnadeError {
-  return invalidOutline(`${showPath(path)}: ${why}`);
+export function invalidMarker({ path }: Pick<FoundMarker, 'path'>, reason: string): ColonnadeError {
+  return invalidOutline(`${showPath(path)}: ${reason}`);
 }
 
-export function invalidOutline(why: string): ColonnadeError {
-  return new ColonnadeError('value_invalid', `outline: ${why}`, { field: 'outline' });
+export function invalidOutline(reason: string): ColonnadeError {
+  return new ColonnadeError('value_invalid', `outline: ${reason}`, { field: 'outline' });
 }

@@ -16,9 +16,9 @@ export function grainPathsIn({
 }: Pick<PillarRecord, 'isSecret' | 'value'>): readonly (readonly string[])[] {
   try {
     return (isSecret && readOutline(value)?.grains) || NONE;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return NONE;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return NONE;
+    throw error;
   }
 }
 
@@ -38,10 +38,10 @@ export function grainsOf(inventory: { facts: Value } | undefined): ValueObject {
 export function pickGrains(grains: ValueObject, paths: readonly (readonly string[])[]): ValueObject {
   let picked: Value = objectOf([]);
   for (const keys of paths) {
-    const found = findField(grains, keys);
-    if (found === undefined || typeof found.value === 'object') continue;
-    if (found.path.some((step) => typeof step === 'number')) continue;
-    picked = setField(picked, found.path.map(String), found.value);
+    const field = findField(grains, keys);
+    if (field === undefined || typeof field.value === 'object') continue;
+    if (field.path.some((step) => typeof step === 'number')) continue;
+    picked = setField(picked, field.path.map(String), field.value);
   }
   return picked as ValueObject;
 }

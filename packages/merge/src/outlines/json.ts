@@ -20,14 +20,14 @@ export function writeFilled(
   if (isMarker(outline)) return fill(outline, depth);
   if (typeof outline !== 'object' || outline === null) return orderedText(outline);
   let text = '';
-  for (const part of templateOf(outline))
+  for (const part of getTemplate(outline))
     text += typeof part === 'string' ? part : writeFilled(part, fill, depth + 1);
   return text;
 }
 
-function templateOf(container: Value[] | ValueObject): Template {
-  const known = templates.get(container);
-  if (known !== undefined) return known;
+function getTemplate(container: Value[] | ValueObject): Template {
+  const cached = templates.get(container);
+  if (cached !== undefined) return cached;
   const isList = Array.isArray(container);
   const template: Template[number][] = [];
   let pieces = [isList ? '[' : '{'];

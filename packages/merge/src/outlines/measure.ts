@@ -16,7 +16,7 @@ const SCALAR: Measure = { bytes: 8, depth: 0, isLiteral: true, isTagged: false }
 const UNRESOLVED: Measure = { ...SCALAR, isLiteral: false };
 
 /** Stored values are immutable, so each list and mapping is measured only once. */
-const measured = new WeakMap<object, Measure>();
+const measureCache = new WeakMap<object, Measure>();
 
 export function measure(value: Value): Measure {
   if (typeof value === 'string')
@@ -25,29 +25,29 @@ export function measure(value: Value): Measure {
   const tag = tagOf(value);
   if (tag !== undefined && !Array.isArray(value))
     return isScalarTag(tag) ? { ...measure(contentOf(value)), isTagged: true } : UNRESOLVED;
-  let known = measured.get(value);
-  if (known === undefined) {
-    known = measureContainer(
+  let result = measureCache.get(value);
+  if (result === undefined) {
+    result = measureContainer(
       Array.isArray(value) ? [] : Object.keys(value),
       Object.values(value).map(measure),
     );
-    measured.set(value, known);
+    measureCache.set(value, result);
   }
-  return known;
+  return result;
 }
 
 /** Measures a list or mapping from its keys and the measures of its members. */
 export function measureContainer(keys: readonly string[], members: readonly Measure[]): Measure {
-  const whole = { bytes: 2, depth: 1, isLiteral: true, isTagged: false };
+  const total = { bytes: 2, depth: 1, isLiteral: true, isTagged: false };
   for (const key of keys) {
-    whole.bytes += key.length + 3;
-    whole.isTagged ||= key.startsWith('!');
+    total.bytes += key.length + 3;
+    total.isTagged ||= key.startsWith('!');
   }
   for (const { bytes, depth, isLiteral, isTagged } of members) {
-    whole.bytes += bytes + 1;
-    whole.depth = Math.max(whole.depth, depth + 1);
-    whole.isLiteral &&= isLiteral;
-    whole.isTagged ||= isTagged;
+    total.bytes += bytes + 1;
+    total.depth = Math.max(total.depth, depth + 1);
+    total.isLiteral &&= isLiteral;
+    total.isTagged ||= isTagged;
   }
-  return whole;
+  return total;
 }

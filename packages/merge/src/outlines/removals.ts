@@ -6,9 +6,10 @@ import { measure } from './measure.ts';
 export function applyRemovals(node: Value): Value {
   if (!isMapping(node) || tagOf(node) !== undefined || measure(node).isLiteral) return node;
   const members = entriesOf(node);
-  const kept = members
+  const remaining = members
     .filter(([, member]) => tagOf(member) !== '!remove')
     .map(([key, member]) => [key, applyRemovals(member)] as const);
-  const isSame = kept.length === members.length && kept.every(([key, member]) => node[key] === member);
-  return isSame ? node : objectOf(kept);
+  const isSame =
+    remaining.length === members.length && remaining.every(([key, member]) => node[key] === member);
+  return isSame ? node : objectOf(remaining);
 }

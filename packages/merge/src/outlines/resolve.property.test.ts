@@ -13,19 +13,19 @@ class Refused extends Error {}
 
 const isMap = (value: Value | undefined): value is Mapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
-const tagOf = (value: Value | undefined) =>
+const getTag = (value: Value | undefined) =>
   isMap(value) ? Object.keys(value).find((key) => key[0] === '!') : undefined;
 
 function merge(below: Value | undefined, above: Value, strategy: MergeStrategy): Value {
-  if (isMap(below) && isMap(above) && !tagOf(below) && !tagOf(above)) {
+  if (isMap(below) && isMap(above) && !getTag(below) && !getTag(above)) {
     const members = Object.entries(above).map(([key, value]) => [key, merge(below[key], value, strategy)]);
     return { ...below, ...Object.fromEntries(members) };
   }
   if (!Array.isArray(below) || !Array.isArray(above) || strategy === 'deep') return above;
-  const all = [...below, ...above];
-  if (strategy === 'deep_append') return all;
-  return all.filter(
-    (item, i) => all.findIndex((other) => canonicalText(other) === canonicalText(item)) === i,
+  const items = [...below, ...above];
+  if (strategy === 'deep_append') return items;
+  return items.filter(
+    (item, i) => items.findIndex((other) => canonicalText(other) === canonicalText(item)) === i,
   );
 }
 
@@ -38,49 +38,49 @@ const unwrap = (value: Value): Value => {
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, unwrap(member)]));
 };
 
-function deliverPlainly(names: Names): Mapping {
-  const counted = (name: string) => {
+function deliverNaively(names: Names): Mapping {
+  const getEffectiveLayers = (name: string) => {
     const { strategy = 'whole', layers = [] } = names[name] ?? {};
     return strategy === 'whole' ? layers.slice(-1) : layers;
   };
-  const merged = (name: string): Value | undefined =>
-    counted(name).reduce<Value | undefined>(
+  const mergeName = (name: string): Value | undefined =>
+    getEffectiveLayers(name).reduce<Value | undefined>(
       (below, layer) => merge(below, Object.values(layer)[0] as Value, names[name]?.strategy ?? 'whole'),
       undefined,
     );
-  const follow = (path: string, underWay: readonly Value[]): Value => {
+  const follow = (path: string, inProgress: readonly Value[]): Value => {
     const [name = '', ...keys] = path.split(':');
-    let isSecret = counted(name).some((layer) => 'whole' in layer);
-    let at = merged(name);
+    let isSecret = getEffectiveLayers(name).some((layer) => 'whole' in layer);
+    let node = mergeName(name);
     for (const key of keys) {
-      if (tagOf(at) !== undefined) at = resolve(at as Value, underWay);
-      for (; isMap(at) && 'secret' in at; isSecret = true) at = at.secret;
-      at = isMap(at) ? at[key] : undefined;
+      if (getTag(node) !== undefined) node = resolve(node as Value, inProgress);
+      for (; isMap(node) && 'secret' in node; isSecret = true) node = node.secret;
+      node = isMap(node) ? node[key] : undefined;
     }
-    if (at === undefined) throw new Refused();
-    return isSecret ? { secret: resolve(at, underWay) } : resolve(at, underWay);
+    if (node === undefined) throw new Refused();
+    return isSecret ? { secret: resolve(node, inProgress) } : resolve(node, inProgress);
   };
-  const resolve = (value: Value, underWay: readonly Value[]): Value => {
-    if (Array.isArray(value)) return value.map((item) => resolve(item, underWay));
+  const resolve = (value: Value, inProgress: readonly Value[]): Value => {
+    if (Array.isArray(value)) return value.map((item) => resolve(item, inProgress));
     if (!isMap(value)) return value;
-    const tag = tagOf(value);
+    const tag = getTag(value);
     if (tag === undefined)
       return Object.fromEntries(
-        Object.entries(value).map(([key, member]) => [key, resolve(member, underWay)]),
+        Object.entries(value).map(([key, member]) => [key, resolve(member, inProgress)]),
       );
-    const written = value[tag] as string;
-    if (tag === '!sealed') return { secret: `secret ${written}` };
-    if (underWay.includes(value)) throw new Refused();
-    const target = follow(tag.endsWith('ref') ? written : written.slice(3, -1), [...underWay, value]);
+    const content = value[tag] as string;
+    if (tag === '!sealed') return { secret: `secret ${content}` };
+    if (inProgress.includes(value)) throw new Refused();
+    const target = follow(tag.endsWith('ref') ? content : content.slice(3, -1), [...inProgress, value]);
     if (holdsSecret(target) && !tag.startsWith('!secret')) throw new Refused();
     if (tag.endsWith('ref')) return target;
     if (!['string', 'bigint'].includes(typeof unwrap(target))) throw new Refused();
     return holdsSecret(target) ? { secret: `<${unwrap(target)}` } : `<${target}`;
   };
   const delivered = Object.keys(names).filter(
-    (name) => !counted(name).some((one) => 'hidden' in one && one.hidden),
+    (name) => !getEffectiveLayers(name).some((layer) => 'hidden' in layer && layer.hidden),
   );
-  return Object.fromEntries(delivered.map((name) => [name, unwrap(resolve(merged(name) ?? null, []))]));
+  return Object.fromEntries(delivered.map((name) => [name, unwrap(resolve(mergeName(name) ?? null, []))]));
 }
 
 const NAMES = ['a', 'b', 'c'];
@@ -91,10 +91,12 @@ const path = fc
 const scalar = fc.constantFrom<Value>('t', 'u', 1n, true, null);
 const marker = fc.oneof<fc.Arbitrary<Value>[]>(
   fc.constantFrom(...FIELD_IDS).map((id) => ({ '!sealed': id })),
-  fc.tuple(fc.constantFrom('!ref', '!secret-ref'), path).map(([tag, to]) => ({ [tag]: to })),
-  fc.tuple(fc.constantFrom('!text', '!secret-text'), path).map(([tag, to]) => ({ [tag]: `<\${${to}}` })),
+  fc.tuple(fc.constantFrom('!ref', '!secret-ref'), path).map(([tag, target]) => ({ [tag]: target })),
+  fc
+    .tuple(fc.constantFrom('!text', '!secret-text'), path)
+    .map(([tag, target]) => ({ [tag]: `<\${${target}}` })),
 );
-const treeOf = (leaf: fc.Arbitrary<Value>): fc.Arbitrary<Value> => {
+const createTreeArbitrary = (leaf: fc.Arbitrary<Value>): fc.Arbitrary<Value> => {
   const member = fc.oneof<fc.Arbitrary<Value>[]>(
     leaf,
     fc.record({ x: leaf, y: leaf }),
@@ -103,12 +105,12 @@ const treeOf = (leaf: fc.Arbitrary<Value>): fc.Arbitrary<Value> => {
   return fc.record({ x: member, y: member }, { requiredKeys: ['x'] });
 };
 const layer = fc.oneof<fc.WeightedArbitrary<Layer>[]>(
-  { weight: 3, arbitrary: treeOf(scalar).map((plain) => ({ plain })) },
-  { weight: 1, arbitrary: treeOf(scalar).map((whole) => ({ whole })) },
+  { weight: 3, arbitrary: createTreeArbitrary(scalar).map((plain) => ({ plain })) },
+  { weight: 1, arbitrary: createTreeArbitrary(scalar).map((whole) => ({ whole })) },
   {
     weight: 5,
     arbitrary: fc.record({
-      outline: treeOf(fc.oneof(scalar, scalar, marker)),
+      outline: createTreeArbitrary(fc.oneof(scalar, scalar, marker)),
       hidden: fc.constantFrom(false, false, true),
     }),
   },
@@ -118,38 +120,38 @@ const name = fc.record({
   layers: fc.array(layer, { minLength: 1, maxLength: 3 }),
 });
 
-function outcome(run: () => Mapping, isRefusal: (thrown: unknown) => boolean): string {
+function getOutcome(run: () => Mapping, isRefusal: (error: unknown) => boolean): string {
   try {
     return canonicalText(run());
-  } catch (thrown) {
-    if (isRefusal(thrown)) return 'refused';
-    throw thrown;
+  } catch (error) {
+    if (isRefusal(error)) return 'refused';
+    throw error;
   }
 }
 
 test('agrees with a reference resolver on overrides, deep merges, cycles and hidden pillars', () => {
-  const seen = { refused: 0, resolved: 0 };
-  const isInvalid = (thrown: unknown) => (thrown as { code?: string }).code === 'value_invalid';
+  const counts = { refused: 0, resolved: 0 };
+  const isInvalid = (error: unknown) => (error as { code?: string }).code === 'value_invalid';
   fc.assert(
     fc.property(fc.record({ a: name, b: name, c: name }), (names) => {
-      const expected = outcome(
-        () => deliverPlainly(names),
-        (thrown) => thrown instanceof Refused,
+      const expected = getOutcome(
+        () => deliverNaively(names),
+        (error) => error instanceof Refused,
       );
       assert.equal(
-        outcome(() => deliver(names), isInvalid),
+        getOutcome(() => deliver(names), isInvalid),
         expected,
       );
-      seen[expected === 'refused' ? 'refused' : 'resolved'] += 1;
+      counts[expected === 'refused' ? 'refused' : 'resolved'] += 1;
 
       // Without plaintext, the resolver must reveal no secrets. It must also find the same errors, unless a whole
       // secret hides them.
-      const blind = outcome(() => deliver(names, 'blind'), isInvalid);
+      const blind = getOutcome(() => deliver(names, 'blind'), isInvalid);
       assert.doesNotMatch(blind, /secret 0/u);
       if (expected !== 'refused' || !canonicalText(names as never).includes('"whole":'))
         assert.equal(blind === 'refused', expected === 'refused');
     }),
     { numRuns: generatedCases(50_000, 3000) },
   );
-  assert.ok(seen.refused > 100 && seen.resolved > 100, JSON.stringify(seen));
+  assert.ok(counts.refused > 100 && counts.resolved > 100, JSON.stringify(counts));
 });

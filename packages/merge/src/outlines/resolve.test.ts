@@ -8,26 +8,26 @@ const outline = (yaml: string, hidden = false): Layer => ({
   outline: readTyped(yaml, asOutlineYaml).value,
   hidden,
 });
-const names = (layers: Record<string, Layer>): Names =>
+const toNames = (layers: Record<string, Layer>): Names =>
   Object.fromEntries(Object.entries(layers).map(([name, layer]) => [name, { layers: [layer] }]));
-const shown = (layers: Record<string, Layer>, name: string, mode?: 'blind') =>
-  orderedText(deliver(names(layers), mode)[name] ?? null);
+const deliverAsJson = (layers: Record<string, Layer>, name: string, mode?: 'blind') =>
+  orderedText(deliver(toNames(layers), mode)[name] ?? null);
 
 test('resolves facts and siblings, preserves types, and does not rescan resolved text', () => {
   const app = outline(
     `{port: !ref db:port, node: !text '\${colonnade:host}@\${colonnade:master}:\${app:port} \${db:note} $\${x}'}`,
   );
   const db = { plain: { port: 5432n, note: `\${db:port}`, '!key': 1n } };
-  assert.equal(shown({ app, db }, 'app'), `{"port":5432,"node":"web-1@m1:5432 \${db:port} \${x}"}`);
-  assert.equal(shown({ app: outline('!ref db'), db }, 'app'), orderedText(db.plain));
+  assert.equal(deliverAsJson({ app, db }, 'app'), `{"port":5432,"node":"web-1@m1:5432 \${db:port} \${x}"}`);
+  assert.equal(deliverAsJson({ app: outline('!ref db'), db }, 'app'), orderedText(db.plain));
 });
 
 test('a value with numeric keys or bytes keeps its markers, even through a reference', () => {
   const redis = outline('{6379: !!binary AAE=, "6379": text, "!a": 1}', true);
-  assert.equal(shown({ redis, app: outline('[!ref redis:6379]') }, 'app'), '[{"!binary":"AAE="}]');
-  assert.equal(shown({ redis, app: outline(`!ref redis:'6379'`) }, 'app'), '"text"');
+  assert.equal(deliverAsJson({ redis, app: outline('[!ref redis:6379]') }, 'app'), '[{"!binary":"AAE="}]');
+  assert.equal(deliverAsJson({ redis, app: outline(`!ref redis:'6379'`) }, 'app'), '"text"');
   assert.equal(
-    shown({ redis, app: outline('!ref redis') }, 'app'),
+    deliverAsJson({ redis, app: outline('!ref redis') }, 'app'),
     '{"!int 6379":{"!binary":"AAE="},"6379":"text","!!a":1}',
   );
 });
@@ -44,7 +44,7 @@ test('an error names both paths and suggests a fix', () => {
     ['!ref app', 'app:x: its references form a cycle'],
   ]) {
     for (const mode of ['opened', 'blind'] as const)
-      assert.throws(() => deliver(names({ db, app: outline(`x: ${yaml}`) }), mode), {
+      assert.throws(() => deliver(toNames({ db, app: outline(`x: ${yaml}`) }), mode), {
         code: 'value_invalid',
         message,
       });
@@ -54,12 +54,12 @@ test('an error names both paths and suggests a fix', () => {
 test('a plain reference cannot discover the keys of a whole secret', () => {
   const rest = { vault: { whole: { known: 'x' } }, alias: outline('!secret-ref vault', true) };
   for (const path of ['vault:known', 'vault:unknown', 'alias:unknown'])
-    assert.throws(() => deliver(names({ ...rest, app: outline(`!ref ${path}`) })), /holds a secret/u);
+    assert.throws(() => deliver(toNames({ ...rest, app: outline(`!ref ${path}`) })), /holds a secret/u);
 });
 
 test("a stamp changes only when its secret's inputs change", () => {
   const stamp = (db: string) =>
-    shown({ db: outline(db), url: outline(`!secret-text '\${db:a}@\${db:host}'`) }, 'url', 'blind');
+    deliverAsJson({ db: outline(db), url: outline(`!secret-text '\${db:a}@\${db:host}'`) }, 'url', 'blind');
   const first = stamp('{a: !sealed 00000000000a, host: x, port: 1}');
   assert.match(first, /^\{"\$enc":\{"stamp":"[0-9a-f]{32}"\}\}$/u);
   assert.equal(stamp('{a: !sealed 00000000000a, host: x, port: 2}'), first);
@@ -70,7 +70,7 @@ test("a stamp changes only when its secret's inputs change", () => {
 test('the stamp of a reference into a whole secret follows the references in its other layers', () => {
   const stamp = (host: string) => {
     const layers = [{ whole: { key: 'k' } }, outline(`url: !secret-text '\${db:key}@\${host}'`, true)];
-    const rest = names({ host: { plain: host }, app: outline('!secret-ref db:url') });
+    const rest = toNames({ host: { plain: host }, app: outline('!secret-ref db:url') });
     return orderedText(deliver({ ...rest, db: { strategy: 'deep', layers } }, 'blind').app ?? null);
   };
   assert.equal(stamp('x'), stamp('x'));
@@ -84,9 +84,10 @@ test('allows a chain of 32 references, whatever order they are resolved in', () 
       i === 0 ? { '!sealed': '00000000000a' } : { '!secret-ref': `c:k${i - 1}` },
     ]);
   for (const order of ['slice', 'toReversed'] as const) {
-    const of = (length: number) => names({ c: { outline: Object.fromEntries(chain(length)[order]()) } });
-    assert.equal((deliver(of(32)).c as { k32: string }).k32, 'secret 00000000000a');
-    assert.throws(() => deliver(of(33)), /more than 32 references are chained together/u);
+    const buildChainNames = (length: number) =>
+      toNames({ c: { outline: Object.fromEntries(chain(length)[order]()) } });
+    assert.equal((deliver(buildChainNames(32)).c as { k32: string }).k32, 'secret 00000000000a');
+    assert.throws(() => deliver(buildChainNames(33)), /more than 32 references are chained together/u);
   }
 });
 
@@ -114,12 +115,12 @@ test('rejects cycles, doubling chains, many large strings and a 10,000-deep refe
       try { deliver({ ...names, app }, 'blind'); } catch (error) { console.log(error.message); }
     }`;
   const options = { encoding: 'utf8', timeout: 120_000 } as const;
-  const printed = execFileSync(
+  const output = execFileSync(
     process.execPath,
     ['--max-old-space-size=96', '--input-type=module', '-e', script],
     options,
   );
-  assert.deepEqual(printed.trim().split('\n'), [
+  assert.deepEqual(output.trim().split('\n'), [
     'c:k0: its references form a cycle',
     "c:k0: references add more than 1048576 bytes to the minion's pillar",
     "c:k0:0: references add more than 1048576 bytes to the minion's pillar",
@@ -132,18 +133,18 @@ test('rejects cycles, doubling chains, many large strings and a 10,000-deep refe
 
 test('!remove drops an inherited key, and a more specific layer can set it again', () => {
   const base = { plain: { port: 80n, tls: { on: true, old: 1n }, log: { level: 'info' } } };
-  const removing = outline('port: !remove\ntls: {old: !remove }\nlog: !remove\nnever: !remove\n');
-  const merged = (layers: Layer[], strategy: 'deep' | 'whole' = 'deep') =>
+  const removalLayer = outline('port: !remove\ntls: {old: !remove }\nlog: !remove\nnever: !remove\n');
+  const mergeAsJson = (layers: Layer[], strategy: 'deep' | 'whole' = 'deep') =>
     orderedText(deliver({ app: { strategy, layers } }).app ?? null);
-  assert.equal(merged([base, removing]), '{"tls":{"on":true}}');
-  assert.equal(merged([{ whole: base.plain }, removing]), '{"tls":{"on":true}}');
+  assert.equal(mergeAsJson([base, removalLayer]), '{"tls":{"on":true}}');
+  assert.equal(mergeAsJson([{ whole: base.plain }, removalLayer]), '{"tls":{"on":true}}');
   assert.equal(
-    merged([base, removing, { plain: { log: { to: 'file' } } }]),
+    mergeAsJson([base, removalLayer, { plain: { log: { to: 'file' } } }]),
     '{"tls":{"on":true},"log":{"to":"file"}}',
   );
-  assert.equal(merged([base, removing], 'whole'), '{"tls":{}}');
-  assert.equal(merged([outline('{a: !ref gone, b: 1}'), outline('a: !remove')]), '{"b":1}');
-  const app = { strategy: 'deep', layers: [base, removing] } as const;
+  assert.equal(mergeAsJson([base, removalLayer], 'whole'), '{"tls":{}}');
+  assert.equal(mergeAsJson([outline('{a: !ref gone, b: 1}'), outline('a: !remove')]), '{"b":1}');
+  const app = { strategy: 'deep', layers: [base, removalLayer] } as const;
   assert.throws(() => deliver({ app, other: { layers: [outline('!ref app:port')] } }), {
     message: 'other: the minion has no app:port',
   });

@@ -87,7 +87,7 @@ export type Fault = {
 };
 
 export type Resolver = {
-  /** Merges the layers of a name that `find` knows, and resolves its markers. */
+  /** Merges the layers of a name that `findKey` knows, and resolves its markers. */
   resolve(name: string): Resolution;
   /**
    * Returns the JSON of `resolve(name).value` without building that value. Requires `opened`.
@@ -106,7 +106,7 @@ export function faultError({ name, path, reason }: Fault): ColonnadeError {
 }
 
 /** A part of an outline with its markers resolved. */
-type Resolved = Measure & {
+type ResolvedNode = Measure & {
   value: Value;
   /** The number of bytes that references added. */
   added: number;
@@ -118,7 +118,7 @@ type Resolved = Measure & {
 };
 
 /** A node of a merged outline. If any layer of a name is a whole secret, all of its nodes are secret. */
-type Place = { node: Value; isSecret: boolean; chain: number; isGrain?: boolean };
+type LocatedNode = { node: Value; isSecret: boolean; chain: number; isGrain?: boolean };
 
 /** Doesn't extend Error, because capturing a stack trace would cost more than resolving. */
 class Unresolvable {
@@ -137,12 +137,12 @@ const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
 const CYCLE = 'its references form a cycle';
 const CONTROLS_SALT = 'it contains a grain, and minions must not be able to choose values that control Salt';
 const NEEDS_RESOLVE = new Unresolvable('');
-const NOTHING = literal(null);
+const RESOLVED_NULL = toLiteral(null);
 /**
  * Limits the total size of the strings that are built before the final size is known. It allows the full
  * `referenceBytes` for each step of the longest chain.
  */
-const MOST_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
+const MAX_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 
 /**
  * Whether a fault is a cycle or an exceeded limit. Unlike a missing target, these can't be fixed by adding a pillar.
@@ -154,25 +154,25 @@ export function isRunaway({ reason }: Pick<Fault, 'reason'>): boolean {
 /**
  * Creates a resolver for one minion's outlines. Each marker is resolved once, and sizes are counted before anything is
  * copied.
- * @param find looks up the layers of a name, including hidden names
+ * @param findKey looks up the layers of a name, including hidden names
  */
 export function createResolver(
-  find: (name: string) => LayeredKey | undefined,
+  findKey: (name: string) => LayeredKey | undefined,
   options: ResolveOptions,
 ): Resolver {
   const { facts, grains = null, opened, mostFaults = 1 } = options;
-  const faults: Fault[] = [];
-  const merged = new Map<string, Place | undefined>();
+  const problems: Fault[] = [];
+  const merged = new Map<string, LocatedNode | undefined>();
   const owners = new Map<ValueObject, PillarRecord>();
-  const resolved = new Map<Value, Resolved>();
-  const underWay = new Set<ValueObject>();
-  const blindNames = new Map<string, ValueObject>();
+  const resolved = new Map<Value, ResolvedNode>();
+  const inProgress = new Set<ValueObject>();
+  const standInsByName = new Map<string, ValueObject>();
   let addedBytes = 0;
   let builtBytes = 0;
 
-  function mergedName(name: string): Place | undefined {
+  function getMergedNode(name: string): LocatedNode | undefined {
     if (!merged.has(name)) {
-      const key = name === FACTS_NAME ? undefined : find(name);
+      const key = name === FACTS_NAME ? undefined : findKey(name);
       const node = name === FACTS_NAME ? facts : key && mergeLayers(key);
       const isSecret = key?.layers.some(isWholeSecret) === true;
       merged.set(name, node === undefined ? undefined : { node, isSecret, chain: 0 });
@@ -183,9 +183,9 @@ export function createResolver(
   /** Without plaintext, whole secrets are skipped here, and the name later resolves to a stand-in. */
   function mergeLayers({ layers, strategy }: LayeredKey): Value {
     const values = layers.flatMap((layer) => {
-      if (!layer.isSecret) return [outlineOfPlain(layer.value)];
+      if (!layer.isSecret) return [toCachedOutline(layer.value)];
       const outline = readOutline(layer.value);
-      if (outline === undefined) return opened === undefined ? [] : [outlineOf(plaintextOf(layer))];
+      if (outline === undefined) return opened === undefined ? [] : [outlineOf(requirePlaintext(layer))];
       for (const { marker } of outline.sealed) owners.set(marker, layer);
       return [outline.value];
     });
@@ -195,7 +195,7 @@ export function createResolver(
     return !isBlind && layers.some(hasRemovals) ? applyRemovals(node) : node;
   }
 
-  function plaintextOf(record: PillarRecord | undefined): Value {
+  function requirePlaintext(record: PillarRecord | undefined): Value {
     const plaintext = record && opened?.get(record);
     if (plaintext === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return plaintext;
@@ -206,109 +206,110 @@ export function createResolver(
    * the stand-in covers all layers. A provisional stand-in for the unresolved value is cached first, because the name's
    * own markers may refer back to it.
    */
-  function standInForName(name: string, node: Value): ValueObject {
-    const known = blindNames.get(name);
-    if (known !== undefined) return known;
-    const written = standInFor([ciphertextsOf(find(name)), node]);
-    blindNames.set(name, written);
-    const whole = standInFor([written, stampedPart(node)]);
-    blindNames.set(name, whole);
-    return whole;
+  function getNameStandIn(name: string, node: Value): ValueObject {
+    const cached = standInsByName.get(name);
+    if (cached !== undefined) return cached;
+    const provisional = standInFor([listCiphertexts(findKey(name)), node]);
+    standInsByName.set(name, provisional);
+    const standIn = standInFor([provisional, resolveForStamp(node)]);
+    standInsByName.set(name, standIn);
+    return standIn;
   }
 
-  function resolveNode(node: Value): Resolved {
-    if (typeof node !== 'object' || node === null) return literal(node);
-    let done = resolved.get(node);
-    if (done === undefined) {
-      done = build(node, resolveMarker);
-      resolved.set(node, done);
+  function resolveNode(node: Value): ResolvedNode {
+    if (typeof node !== 'object' || node === null) return toLiteral(node);
+    let result = resolved.get(node);
+    if (result === undefined) {
+      result = replaceMarkers(node, resolveMarker);
+      resolved.set(node, result);
     }
-    return done;
+    return result;
   }
 
-  function resolveMarker(marker: ValueObject): Resolved {
-    const known = resolved.get(marker);
-    if (known !== undefined) return known;
-    if (underWay.has(marker)) throw new Unresolvable(CYCLE);
+  function resolveMarker(marker: ValueObject): ResolvedNode {
+    const cached = resolved.get(marker);
+    if (cached !== undefined) return cached;
+    if (inProgress.has(marker)) throw new Unresolvable(CYCLE);
     // The longest chain may end in a generated value and the secret field inside it.
-    if (underWay.size > LIMITS.referenceChain + 2) throw new Unresolvable(TOO_LONG);
-    underWay.add(marker);
+    if (inProgress.size > LIMITS.referenceChain + 2) throw new Unresolvable(TOO_LONG);
+    inProgress.add(marker);
     try {
-      const done = evaluate(marker);
-      if (done.chain > LIMITS.referenceChain) throw new Unresolvable(TOO_LONG);
-      if (done.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
-      resolved.set(marker, done);
-      return done;
+      const result = evaluate(marker);
+      if (result.chain > LIMITS.referenceChain) throw new Unresolvable(TOO_LONG);
+      if (result.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
+      resolved.set(marker, result);
+      return result;
     } finally {
-      underWay.delete(marker);
+      inProgress.delete(marker);
     }
   }
 
-  function evaluate(marker: ValueObject): Resolved {
+  function evaluate(marker: ValueObject): ResolvedNode {
     const tag = tagOf(marker);
-    if (tag === '!sealed' || tag === '!secret') return { ...literal(openField(marker)), isSecret: true };
-    if (tag === '!generate') return resolveNode(generated(marker));
-    if (tag === '!remove') return literal(standInFor(marker));
+    if (tag === '!sealed' || tag === '!secret') return { ...toLiteral(openField(marker)), isSecret: true };
+    if (tag === '!generate') return resolveNode(getGeneratedNode(marker));
+    if (tag === '!remove') return toLiteral(standInFor(marker));
     const isText = tag === '!text' || tag === '!secret-text';
     const isPlain = tag === '!ref' || tag === '!text';
-    const pieces = piecesOf(marker, isText).map((piece) => {
-      if (typeof piece === 'string') return literal(piece);
+    const pieces = parsePieces(marker, isText).map((piece) => {
+      if (typeof piece === 'string') return toLiteral(piece);
       const target = follow(locate(piece, isPlain));
       if (target.isSecret && isPlain)
         throw new Unresolvable(
-          `${show(piece)} holds a secret, so use !secret-${tag.slice(1)} instead of ${tag}`,
+          `${describeReference(piece)} holds a secret, so use !secret-${tag.slice(1)} instead of ${tag}`,
         );
       if (tag === '!secret-text' && target.hasGrain)
         throw new Unresolvable(
-          `${show(piece)} contains a grain, which the minion controls, so it cannot be used in ${tag}`,
+          `${describeReference(piece)} contains a grain, which the minion controls, so it cannot be used in ${tag}`,
         );
-      if (isText && !isStandIn(target.value) && textOf(target.value) === undefined)
+      if (isText && !isStandIn(target.value) && toInterpolatedText(target.value) === undefined)
         throw new Unresolvable(
-          `${show(piece)} is neither a string nor an integer, so it cannot be used in ${tag}`,
+          `${describeReference(piece)} is neither a string nor an integer, so it cannot be used in ${tag}`,
         );
       target.added = target.bytes;
       target.chain += 1;
       return target;
     });
-    return isText ? joinText(pieces) : (pieces[0] as Resolved);
+    return isText ? joinText(pieces) : (pieces[0] as ResolvedNode);
   }
 
-  function joinText(pieces: readonly Resolved[]): Resolved {
-    const sum = sumUp(pieces);
+  function joinText(pieces: readonly ResolvedNode[]): ResolvedNode {
+    const sum = aggregate(pieces);
     if (sum.added > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
     builtBytes += sum.added;
-    if (builtBytes > MOST_BUILT_BYTES) throw new Unresolvable(TOO_LARGE);
+    if (builtBytes > MAX_BUILT_BYTES) throw new Unresolvable(TOO_LARGE);
     const values = pieces.map(({ value }) => value);
-    const value = values.some(isStandIn) ? standInFor(values) : values.map(textOf).join('');
-    return { ...literal(value), ...sum };
+    const value = values.some(isStandIn) ? standInFor(values) : values.map(toInterpolatedText).join('');
+    return { ...toLiteral(value), ...sum };
   }
 
   function openField(marker: ValueObject): Value {
     if (opened === undefined) return standInFor(tagOf(marker) === '!sealed' ? marker : 'not saved');
-    const fields = tagOf(marker) === '!sealed' ? plaintextOf(owners.get(marker)) : null;
+    const fields = tagOf(marker) === '!sealed' ? requirePlaintext(owners.get(marker)) : null;
     const value = isMapping(fields) ? fields[contentOf(marker) as string] : undefined;
     if (value === undefined) throw new Unresolvable('its secret field is not stored; set it again');
     return value;
   }
 
-  function generated(marker: ValueObject): Value {
+  function getGeneratedNode(marker: ValueObject): Value {
     const name = generatedNameOf(marker);
     if (name !== undefined && options.supposesGenerated) return placeholderForGenerated(marker);
     if (name === undefined) {
-      const made =
+      const value =
         generatedValueOf(marker) ?? (opened === undefined ? placeholderForGenerated(marker) : undefined);
-      if (made === undefined) throw new Unresolvable('its generated value is not stored; rotate it');
-      return made;
+      if (value === undefined) throw new Unresolvable('its generated value is not stored; rotate it');
+      return value;
     }
-    const isOurs = find(name)?.layers.every(({ value }) => readOutline(value)?.generated);
-    const own = isOurs ? mergedName(name)?.node : undefined;
-    const made = isMarker(own) ? generatedValueOf(marker, stateOf(own)) : undefined;
-    if (made === undefined) throw new Unresolvable("the minion's own value has not been generated yet", true);
-    return made;
+    const isGeneratedPillar = findKey(name)?.layers.every(({ value }) => readOutline(value)?.generated);
+    const minionNode = isGeneratedPillar ? getMergedNode(name)?.node : undefined;
+    const value = isMarker(minionNode) ? generatedValueOf(marker, stateOf(minionNode)) : undefined;
+    if (value === undefined)
+      throw new Unresolvable("the minion's own value has not been generated yet", true);
+    return value;
   }
 
   /** Returns a copy of a reference's resolved target. */
-  function follow({ node, isSecret, chain, isGrain = false }: Place): Resolved {
+  function follow({ node, isSecret, chain, isGrain = false }: LocatedNode): ResolvedNode {
     const target = resolveNode(node);
     return {
       ...target,
@@ -319,145 +320,150 @@ export function createResolver(
   }
 
   /** @param isPlain if true, don't look inside a secret, so that errors can't reveal its keys */
-  function locate(reference: Reference, isPlain = false): Place {
+  function locate(reference: Reference, isPlain = false): LocatedNode {
     const { name, keys } = reference;
     if (isGrainReference(reference))
-      return { node: grainAt(reference), isSecret: false, chain: 0, isGrain: true };
-    if (kindOf(name) !== undefined) throw new Unresolvable(`${show(reference)} is a policy definition`);
-    let place = mergedName(name);
-    if (place === undefined && name === STOP) return { node: passStop(reference), isSecret: false, chain: 0 };
-    if (place === undefined) throw missing(reference);
-    if (place.isSecret && opened === undefined)
-      return { ...place, node: standInFor([standInForName(name, place.node), [...keys]]) };
+      return { node: resolveGrain(reference), isSecret: false, chain: 0, isGrain: true };
+    if (kindOf(name) !== undefined)
+      throw new Unresolvable(`${describeReference(reference)} is a policy definition`);
+    let located = getMergedNode(name);
+    if (located === undefined && name === STOP)
+      return { node: resolveStop(reference), isSecret: false, chain: 0 };
+    if (located === undefined) throw createMissingError(reference);
+    if (located.isSecret && opened === undefined)
+      return { ...located, node: standInFor([getNameStandIn(name, located.node), [...keys]]) };
     for (const key of keys) {
-      place = enter(place);
-      if (isPlain && place.isSecret) return { ...place, node: null };
-      if (isStandIn(place.node)) return { ...place, node: standInFor([place.node, key]) };
-      if (Array.isArray(place.node)) throw new Unresolvable(`${show(reference)} points into a list`);
-      const step = findStep(place.node, key);
-      if (step === undefined) throw missing(reference);
-      place = { ...place, node: memberOf(place.node, step) };
+      located = dereference(located);
+      if (isPlain && located.isSecret) return { ...located, node: null };
+      if (isStandIn(located.node)) return { ...located, node: standInFor([located.node, key]) };
+      if (Array.isArray(located.node))
+        throw new Unresolvable(`${describeReference(reference)} points into a list`);
+      const step = findStep(located.node, key);
+      if (step === undefined) throw createMissingError(reference);
+      located = { ...located, node: memberOf(located.node, step) };
     }
-    return place;
+    return located;
   }
 
-  function passStop(stop: Reference): Value {
+  function resolveStop(stop: Reference): Value {
     const message = `the export stopped this pillar: ${describeStop(stop)}`;
     if (options.showsStops) return message;
-    if (stopApplies(stop, find)) throw new Unresolvable(message);
+    if (stopApplies(stop, findKey)) throw new Unresolvable(message);
     return null;
   }
 
   /** Allows only scalars, so that a minion can't inject keys, markers or stand-ins into its pillar. */
-  function grainAt(reference: Reference): Value {
+  function resolveGrain(reference: Reference): Value {
     const placeholder = () => `\${${writeReference(reference.name, reference.keys)}}`;
     if (grains === 'supposed') return placeholder();
     const { path = [], value = null } = findField(grains, reference.keys.slice(1)) ?? {};
     if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
     if (options.supposesGrains) return placeholder();
-    throw new Unresolvable(`the minion's inventory has no string, number or boolean at ${show(reference)}`);
+    throw new Unresolvable(
+      `the minion's inventory has no string, number or boolean at ${describeReference(reference)}`,
+    );
   }
 
   /**
    * Returns the other layers' contribution to the stamp of a whole secret. Their faults are ignored, because the secret
    * may override those parts.
    */
-  function stampedPart(node: Value): Value {
-    return build(node, (marker) => {
+  function resolveForStamp(node: Value): Value {
+    return replaceMarkers(node, (marker) => {
       try {
         return resolveMarker(marker);
-      } catch (thrown) {
-        if (thrown instanceof Unresolvable && !thrown.lacksGenerated) return NOTHING;
-        throw thrown;
+      } catch (error) {
+        if (error instanceof Unresolvable && !error.lacksGenerated) return RESOLVED_NULL;
+        throw error;
       }
     }).value;
   }
 
   /** Follows a marker to the node that it stands for. Every reference along the way must be valid itself. */
-  function enter(place: Place): Place {
-    const { node } = place;
-    if (!isMarker(node)) return place;
+  function dereference(located: LocatedNode): LocatedNode {
+    const { node } = located;
+    if (!isMarker(node)) return located;
     const tag = tagOf(node);
-    if (tag === '!generate') return { ...place, node: generated(node) };
-    if (tag !== '!ref' && tag !== '!secret-ref') return place;
+    if (tag === '!generate') return { ...located, node: getGeneratedNode(node) };
+    if (tag !== '!ref' && tag !== '!secret-ref') return located;
     const { chain } = resolveMarker(node);
-    const target = locate(piecesOf(node, false)[0] as Reference);
-    const isSecret = place.isSecret || target.isSecret;
-    return enter({ node: target.node, isSecret, chain: Math.max(place.chain, chain) });
+    const target = locate(parsePieces(node, false)[0] as Reference);
+    const isSecret = located.isSecret || target.isSecret;
+    return dereference({ node: target.node, isSecret, chain: Math.max(located.chain, chain) });
   }
 
   function resolve(name: string): Resolution {
-    const { node = null, isSecret = false } = mergedName(name) ?? {};
+    const { node = null, isSecret = false } = getMergedNode(name) ?? {};
     const isBlind = isSecret && opened === undefined;
-    const certain = isBlind ? markersAboveSecrets(find(name)) : undefined;
+    const effectiveMarkers = isBlind ? findMarkersAboveSecrets(findKey(name)) : undefined;
     let paths: Map<ValueObject, readonly Step[]> | undefined;
-    const whole = build(node, (marker) => {
-      if (faults.length >= mostFaults) return NOTHING;
+    const root = replaceMarkers(node, (marker) => {
+      if (problems.length >= mostFaults) return RESOLVED_NULL;
       try {
-        const done = resolveMarker(marker);
-        if (done.hasGrain && isSaltControlName(name)) throw new Unresolvable(CONTROLS_SALT);
-        addedBytes += done.added;
+        const result = resolveMarker(marker);
+        if (result.hasGrain && isSaltControlName(name)) throw new Unresolvable(CONTROLS_SALT);
+        addedBytes += result.added;
         if (addedBytes > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
-        return done;
-      } catch (thrown) {
-        if (!(thrown instanceof Unresolvable)) throw thrown;
-        if (certain?.has(marker) === false && !thrown.lacksGenerated) return NOTHING;
-        paths ??= new Map(markersIn(node).map((found) => [found.marker, found.path]));
-        faults.push({ name, path: paths.get(marker) ?? [], ...thrown });
-        return NOTHING;
+        return result;
+      } catch (error) {
+        if (!(error instanceof Unresolvable)) throw error;
+        if (effectiveMarkers?.has(marker) === false && !error.lacksGenerated) return RESOLVED_NULL;
+        paths ??= new Map(markersIn(node).map((entry) => [entry.marker, entry.path]));
+        problems.push({ name, path: paths.get(marker) ?? [], ...error });
+        return RESOLVED_NULL;
       }
     });
     if (isBlind)
-      return { value: standInFor([ciphertextsOf(find(name)), whole.value]), isSecret, isMarked: false };
-    if (whole.depth > LIMITS.valueDepth) {
-      faults.push({ name, path: [], reason: TOO_DEEP, lacksGenerated: false });
+      return { value: standInFor([listCiphertexts(findKey(name)), root.value]), isSecret, isMarked: false };
+    if (root.depth > LIMITS.valueDepth) {
+      problems.push({ name, path: [], reason: TOO_DEEP, lacksGenerated: false });
       return { value: null, isSecret, isMarked: false };
     }
-    const plain = whole.isTagged ? plainOf(whole.value) : whole.value;
+    const plain = root.isTagged ? plainOf(root.value) : root.value;
     return {
-      value: plain === undefined ? whole.value : plain,
-      isSecret: isSecret || whole.isSecret,
+      value: plain === undefined ? root.value : plain,
+      isSecret: isSecret || root.isSecret,
       isMarked: plain === undefined,
     };
   }
 
   function resolveJson(name: string): string | undefined {
-    const node = mergedName(name)?.node ?? null;
+    const node = getMergedNode(name)?.node ?? null;
     if (measure(node).isTagged) return undefined;
     let added = addedBytes;
     try {
       const json = writeFilled(node, (marker, depth) => {
-        const done = resolveMarker(marker);
-        if (done.hasGrain && isSaltControlName(name)) throw NEEDS_RESOLVE;
-        added += done.added;
-        if (done.isTagged || depth + done.depth > LIMITS.valueDepth || added > LIMITS.referenceBytes)
+        const result = resolveMarker(marker);
+        if (result.hasGrain && isSaltControlName(name)) throw NEEDS_RESOLVE;
+        added += result.added;
+        if (result.isTagged || depth + result.depth > LIMITS.valueDepth || added > LIMITS.referenceBytes)
           throw NEEDS_RESOLVE;
-        return orderedText(done.value);
+        return orderedText(result.value);
       });
       addedBytes = added;
       return json;
-    } catch (thrown) {
-      if (thrown instanceof Unresolvable) return undefined;
-      throw thrown;
+    } catch (error) {
+      if (error instanceof Unresolvable) return undefined;
+      throw error;
     }
   }
 
-  return { resolve, resolveJson, faults };
+  return { resolve, resolveJson, faults: problems };
 }
 
 /** Returns the markers in the layers that no whole secret can override. */
-function markersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
+function findMarkersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
   const layers = key?.layers ?? [];
   const above = layers.slice(layers.findLastIndex(isWholeSecret) + 1);
-  const found = above.flatMap(({ value }) => markersIn(readOutline(value)?.value ?? null));
-  return new Set(found.map(({ marker }) => marker));
+  const markers = above.flatMap(({ value }) => markersIn(readOutline(value)?.value ?? null));
+  return new Set(markers.map(({ marker }) => marker));
 }
 
 function hasRemovals({ isSecret, value }: PillarRecord): boolean {
   return isSecret && readOutline(value)?.hasRemovals === true;
 }
 
-function ciphertextsOf(key: LayeredKey | undefined): Value[] {
+function listCiphertexts(key: LayeredKey | undefined): Value[] {
   return (key?.layers ?? [])
     .filter(isWholeSecret)
     .map(
@@ -465,7 +471,7 @@ function ciphertextsOf(key: LayeredKey | undefined): Value[] {
     );
 }
 
-function literal(value: Value): Resolved {
+function toLiteral(value: Value): ResolvedNode {
   const { bytes, depth, isTagged } = measure(value);
   return {
     value,
@@ -481,21 +487,23 @@ function literal(value: Value): Resolved {
 }
 
 /** Replaces the markers in a node. Subtrees without markers keep their identity. */
-function build(node: Value, resolveMarker: (marker: ValueObject) => Resolved): Resolved {
-  if (typeof node !== 'object' || node === null || measure(node).isLiteral) return literal(node);
+function replaceMarkers(node: Value, resolveMarker: (marker: ValueObject) => ResolvedNode): ResolvedNode {
+  if (typeof node !== 'object' || node === null || measure(node).isLiteral) return toLiteral(node);
   if (isMarker(node)) return resolveMarker(node);
   const keys = Array.isArray(node) ? [] : keysOf(node);
   const members = (Array.isArray(node) ? node : keys.map((key) => memberOf(node, key))).map((member) =>
-    build(member, resolveMarker),
+    replaceMarkers(member, resolveMarker),
   );
   const values = members.map(({ value }) => value);
   const value = Array.isArray(node) ? values : objectOf(keys.map((key, i) => [key, values[i] as Value]));
-  return { ...measureContainer(keys, members), ...sumUp(members), value };
+  return { ...measureContainer(keys, members), ...aggregate(members), value };
 }
 
-function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | 'isSecret' | 'hasGrain'> {
+function aggregate(
+  nodes: readonly ResolvedNode[],
+): Pick<ResolvedNode, 'added' | 'chain' | 'isSecret' | 'hasGrain'> {
   const sum = { added: 0, chain: 0, isSecret: false, hasGrain: false };
-  for (const { added, chain, isSecret, hasGrain } of parts) {
+  for (const { added, chain, isSecret, hasGrain } of nodes) {
     sum.added += added;
     sum.chain = Math.max(sum.chain, chain);
     sum.isSecret ||= isSecret;
@@ -505,37 +513,37 @@ function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | '
 }
 
 /** Returns undefined if the value can't be interpolated into a string. */
-function textOf(value: Value): string | undefined {
+function toInterpolatedText(value: Value): string | undefined {
   if (typeof value === 'string' || typeof value === 'bigint') return String(value);
   return isMarker(value) && tagOf(value) === '!int' ? String(contentOf(value)) : undefined;
 }
 
 /** Stored markers are immutable, so each is parsed only once. */
-const parsed = new WeakMap<ValueObject, readonly (string | Reference)[]>();
+const piecesCache = new WeakMap<ValueObject, readonly (string | Reference)[]>();
 
-function piecesOf(marker: ValueObject, isText: boolean): readonly (string | Reference)[] {
-  let pieces = parsed.get(marker);
+function parsePieces(marker: ValueObject, isText: boolean): readonly (string | Reference)[] {
+  let pieces = piecesCache.get(marker);
   if (pieces === undefined) {
-    const written = contentOf(marker) as string;
-    pieces = isText ? parseText(written) : [parseReference(written)];
-    parsed.set(marker, pieces);
+    const content = contentOf(marker) as string;
+    pieces = isText ? parseText(content) : [parseReference(content)];
+    piecesCache.set(marker, pieces);
   }
   return pieces;
 }
 
-const outlines = new WeakMap<object, Value>();
+const outlineCache = new WeakMap<object, Value>();
 
-function outlineOfPlain(stored: Value): Value {
+function toCachedOutline(stored: Value): Value {
   if (typeof stored !== 'object' || stored === null) return stored;
-  const outline = outlines.get(stored) ?? outlineOf(stored);
-  outlines.set(stored, outline);
+  const outline = outlineCache.get(stored) ?? outlineOf(stored);
+  outlineCache.set(stored, outline);
   return outline;
 }
 
-function missing(reference: Reference): Unresolvable {
-  return new Unresolvable(`the minion has no ${show(reference)}`);
+function createMissingError(reference: Reference): Unresolvable {
+  return new Unresolvable(`the minion has no ${describeReference(reference)}`);
 }
 
-function show({ name, keys }: Reference): string {
+function describeReference({ name, keys }: Reference): string {
   return showPath(keys, name);
 }

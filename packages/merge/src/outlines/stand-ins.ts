@@ -6,10 +6,12 @@ import { generatedValueOf, markerOf, recipeOf, stateOf } from '@colonnade/value/
 /**
  * Builds the placeholder for a secret that isn't decrypted: `{"$enc": {"stamp": …}}`. The stamp changes when the secret
  * does.
- * @param drawsOn IDs, ciphertexts and plain values, but never a secret's plaintext or its wrapped key
+ * @param stampInput IDs, ciphertexts and plain values, but never a secret's plaintext or its wrapped key
  */
-export function standInFor(drawsOn: Value): ValueObject {
-  return objectOf([[ENC_MARKER, objectOf([['stamp', hash('sha256', orderedText(drawsOn)).slice(0, 32)]])]]);
+export function standInFor(stampInput: Value): ValueObject {
+  return objectOf([
+    [ENC_MARKER, objectOf([['stamp', hash('sha256', orderedText(stampInput)).slice(0, 32)]])],
+  ]);
 }
 
 export function isStandIn(value: Value | undefined): boolean {

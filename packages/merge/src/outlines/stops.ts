@@ -26,15 +26,18 @@ export function describeStop({ keys: [message = '', ...path] }: Reference): stri
   return escapeInvisible(message) + (path.length > 0 ? `: ${showPath(path)}` : '');
 }
 
-export function stopApplies(stop: Reference, find: (name: string) => LayeredKey | undefined): boolean {
+export function stopApplies(stop: Reference, findKey: (name: string) => LayeredKey | undefined): boolean {
   const [, name, ...keys] = stop.keys;
-  return name === undefined || !find(name)?.layers.some((layer) => givesOwnValue(layer, keys));
+  return name === undefined || !findKey(name)?.layers.some((layer) => hasMinionValue(layer, keys));
 }
 
-function givesOwnValue(layer: PillarRecord, keys: string[]): boolean {
-  const isOwn = layer.tgtType === 'minion';
-  if (isWholeSecret(layer)) return isOwn;
-  const found = findField(readOutline(layer.value)?.value ?? outlineOf(layer.value), keys)?.value;
-  if (found === undefined) return false;
-  return isOwn || (isMarker(found) && tagOf(found) === '!generate' && generatedNameOf(found) !== undefined);
+function hasMinionValue(layer: PillarRecord, keys: string[]): boolean {
+  const isMinionLayer = layer.tgtType === 'minion';
+  if (isWholeSecret(layer)) return isMinionLayer;
+  const fieldValue = findField(readOutline(layer.value)?.value ?? outlineOf(layer.value), keys)?.value;
+  if (fieldValue === undefined) return false;
+  return (
+    isMinionLayer ||
+    (isMarker(fieldValue) && tagOf(fieldValue) === '!generate' && generatedNameOf(fieldValue) !== undefined)
+  );
 }

@@ -8,28 +8,28 @@ import type { Value } from '@colonnade/value';
  */
 export function compare(fact: Value, bound: RuleValue): number {
   const isVersion = typeof bound === 'string' && bound.includes('.');
-  const [number, limit] = [numberOf(fact), numberOf(bound)];
-  if (!isVersion && number !== undefined && limit !== undefined) return order(number, limit);
-  const [parts, limits] = [versionOf(fact), versionOf(bound)];
-  if (parts === undefined || limits === undefined) return Number.NaN;
-  for (let i = 0; i < Math.max(parts.length, limits.length); i += 1) {
-    const sign = order(parts[i] ?? 0n, limits[i] ?? 0n);
+  const [number, limit] = [toNumber(fact), toNumber(bound)];
+  if (!isVersion && number !== undefined && limit !== undefined) return compareNumbers(number, limit);
+  const [factVersion, boundVersion] = [parseVersion(fact), parseVersion(bound)];
+  if (factVersion === undefined || boundVersion === undefined) return Number.NaN;
+  for (let i = 0; i < Math.max(factVersion.length, boundVersion.length); i += 1) {
+    const sign = compareNumbers(factVersion[i] ?? 0n, boundVersion[i] ?? 0n);
     if (sign !== 0) return sign;
   }
   return 0;
 }
 
-function order(a: number | bigint, b: number | bigint): number {
+function compareNumbers(a: number | bigint, b: number | bigint): number {
   return Number(a > b) - Number(a < b);
 }
 
-function numberOf(value: Value): number | bigint | undefined {
+function toNumber(value: Value): number | bigint | undefined {
   if (typeof value === 'number' || typeof value === 'bigint') return value;
   if (typeof value !== 'string' || !/^-?\d{1,20}(?:\.\d{1,20})?$/u.test(value)) return undefined;
   return value.includes('.') ? Number(value) : BigInt(value);
 }
 
-function versionOf(value: Value): bigint[] | undefined {
+function parseVersion(value: Value): bigint[] | undefined {
   if (typeof value === 'bigint') return [value];
   return typeof value === 'string' && DOTTED_VERSION.test(value) ? value.split('.').map(BigInt) : undefined;
 }

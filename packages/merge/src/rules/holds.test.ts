@@ -16,8 +16,8 @@ const facts: InventoryFacts = decodeTree(
     "roles":["web","edge"],"properties":{"rack":{"row":4,"dc":"fra"},"load":1.0,"spare":false,"tags":[],"nothing":null,
     "disks":["sda","sdb"]}}`),
 );
-const read = (text: string): CollectionRule => decodeTree(zCollectionRule, parseValue(text));
-const holds = (text: string) => ruleHolds(read(text), { master: 'east', id: 'web-1', facts });
+const parseRule = (text: string): CollectionRule => decodeTree(zCollectionRule, parseValue(text));
+const isMatch = (text: string) => ruleHolds(parseRule(text), { master: 'east', id: 'web-1', facts });
 
 describe('a rule applied to an inventory', () => {
   const cases: readonly (readonly [rule: string, holds: boolean])[] = [
@@ -72,7 +72,7 @@ describe('a rule applied to an inventory', () => {
       false,
     ],
   ];
-  for (const [rule, expected] of cases) test(rule, () => assert.equal(holds(rule), expected));
+  for (const [rule, expected] of cases) test(rule, () => assert.equal(isMatch(rule), expected));
 });
 
 describe('a rule applied to a minion without an inventory', () => {
@@ -87,7 +87,7 @@ describe('a rule applied to a minion without an inventory', () => {
     ['{"all":[{"field":"roles","op":"absent"},{"field":"master","op":"eq","value":"east"}]}', false],
   ];
   for (const [rule, expected] of cases)
-    test(rule, () => assert.equal(ruleHolds(read(rule), candidate), expected));
+    test(rule, () => assert.equal(ruleHolds(parseRule(rule), candidate), expected));
 });
 
 test('a negation is unknown as long as its condition is', () => {
@@ -108,8 +108,8 @@ test('a negation is unknown as long as its condition is', () => {
     ['{"not":{"field":"os.service_pack","op":"ge","value":1}}', false, true],
   ];
   for (const [rule, ...expected] of cases) {
-    const without = ruleHolds(read(rule), { master: 'east', id: 'web-1', facts: undefined });
-    assert.deepEqual([without, holds(rule)], expected, rule);
+    const withoutInventory = ruleHolds(parseRule(rule), { master: 'east', id: 'web-1', facts: undefined });
+    assert.deepEqual([withoutInventory, isMatch(rule)], expected, rule);
   }
 });
 
@@ -136,36 +136,36 @@ test('comparisons order numbers and dotted versions', () => {
       id: 'web-1',
       facts: { ...facts, properties: { x: parseValue(fact) } },
     };
-    const holding = ['gt', 'ge', 'lt', 'le'].filter((op) =>
-      ruleHolds(read(`{"field":"properties.x","op":"${op}","value":${value}}`), candidate),
+    const matchingOps = ['gt', 'ge', 'lt', 'le'].filter((op) =>
+      ruleHolds(parseRule(`{"field":"properties.x","op":"${op}","value":${value}}`), candidate),
     );
-    assert.equal(holding.join(' '), expected, `${fact} against ${value}`);
+    assert.equal(matchingOps.join(' '), expected, `${fact} against ${value}`);
   }
 });
 
 test('the error for an invalid rule names the field', () => {
-  const wrong = '{"field":"roles","op":"gte","value":1}';
+  const invalidRule = '{"field":"roles","op":"gte","value":1}';
   const ops = 'must be one of exists, absent, eq, ne, in, glob, like, gt, ge, lt, le';
   const cases = [
-    [wrong, 'op', ops],
-    [`{"all":[{"not":${wrong}}]}`, 'all.0.not.op', ops],
+    [invalidRule, 'op', ops],
+    [`{"all":[{"not":${invalidRule}}]}`, 'all.0.not.op', ops],
     ['{"not":{"field":"roles","op":"eq"}}', 'not.value', 'is missing'],
     ['{"field":"os.version","op":"ge","value":3.10}', 'value', 'put a version in quotes, such as "22.04"'],
   ] as const;
-  for (const [rule, field, why] of cases)
-    assert.throws(() => read(rule), { field, message: `${field}: ${why}` });
+  for (const [rule, field, reason] of cases)
+    assert.throws(() => parseRule(rule), { field, message: `${field}: ${reason}` });
 });
 
 describe('invalid rules', () => {
-  const many = (count: number) =>
+  const buildWideRule = (count: number) =>
     `{"any":[${Array.from({ length: count }, (_, i) => `{"field":"roles","op":"eq","value":"r${i}"}`).join()}]}`;
-  const nested = (levels: number): string =>
-    levels === 1 ? '{"field":"roles","op":"exists"}' : `{"all":[${nested(levels - 1)}]}`;
-  assert.ok(read(many(64)) && read(nested(4)));
+  const buildNestedRule = (levels: number): string =>
+    levels === 1 ? '{"field":"roles","op":"exists"}' : `{"all":[${buildNestedRule(levels - 1)}]}`;
+  assert.ok(parseRule(buildWideRule(64)) && parseRule(buildNestedRule(4)));
   const cases = [
-    ...['{}', '[]', 'null', '"web"', '{"all":[]}', '{"any":[]}', many(65), nested(5)],
-    `{"not":${nested(4)}}`,
-    `{"all":[{"not":${many(64)}},${nested(1)}]}`,
+    ...['{}', '[]', 'null', '"web"', '{"all":[]}', '{"any":[]}', buildWideRule(65), buildNestedRule(5)],
+    `{"not":${buildNestedRule(4)}}`,
+    `{"all":[{"not":${buildWideRule(64)}},${buildNestedRule(1)}]}`,
     '{"field":"os.version","op":"ge","value":"13-beta"}',
     '{"field":"os.version","op":"ge","value":true}',
     '{"field":"kernel","op":"exists"}',
@@ -181,7 +181,7 @@ describe('invalid rules', () => {
     '{"field":"roles","op":"glob","value":"x"}',
     '{"all":[{"field":"roles","op":"exists"}],"any":[{"field":"roles","op":"exists"}]}',
   ];
-  for (const text of cases) test(text.slice(0, 80), () => assert.throws(() => read(text)));
+  for (const text of cases) test(text.slice(0, 80), () => assert.throws(() => parseRule(text)));
 });
 
 test('every part of a glob must match, and a hostile pattern is still fast', () => {
@@ -219,7 +219,7 @@ test("like matches a value as Salt's grain matcher does", () => {
     ['{}', [], ['*']],
   ];
   const matches = (properties: string, pattern: string) =>
-    ruleHolds(read(JSON.stringify({ field: 'properties.a', op: 'like', pattern })), {
+    ruleHolds(parseRule(JSON.stringify({ field: 'properties.a', op: 'like', pattern })), {
       master: 'east',
       id: 'web-1',
       facts: decodeTree(zInventoryFacts, parseValue(`{"properties":${properties}}`)),

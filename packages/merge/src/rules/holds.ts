@@ -18,25 +18,25 @@ export type Candidate = { master: string; id: string; facts: InventoryFacts | un
  * For a list, one matching item is enough, and `ne` requires that no item is equal.
  */
 export function ruleHolds(rule: CollectionRule, candidate: Candidate): boolean {
-  return truthOf(rule, candidate) === true;
+  return evaluateRule(rule, candidate) === true;
 }
 
 /** Returns the rule-based memberships that fit within a minion's limit after its explicit ones. */
-export function fitRuled(named: readonly string[], held: readonly string[]): string[] {
-  const room = Math.max(0, LIMITS.collectionsPerMinion - named.length);
-  return held.filter((id) => !named.includes(id)).slice(0, room);
+export function fitRuled(explicitIds: readonly string[], matchedIds: readonly string[]): string[] {
+  const freeSlots = Math.max(0, LIMITS.collectionsPerMinion - explicitIds.length);
+  return matchedIds.filter((id) => !explicitIds.includes(id)).slice(0, freeSlots);
 }
 
 /** Evaluates a rule. Returns undefined if the result depends on an inventory that the minion has not sent. */
-function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefined {
-  if ('all' in rule) return combine(rule.all, false, candidate);
-  if ('any' in rule) return combine(rule.any, true, candidate);
+function evaluateRule(rule: CollectionRule, candidate: Candidate): boolean | undefined {
+  if ('all' in rule) return evaluateGroup(rule.all, false, candidate);
+  if ('any' in rule) return evaluateGroup(rule.any, true, candidate);
   if ('not' in rule) {
-    const truth = truthOf(rule.not, candidate);
-    return truth === undefined ? undefined : !truth;
+    const result = evaluateRule(rule.not, candidate);
+    return result === undefined ? undefined : !result;
   }
   const isKnown = candidate.facts !== undefined || rule.field === 'minion_id' || rule.field === 'master';
-  return isKnown ? conditionHolds(rule, fieldOf(rule.field, candidate)) : undefined;
+  return isKnown ? matchesCondition(rule, fieldOf(rule.field, candidate)) : undefined;
 }
 
 export function fieldOf(field: string, { master, id, facts }: Candidate): Value | undefined {
@@ -47,21 +47,21 @@ export function fieldOf(field: string, { master, id, facts }: Candidate): Value 
 /**
  * @param decisive the result that decides the whole group as soon as one part has it, even if other parts are unknown
  */
-function combine(
-  parts: readonly CollectionRule[],
+function evaluateGroup(
+  rules: readonly CollectionRule[],
   decisive: boolean,
   candidate: Candidate,
 ): boolean | undefined {
-  let whole: boolean | undefined = !decisive;
-  for (const part of parts) {
-    const truth = truthOf(part, candidate);
-    if (truth === decisive) return decisive;
-    if (truth === undefined) whole = undefined;
+  let groupResult: boolean | undefined = !decisive;
+  for (const rule of rules) {
+    const result = evaluateRule(rule, candidate);
+    if (result === decisive) return decisive;
+    if (result === undefined) groupResult = undefined;
   }
-  return whole;
+  return groupResult;
 }
 
-function conditionHolds(condition: RuleCondition, fact: Value | undefined): boolean {
+function matchesCondition(condition: RuleCondition, fact: Value | undefined): boolean {
   if (condition.op === 'like') return fact !== undefined && isLike(fact, condition.pattern);
   const items = itemsOf(fact);
   if (condition.op === 'absent') return items.length === 0;
@@ -102,16 +102,16 @@ export function itemsOf(value: Value | undefined): readonly Value[] {
 
 export function factOf(field: string, facts: InventoryFacts): Value | undefined {
   const [first, second, ...deeper] = field.split('.');
-  if (first === 'properties') return propertyOf(facts.properties, [second ?? '', ...deeper]);
+  if (first === 'properties') return getProperty(facts.properties, [second ?? '', ...deeper]);
   if (first === 'os') return facts.os?.[second as keyof NonNullable<InventoryFacts['os']>];
   return facts[first as 'hostname' | 'ips' | 'agent_type' | 'roles'];
 }
 
-function propertyOf(properties: Value | undefined, path: readonly string[]): Value | undefined {
-  return path.reduce<Value | undefined>((at, key) => {
-    if (typeof at !== 'object' || at === null) return undefined;
-    if (!Array.isArray(at)) return Object.hasOwn(at, key) ? at[key] : undefined;
-    if (key === '_length') return BigInt(at.length);
-    return /^_\d+$/u.test(key) ? at[Number(key.slice(1))] : undefined;
+function getProperty(properties: Value | undefined, path: readonly string[]): Value | undefined {
+  return path.reduce<Value | undefined>((node, key) => {
+    if (typeof node !== 'object' || node === null) return undefined;
+    if (!Array.isArray(node)) return Object.hasOwn(node, key) ? node[key] : undefined;
+    if (key === '_length') return BigInt(node.length);
+    return /^_\d+$/u.test(key) ? node[Number(key.slice(1))] : undefined;
   }, properties);
 }

@@ -11,19 +11,19 @@ export function isLike(fact: Value, pattern: string): boolean {
 
 export function likeTextsOf(fact: Value): string[] {
   const texts = Array.isArray(fact)
-    ? fact.flatMap((item) => [textOf(item), ...keysIn(item)])
+    ? fact.flatMap((item) => [toPythonString(item), ...listMappingKeys(item)])
     : isMapping(fact)
-      ? keysIn(fact)
-      : [textOf(fact)];
+      ? listMappingKeys(fact)
+      : [toPythonString(fact)];
   return texts.map((text) => text.toLowerCase());
 }
 
-function keysIn(value: Value): string[] {
+function listMappingKeys(value: Value): string[] {
   return isMapping(value) ? Object.keys(value) : [];
 }
 
 /** Python's text for a scalar. A list or mapping inside a list is written as JSON, which differs in punctuation. */
-function textOf(value: Value): string {
+function toPythonString(value: Value): string {
   if (value === null) return 'None';
   return typeof value === 'string' ? value : canonicalText(value);
 }

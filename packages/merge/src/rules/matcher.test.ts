@@ -6,11 +6,12 @@ import { fc } from '../../../../test/support/property.ts';
 import { type Candidate, ruleHolds } from './holds.ts';
 import { createMatcher } from './matcher.ts';
 
-const textOf = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units), maxLength: 2 });
-const text = textOf('a', 'A', '1', '[', '😀');
+const createStringArbitrary = (...units: string[]) =>
+  fc.string({ unit: fc.constantFrom(...units), maxLength: 2 });
+const text = createStringArbitrary('a', 'A', '1', '[', '😀');
 const scalar = fc.oneof(text, text, fc.constant(1n));
 const field = fc.constantFrom('minion_id', 'roles', 'properties.x');
-const pattern = textOf('a', 'A', '1', '*', '?', '[', '[aA]', '😀');
+const pattern = createStringArbitrary('a', 'A', '1', '*', '?', '[', '[aA]', '😀');
 const { rule } = fc.letrec<{ rule: unknown }>((tie) => ({
   rule: fc.oneof(
     { maxDepth: 2 },
@@ -35,25 +36,28 @@ const candidate = fc.record({
 });
 
 test('the matcher finds exactly the rules that hold', () => {
-  const rules = fc.sample(rule, 500).map((one, n) => ({ id: `c${n}`, rule: one as CollectionRule }));
+  const rules = fc.sample(rule, 500).map((sample, i) => ({ id: `c${i}`, rule: sample as CollectionRule }));
   const match = createMatcher(rules);
-  for (const one of fc.sample(candidate, generatedCases(4000)) as Candidate[])
+  for (const minion of fc.sample(candidate, generatedCases(4000)) as Candidate[])
     assert.deepEqual(
-      match(one),
-      rules.filter(({ rule }) => ruleHolds(rule, one)).map(({ id }) => id),
+      match(minion),
+      rules.filter(({ rule }) => ruleHolds(rule, minion)).map(({ id }) => id),
     );
 });
 
 test("the matcher doesn't evaluate rules that ask for other values", () => {
-  const read = new Set<number>();
-  const rules = Array.from({ length: 100 }, (_, n) => ({
-    id: `c${n}`,
+  const accessedIndexes = new Set<number>();
+  const rules = Array.from({ length: 100 }, (_, i) => ({
+    id: `c${i}`,
     get rule(): CollectionRule {
-      read.add(n);
-      return { field: 'minion_id', op: 'glob', pattern: `web${n}-*` };
+      accessedIndexes.add(i);
+      return { field: 'minion_id', op: 'glob', pattern: `web${i}-*` };
     },
   }));
   const match = createMatcher(rules);
-  read.clear();
-  assert.deepEqual([match({ master: 'm', id: 'web7-a', facts: undefined }), [...read]], [['c7'], [7]]);
+  accessedIndexes.clear();
+  assert.deepEqual(
+    [match({ master: 'm', id: 'web7-a', facts: undefined }), [...accessedIndexes]],
+    [['c7'], [7]],
+  );
 });

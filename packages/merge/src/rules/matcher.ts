@@ -4,19 +4,19 @@ import { type Candidate, fieldOf, itemsOf, ruleHolds } from './holds.ts';
 import { likeTextsOf } from './like.ts';
 
 /** A text that a field must begin with. `isLike` compares the way that the `like` operator does. */
-type Clue = { field: string; isLike: boolean; prefix: string };
-type Index = Omit<Clue, 'prefix'> & { lengths: Set<number>; byPrefix: Map<string, number[]> };
+type RequiredPrefix = { field: string; isLike: boolean; prefix: string };
+type PrefixIndex = Omit<RequiredPrefix, 'prefix'> & { lengths: Set<number>; byPrefix: Map<string, number[]> };
 
 /** Returns a function that lists the IDs of the rules that hold for a minion, in the order of `rules`. */
 export function createMatcher(
   rules: readonly { id: string; rule: CollectionRule }[],
 ): (candidate: Candidate) => string[] {
-  const indexes = new Map<string, Index>();
+  const indexes = new Map<string, PrefixIndex>();
   const unindexed: number[] = [];
   for (const [position, { rule }] of rules.entries()) {
-    const clues = cluesOf(rule);
-    if (clues === undefined) unindexed.push(position);
-    for (const { field, isLike, prefix } of clues ?? []) {
+    const prefixes = findRequiredPrefixes(rule);
+    if (prefixes === undefined) unindexed.push(position);
+    for (const { field, isLike, prefix } of prefixes ?? []) {
       const key = `${isLike} ${field}`;
       const index = indexes.get(key) ?? { field, isLike, lengths: new Set(), byPrefix: new Map() };
       indexes.set(key, index);
@@ -28,7 +28,7 @@ export function createMatcher(
   return (candidate) => {
     const positions = new Set(unindexed);
     for (const index of indexes.values())
-      for (const text of textsOf(index, candidate))
+      for (const text of getIndexedStrings(index, candidate))
         for (const length of index.lengths)
           for (const position of index.byPrefix.get(text.slice(0, length)) ?? []) positions.add(position);
     return [...positions]
@@ -40,11 +40,11 @@ export function createMatcher(
 }
 
 /** A minion that matches the rule fits at least one of its clues. Returns undefined if the rule offers none. */
-function cluesOf(rule: CollectionRule): Clue[] | undefined {
-  if ('all' in rule) return rule.all.map(cluesOf).find((clues) => clues !== undefined);
+function findRequiredPrefixes(rule: CollectionRule): RequiredPrefix[] | undefined {
+  if ('all' in rule) return rule.all.map(findRequiredPrefixes).find((prefixes) => prefixes !== undefined);
   if ('any' in rule) {
-    const parts = rule.any.map(cluesOf);
-    return parts.every((clues) => clues !== undefined) ? parts.flat() : undefined;
+    const alternatives = rule.any.map(findRequiredPrefixes);
+    return alternatives.every((prefixes) => prefixes !== undefined) ? alternatives.flat() : undefined;
   }
   if ('not' in rule) return undefined;
   const { field, op } = rule;
@@ -58,7 +58,7 @@ function cluesOf(rule: CollectionRule): Clue[] | undefined {
   return values.map((prefix) => ({ field, isLike: false, prefix }));
 }
 
-function textsOf({ field, isLike }: Index, candidate: Candidate): string[] {
+function getIndexedStrings({ field, isLike }: PrefixIndex, candidate: Candidate): string[] {
   const value = fieldOf(field, candidate);
   if (value === undefined) return [];
   return isLike ? likeTextsOf(value) : itemsOf(value).filter((item) => typeof item === 'string');

@@ -14,9 +14,9 @@ async function openHost(t: TestContext) {
   const hours = { passed: 0, wrong: 0 };
   t.mock.method(Date, 'now', () => startMs + (hours.passed + hours.wrong) * HOUR_MS);
   t.mock.method(performance, 'now', () => hours.passed * HOUR_MS);
-  const witness = path.join(dir.path, 'log');
-  const start = () => startDateGuard(rememberInFolder(dir.path, witness), { warn() {} });
-  return { startMs, hours, witness, start };
+  const fallbackFile = path.join(dir.path, 'log');
+  const start = () => startDateGuard(rememberInFolder(dir.path, fallbackFile), { warn() {} });
+  return { startMs, hours, witness: fallbackFile, start };
 }
 
 test('trusts time that passes and small steps, but a jump only after a day', async (t) => {
@@ -34,8 +34,8 @@ test('trusts time that passes and small steps, but a jump only after a day', asy
 
 test('tells a correction from a jump back, across restarts', async (t) => {
   const { startMs, hours, start } = await openHost(t);
-  const startAt = async (wrong: number) => {
-    hours.wrong = wrong;
+  const startAt = async (skewHours: number) => {
+    hours.wrong = skewHours;
     await using guard = await start();
     return [guard.trustedNowMs(), guard.isSetBack(), (guard.earliestNowMs() - startMs) / HOUR_MS];
   };
@@ -48,8 +48,8 @@ test('tells a correction from a jump back, across restarts', async (t) => {
 test('a night switched off neither begins a wait nor shortens one', async (t) => {
   const { hours, start } = await openHost(t);
   const waits = [];
-  for (const off of [0, 16, 720, 16, 16]) {
-    hours.passed += off;
+  for (const downtimeHours of [0, 16, 720, 16, 16]) {
+    hours.passed += downtimeHours;
     await using guard = await start();
     waits.push((guard.vitals().date_jump?.wait_ms ?? 0) / HOUR_MS);
   }
@@ -67,8 +67,8 @@ test("dates an earlier release's folder by one of its files", async (t) => {
 test('creates a new folder, but not one that was moved away and may be moved back', async () => {
   await using root = await tempDir('date-guard');
   const dir = path.join(root.path, 'state');
-  const memory = rememberInFolder(dir);
-  await memory.write('1');
+  const store = rememberInFolder(dir);
+  await store.write('1');
   await rename(dir, `${dir}.moved`);
-  await assert.rejects(memory.write('2'), { code: 'ENOENT' });
+  await assert.rejects(store.write('2'), { code: 'ENOENT' });
 });

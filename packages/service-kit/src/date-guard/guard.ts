@@ -22,28 +22,28 @@ export type DateWatch = DateGuard & {
 
 export type RunningDateGuard = DateWatch & AsyncDisposable & { vitals(): { date_jump?: DateJump } };
 
-const LOOK_EVERY_MS = 5000;
+const CHECK_INTERVAL_MS = 5000;
 /** A restart forgets up to this much of the time that has been waited. */
-const SAVE_EVERY_MS = 600_000;
+const SAVE_INTERVAL_MS = 600_000;
 
 /** @throws ColonnadeError if the memory is in a store that is unavailable */
 export async function startDateGuard(
-  memory: DateMemory,
+  store: DateMemory,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
-  const line = await memory.read().catch((err: unknown) => {
+  const line = await store.read().catch((err: unknown) => {
     if (err instanceof ColonnadeError) throw err;
     logger.warn({ err }, "the date of the last run could not be read, so today's date is trusted");
   });
-  const look = followDate(parseMark(line ?? ''));
+  const updateMark = createDateTracker(parseMark(line ?? ''));
   let saved: DateMark = { seenMs: Number.NEGATIVE_INFINITY };
   const job = startJob({
-    everyMs: LOOK_EVERY_MS,
+    everyMs: CHECK_INTERVAL_MS,
     async run() {
-      const mark = look();
+      const mark = updateMark();
       const hasChanged = mark.jump?.by_ms !== saved.jump?.by_ms;
-      if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_EVERY_MS) return;
-      await memory.write(formatMark(mark));
+      if (!hasChanged && Math.abs(mark.seenMs - saved.seenMs) < SAVE_INTERVAL_MS) return;
+      await store.write(formatMark(mark));
       saved = mark;
       if (hasChanged && mark.jump)
         logger.warn(mark.jump, 'the date has jumped, so deletion by age is paused');
@@ -54,16 +54,16 @@ export async function startDateGuard(
   await job.idle();
   return {
     trustedNowMs() {
-      const { seenMs, jump } = look();
+      const { seenMs, jump } = updateMark();
       return jump === undefined ? seenMs : undefined;
     },
     earliestNowMs() {
-      const { seenMs, jump } = look();
+      const { seenMs, jump } = updateMark();
       return seenMs - Math.max(0, jump?.net_ms ?? 0);
     },
-    isSetBack: () => (look().jump?.net_ms ?? 0) < -DATE_LIMITS.jumpMs,
+    isSetBack: () => (updateMark().jump?.net_ms ?? 0) < -DATE_LIMITS.jumpMs,
     vitals() {
-      const { jump } = look();
+      const { jump } = updateMark();
       return jump === undefined ? {} : { date_jump: jump };
     },
     [Symbol.asyncDispose]: job.stop,
@@ -71,13 +71,13 @@ export async function startDateGuard(
 }
 
 /** Returns a function that reads both clocks and updates the mark. */
-function followDate(earlier: DateMark | undefined): () => DateMark {
-  let mark = resumeMark(earlier ?? { seenMs: Date.now() }, Date.now());
-  let lookedAtMs = Math.round(performance.now());
+function createDateTracker(previous: DateMark | undefined): () => DateMark {
+  let mark = resumeMark(previous ?? { seenMs: Date.now() }, Date.now());
+  let checkedAtMs = Math.round(performance.now());
   return () => {
     const atMs = Math.round(performance.now());
-    mark = advanceMark(mark, Date.now(), atMs - lookedAtMs);
-    lookedAtMs = atMs;
+    mark = advanceMark(mark, Date.now(), atMs - checkedAtMs);
+    checkedAtMs = atMs;
     return mark;
   };
 }

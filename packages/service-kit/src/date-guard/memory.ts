@@ -9,15 +9,15 @@ export type DateMemory = {
   write(line: string): Promise<void>;
 };
 
-/** @param witness a file whose last change dates a folder that an earlier release wrote */
-export function rememberInFolder(dir: string, witness?: string): DateMemory {
+/** @param fallbackFile a file whose last change dates a folder that an earlier release wrote */
+export function rememberInFolder(dir: string, fallbackFile?: string): DateMemory {
   const file = path.join(dir, '.last-date');
   let isCreated = false;
   return {
     async read() {
       const line = await readFile(file, 'utf8').catch(ignoreMissing);
-      if (line !== undefined || witness === undefined) return line;
-      return (await stat(witness).catch(ignoreMissing))?.mtimeMs.toFixed();
+      if (line !== undefined || fallbackFile === undefined) return line;
+      return (await stat(fallbackFile).catch(ignoreMissing))?.mtimeMs.toFixed();
     },
     async write(line) {
       // A folder that vanishes later must stay missing, or moving it back would put it inside the new one.

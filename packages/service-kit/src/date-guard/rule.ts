@@ -5,22 +5,22 @@ export type DateMark = { seenMs: number; jump?: DateJump | undefined };
 
 /** Compares the date with the monotonic clock, which has advanced by `elapsedMs` since the mark. */
 export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
-  const byMs = nowMs - seenMs - elapsedMs;
-  if (Math.abs(byMs) > DATE_LIMITS.jumpMs) return { seenMs: nowMs, jump: addJump(jump, byMs, false) };
+  const jumpMs = nowMs - seenMs - elapsedMs;
+  if (Math.abs(jumpMs) > DATE_LIMITS.jumpMs) return { seenMs: nowMs, jump: addJump(jump, jumpMs, false) };
   if (jump === undefined || jump.wait_ms <= elapsedMs) return { seenMs: nowMs };
   return { seenMs: nowMs, jump: { ...jump, wait_ms: jump.wait_ms - elapsedMs } };
 }
 
 /** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
 export function resumeMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
-  const byMs = nowMs - seenMs;
-  if (byMs > DATE_LIMITS.downtimeMs || byMs < -DATE_LIMITS.jumpMs)
-    return { seenMs: nowMs, jump: addJump(jump, byMs, true) };
+  const jumpMs = nowMs - seenMs;
+  if (jumpMs > DATE_LIMITS.downtimeMs || jumpMs < -DATE_LIMITS.jumpMs)
+    return { seenMs: nowMs, jump: addJump(jump, jumpMs, true) };
   return { seenMs: nowMs, jump };
 }
 
-function addJump(earlier: DateJump | undefined, by_ms: number, at_start: boolean): DateJump {
-  return { by_ms, net_ms: (earlier?.net_ms ?? 0) + by_ms, at_start, wait_ms: DATE_LIMITS.holdMs };
+function addJump(previous: DateJump | undefined, by_ms: number, at_start: boolean): DateJump {
+  return { by_ms, net_ms: (previous?.net_ms ?? 0) + by_ms, at_start, wait_ms: DATE_LIMITS.holdMs };
 }
 
 /** The stored form is `SEEN`, or `SEEN BY NET WAIT start|running`, in milliseconds. */
@@ -31,10 +31,15 @@ export function formatMark({ seenMs, jump }: DateMark): string {
 
 /** @returns undefined if the text is not a mark */
 export function parseMark(text: string): DateMark | undefined {
-  const [, seen, by, net, wait, when] =
+  const [, seenMs, jumpMs, netMs, waitMs, phase] =
     /^(\d{1,15})(?: (-?\d{1,15}) (-?\d{1,15}) (\d{1,15}) (\w+))?/u.exec(text) ?? [];
-  if (seen === undefined) return undefined;
-  if (by === undefined) return { seenMs: Number(seen) };
-  const jump = { by_ms: Number(by), net_ms: Number(net), at_start: when === 'start', wait_ms: Number(wait) };
-  return { seenMs: Number(seen), jump };
+  if (seenMs === undefined) return undefined;
+  if (jumpMs === undefined) return { seenMs: Number(seenMs) };
+  const jump = {
+    by_ms: Number(jumpMs),
+    net_ms: Number(netMs),
+    at_start: phase === 'start',
+    wait_ms: Number(waitMs),
+  };
+  return { seenMs: Number(seenMs), jump };
 }

@@ -5,19 +5,23 @@ import { judgeClock } from './clocks.ts';
 const ORIGIN_MS = 1_800_000_000_000;
 
 /** Judges this host against others whose clocks are the given seconds ahead of it. */
-function judge(...aheadS: number[]): string | undefined {
-  const readings = aheadS.map((s) => ({ clockMs: ORIGIN_MS + s * 1000, askedAtMs: 0, answeredAtMs: 10 }));
+function checkSkew(...aheadS: number[]): string | undefined {
+  const readings = aheadS.map((seconds) => ({
+    clockMs: ORIGIN_MS + seconds * 1000,
+    askedAtMs: 0,
+    answeredAtMs: 10,
+  }));
   return judgeClock(readings, ORIGIN_MS);
 }
 
 test('a clock is wrong if most hosts differ from it in the same direction', () => {
-  assert.match(judge(-360, -361) ?? '', /is 360 s ahead of most other hosts/u);
-  assert.match(judge(60, 60, 60, 0) ?? '', /is 60 s behind most other hosts/u);
+  assert.match(checkSkew(-360, -361) ?? '', /is 360 s ahead of most other hosts/u);
+  assert.match(checkSkew(60, 60, 60, 0) ?? '', /is 60 s behind most other hosts/u);
 });
 
 test('a small difference, a minority, a tie and a single other host prove nothing', () => {
   for (const others of [[], [360], [3, 3], [360, 0], [360, -360], [360, 360, 0]])
-    assert.equal(judge(...others), undefined, String(others));
+    assert.equal(checkSkew(...others), undefined, String(others));
 });
 
 test('a delayed question or answer does not make a correct clock look wrong', () => {

@@ -16,10 +16,10 @@ export function judgeClock(readings: readonly ClockReading[], originMs: number):
     'ahead of': readings.map(({ clockMs, askedAtMs }) => originMs + askedAtMs - clockMs),
     behind: readings.map(({ clockMs, answeredAtMs }) => clockMs - (originMs + answeredAtMs)),
   };
-  for (const [direction, all] of Object.entries(leads)) {
-    const far = all.filter((ms) => ms > TOLERANCE_MS);
-    if (2 * far.length <= readings.length + 1) continue;
-    const seconds = Math.round(Math.min(...far) / 1000);
+  for (const [direction, offsetsMs] of Object.entries(leads)) {
+    const largeOffsetsMs = offsetsMs.filter((ms) => ms > TOLERANCE_MS);
+    if (2 * largeOffsetsMs.length <= readings.length + 1) continue;
+    const seconds = Math.round(Math.min(...largeOffsetsMs) / 1000);
     return `this host's clock is ${seconds} s ${direction} most other hosts, so synchronize it with NTP`;
   }
   return undefined;

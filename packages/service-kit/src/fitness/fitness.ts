@@ -38,35 +38,35 @@ export type Fitness = AsyncDisposable & {
   nextChange(): AbortSignal;
 };
 
-const LOOK_EVERY_MS = 3000;
-const LOOK_AGAIN_MS = 1000;
-const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+const CHECK_INTERVAL_MS = 3000;
+const RECHECK_INTERVAL_MS = 1000;
+const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id';
 
 /** Decides when this process leaves its work to its siblings. A process without siblings runs no checks. */
 export function startFitness(options: FitnessOptions): Fitness {
   const { service, role = '', channel, witness, health, logger, canTakeOver = () => true } = options;
-  const judge = createRule();
+  const evaluate = createRule();
   let verdict: Verdict = { fault: undefined, standsDown: false };
   let isPassing = false;
-  let change = createChange();
-  const isWell = () => isPassing && verdict.fault === undefined;
+  let change = createChangeController();
+  const isHealthy = () => isPassing && verdict.fault === undefined;
   const peers = joinPeers({
     channel,
     service,
     role,
-    host: options.hostName ?? nameMachine(),
-    isFit: () => isWell() && canTakeOver(),
+    host: options.hostName ?? getMachineId(),
+    isFit: () => isHealthy() && canTakeOver(),
     onNews: () => job.wake(),
   });
-  const own = createHealth();
+  const localHealth = createHealth();
   for (const [name, check] of Object.entries(options.checks))
-    own.addCheck(name, async () => void (await check()));
+    localHealth.addCheck(name, async () => void (await check()));
 
-  const findFault = async (): Promise<string | undefined> => {
-    const failed = (await own.ready()).checks.find(({ ok }) => !ok);
+  const findProblem = async (): Promise<string | undefined> => {
+    const failed = (await localHealth.ready()).checks.find(({ ok }) => !ok);
     return peers.clockFault() ?? (failed && `${failed.name}: ${failed.reason}`);
   };
-  const adopt = (next: Verdict): void => {
+  const applyVerdict = (next: Verdict): void => {
     const hasChanged = next.standsDown !== verdict.standsDown;
     verdict = next;
     health.setFitness(next);
@@ -75,26 +75,26 @@ export function startFitness(options: FitnessOptions): Fitness {
     else if (next.fault === undefined) logger.info({}, 'taking work again');
     else
       logger.warn({ reason: next.fault }, 'taking work again, because no other process is known to be fit');
-    const ended = change;
-    change = createChange();
-    ended.abort();
+    const previousChange = change;
+    change = createChangeController();
+    previousChange.abort();
   };
-  const look = async (): Promise<NextRound> => {
+  const runChecks = async (): Promise<NextRound> => {
     if (!peers.hasMetSibling()) {
       peers.ask();
       return { pauseMs: ASK_EVERY_MS };
     }
-    if (!isWell() || peers.isDue()) peers.ask();
-    const fault = await findFault();
-    isPassing = fault === undefined;
-    const hasFitPeer = !isWell() && (peers.hasFitSibling() || (await witness?.hasFitSibling()) === true);
-    adopt(judge({ atMs: performance.now(), fault, hasFitPeer }));
-    if (!isWell()) return { pauseMs: LOOK_AGAIN_MS };
+    if (!isHealthy() || peers.isDue()) peers.ask();
+    const problem = await findProblem();
+    isPassing = problem === undefined;
+    const hasFitPeer = !isHealthy() && (peers.hasFitSibling() || (await witness?.hasFitSibling()) === true);
+    applyVerdict(evaluate({ atMs: performance.now(), fault: problem, hasFitPeer }));
+    if (!isHealthy()) return { pauseMs: RECHECK_INTERVAL_MS };
     await witness?.vouch();
   };
   const job = startJob({
-    everyMs: LOOK_EVERY_MS,
-    run: look,
+    everyMs: CHECK_INTERVAL_MS,
+    run: runChecks,
     logFailure: (err) => logger.warn({ err }, 'cannot check whether this process is fit to work'),
   });
 
@@ -110,13 +110,13 @@ export function startFitness(options: FitnessOptions): Fitness {
 }
 
 /** Each endpoint listens for the change, so Node.js must not warn of a leak. */
-function createChange(): AbortController {
+function createChangeController(): AbortController {
   const change = new AbortController();
   setMaxListeners(0, change.signal);
   return change;
 }
 
 /** The containers on one machine have their own host names, but share the kernel's clock and boot ID. */
-function nameMachine(): string {
-  return existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim() : hostname();
+function getMachineId(): string {
+  return existsSync(BOOT_ID_FILE) ? readFileSync(BOOT_ID_FILE, 'utf8').trim() : hostname();
 }

@@ -13,8 +13,8 @@ function join(t: TestContext) {
   let receive: Parameters<PeerChannel['listen']>[1] = () => {};
   const channel: PeerChannel = {
     send: (_, message) => void sent.push(message),
-    listen(_, given) {
-      receive = given;
+    listen(_, listener) {
+      receive = listener;
       return { [Symbol.dispose]() {} };
     },
   };
@@ -76,7 +76,7 @@ test('hosts that went away long ago cannot outvote a clock', (t) => {
 
 test('only a prompt answer from a fit process with the same service and role is evidence', (t) => {
   const { peers, time, answer } = join(t);
-  for (const other of [{ service: 'kms' }, { role: 'copy' }, { is_fit: false }]) answer(other);
+  for (const overrides of [{ service: 'kms' }, { role: 'copy' }, { is_fit: false }]) answer(overrides);
   assert.equal(peers.hasFitSibling(), false);
   answer({});
   assert.equal(peers.hasFitSibling(), true);

@@ -26,9 +26,9 @@ export type Peers = Disposable & {
 
 export const ASK_EVERY_MS = 30_000;
 /** A host keeps its vote through one missed question. */
-const READING_MS = 2.5 * ASK_EVERY_MS;
+const READING_MAX_AGE_MS = 2.5 * ASK_EVERY_MS;
 /** An answer proves fitness for this long after its question, however late it arrives. */
-const EVIDENCE_MS = 4000;
+const EVIDENCE_MAX_AGE_MS = 4000;
 
 /** Answers other processes, and collects their answers. Earlier releases take no part, and so prove nothing. */
 export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerOptions): Peers {
@@ -43,47 +43,47 @@ export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerO
     if (message.id === id) return;
     const { answer, asked_at_ms: askedAtMs } = message;
     const isSibling = sender === service && message.role === role;
-    const isElsewhere = message.host !== host;
-    if ((isSibling && !hasMetSibling) || (isElsewhere && !answer && !readings.has(message.host))) {
+    const isOtherHost = message.host !== host;
+    if ((isSibling && !hasMetSibling) || (isOtherHost && !answer && !readings.has(message.host))) {
       hasMetSibling ||= isSibling;
       dueAtMs = 0;
       onNews();
     }
     if (answer === undefined) {
-      if (!isSibling && !isElsewhere) return;
-      const own = { clock_ms: Date.now(), is_fit: isFit() };
-      channel.send(message.id, { id, host, role, asked_at_ms: askedAtMs, answer: own });
+      if (!isSibling && !isOtherHost) return;
+      const ownAnswer = { clock_ms: Date.now(), is_fit: isFit() };
+      channel.send(message.id, { id, host, role, asked_at_ms: askedAtMs, answer: ownAnswer });
       return;
     }
     const answeredAtMs = performance.now();
     if (askedAtMs > answeredAtMs) return;
     if (isSibling) siblings.set(message.id, { askedAtMs, isFit: answer.is_fit });
     // A host's first answer to a question has the narrowest range.
-    if (isElsewhere && askedAtMs > (readings.get(message.host)?.askedAtMs ?? -1))
+    if (isOtherHost && askedAtMs > (readings.get(message.host)?.askedAtMs ?? -1))
       readings.set(message.host, { clockMs: answer.clock_ms, askedAtMs, answeredAtMs });
   };
-  const listening = channel.listen(id, receive);
-  const clockFault = () => judgeClock([...readings.values()], Date.now() - performance.now());
+  const subscription = channel.listen(id, receive);
+  const findClockProblem = () => judgeClock([...readings.values()], Date.now() - performance.now());
 
   return {
     ask() {
       const nowMs = Math.floor(performance.now());
       dueAtMs = nowMs + ASK_EVERY_MS;
       // A wrong clock doesn't become right when one of the hosts that outvoted it goes away.
-      if (clockFault() === undefined) keepRecent(readings, READING_MS);
-      keepRecent(siblings, EVIDENCE_MS);
+      if (findClockProblem() === undefined) pruneAnswers(readings, READING_MAX_AGE_MS);
+      pruneAnswers(siblings, EVIDENCE_MAX_AGE_MS);
       channel.send(ALL_PEERS, { id, host, role, asked_at_ms: nowMs });
     },
     isDue: () => performance.now() >= dueAtMs,
     hasMetSibling: () => hasMetSibling,
-    hasFitSibling: () => keepRecent(siblings, EVIDENCE_MS).some((one) => one.isFit),
-    clockFault,
-    [Symbol.dispose]: () => listening[Symbol.dispose](),
+    hasFitSibling: () => pruneAnswers(siblings, EVIDENCE_MAX_AGE_MS).some((sibling) => sibling.isFit),
+    clockFault: findClockProblem,
+    [Symbol.dispose]: () => subscription[Symbol.dispose](),
   };
 }
 
 /** Deletes the old answers, and returns the rest. */
-function keepRecent<T extends { askedAtMs: number }>(answers: Map<string, T>, maxAgeMs: number): T[] {
+function pruneAnswers<T extends { askedAtMs: number }>(answers: Map<string, T>, maxAgeMs: number): T[] {
   for (const [key, { askedAtMs }] of answers)
     if (performance.now() - askedAtMs > maxAgeMs) answers.delete(key);
   return [...answers.values()];

@@ -14,46 +14,51 @@ export type Verdict = {
 };
 
 /** A fault persists once it has lasted this long and for this many looks, which outlasts most elections. */
-const PERSISTS = { ms: 6000, looks: 3 };
+const PERSISTENCE_THRESHOLD = { ms: 6000, looks: 3 };
 /** A longer gap between two looks means that this process stalled, so its timeouts prove nothing. */
 const STALL_MS = 8000;
 /** A peer must be present or absent for this many looks, because one answer may be outdated or late. */
-const PEER_LOOKS = 2;
+const MIN_PEER_ROUNDS = 2;
 /** How long the checks must pass. The time doubles with each relapse, so that a flickering fault causes few moves. */
 const RECOVERY = { firstMs: 10_000, maxMs: 40_000, forgetMs: 600_000 };
 
 /** Returns a function that decides, look by look, whether a process should leave its work to others. */
-export function createRule(): (look: Look) => Verdict {
+export function createRule(): (sample: Look) => Verdict {
   let verdict: Verdict = { fault: undefined, standsDown: false };
-  let checks = createStreak();
-  const peers = createStreak();
-  let lookedAtMs = Number.NEGATIVE_INFINITY;
+  let trackChecks = createStreakTracker();
+  const trackPeers = createStreakTracker();
+  let sampledAtMs = Number.NEGATIVE_INFINITY;
   let recoveredAtMs = Number.NEGATIVE_INFINITY;
   let recoveryMs = RECOVERY.firstMs;
 
   return ({ atMs, fault, hasFitPeer }) => {
-    if (atMs - lookedAtMs > STALL_MS) checks = createStreak();
-    lookedAtMs = atMs;
-    const same = checks(fault === undefined, atMs);
-    const peerLooks = peers(hasFitPeer, atMs).looks;
+    if (atMs - sampledAtMs > STALL_MS) trackChecks = createStreakTracker();
+    sampledAtMs = atMs;
+    const streak = trackChecks(fault === undefined, atMs);
+    const peerRounds = trackPeers(hasFitPeer, atMs).looks;
 
-    if (fault === undefined && same.ms >= recoveryMs) {
+    if (fault === undefined && streak.ms >= recoveryMs) {
       if (verdict.standsDown) recoveredAtMs = atMs;
       verdict = { fault: undefined, standsDown: false };
-    } else if (fault !== undefined && same.ms >= PERSISTS.ms && same.looks >= PERSISTS.looks) {
-      const begins = !verdict.standsDown && hasFitPeer && peerLooks >= PEER_LOOKS;
+    } else if (
+      fault !== undefined &&
+      streak.ms >= PERSISTENCE_THRESHOLD.ms &&
+      streak.looks >= PERSISTENCE_THRESHOLD.looks
+    ) {
+      const shouldStandDown = !verdict.standsDown && hasFitPeer && peerRounds >= MIN_PEER_ROUNDS;
       const isRelapse = atMs - recoveredAtMs < RECOVERY.forgetMs;
-      if (begins) recoveryMs = isRelapse ? Math.min(2 * recoveryMs, RECOVERY.maxMs) : RECOVERY.firstMs;
-      verdict = { fault, standsDown: verdict.standsDown || begins };
+      if (shouldStandDown)
+        recoveryMs = isRelapse ? Math.min(2 * recoveryMs, RECOVERY.maxMs) : RECOVERY.firstMs;
+      verdict = { fault, standsDown: verdict.standsDown || shouldStandDown };
     }
     // With nobody to take the work, an error that names the cause is better than silence.
-    if (!hasFitPeer && peerLooks >= PEER_LOOKS) verdict = { ...verdict, standsDown: false };
+    if (!hasFitPeer && peerRounds >= MIN_PEER_ROUNDS) verdict = { ...verdict, standsDown: false };
     return verdict;
   };
 }
 
 /** Returns a function that tells how long its argument has stayed the same. */
-function createStreak(): (value: boolean, atMs: number) => { looks: number; ms: number } {
+function createStreakTracker(): (value: boolean, atMs: number) => { looks: number; ms: number } {
   let streak: { value: boolean; looks: number; sinceMs: number } | undefined;
   return (value, atMs) => {
     if (streak?.value !== value) streak = { value, looks: 0, sinceMs: atMs };

@@ -6,7 +6,7 @@ import { holdLease, type LeaseTerms } from './lease.ts';
 
 /** Background work that a service runs in rounds. All times are in milliseconds. */
 export type Job = {
-  /** The longest pause after a round: see `sharedPauseMs`. Without it, the job waits until it is woken. */
+  /** The longest pause after a round: see `alignPauseMs`. Without it, the job waits until it is woken. */
   everyMs?: number | undefined;
   /** Start with a pause instead of a round. */
   waitsFirst?: boolean;
@@ -57,13 +57,13 @@ export type RunningJob = AsyncDisposable & {
   stop(): Promise<void>;
 };
 
-const LOGGED_FAILURES = { burst: 5, perMinute: 2 };
+const FAILURE_LOG_RATE = { burst: 5, perMinute: 2 };
 const DEFAULT_RETRY_MS = 1000;
 const SECOND_MS = 1000;
 /** A timer can fire this much earlier than the wall clock expects. */
 const EARLY_TIMER_MS = 2;
 /** Node.js fires a timer immediately if its delay is longer than this. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** Starts a job. Its first round begins after the caller's synchronous code, and no two rounds overlap. */
 export function startJob(job: Job): RunningJob {
@@ -75,11 +75,11 @@ export function startJob(job: Job): RunningJob {
   let pause: { isWakeable: boolean; end(): void } | undefined;
   let idle = Promise.withResolvers<void>();
 
-  const rest = async (ms: number | undefined, isWakeable: boolean): Promise<void> => {
+  const waitForNextRound = async (ms: number | undefined, isWakeable: boolean): Promise<void> => {
     // Yield even when there is no pause, so that requests aren't starved.
     if (signal.aborted || ms === 0 || (isWakeable && isWoken)) return await nextTurn();
     await new Promise<void>((resolve) => {
-      const timer = ms === undefined ? undefined : setTimeout(end, Math.min(ms, LONGEST_TIMER_MS)).unref();
+      const timer = ms === undefined ? undefined : setTimeout(end, Math.min(ms, MAX_TIMER_MS)).unref();
       function end(): void {
         clearTimeout(timer);
         pause = undefined;
@@ -92,29 +92,29 @@ export function startJob(job: Job): RunningJob {
   };
 
   const runUntilStopped = async (): Promise<void> => {
-    await (job.waitsFirst ? rest(job.everyMs, true) : undefined);
-    let inARow = 0;
+    await (job.waitsFirst ? waitForNextRound(job.everyMs, true) : undefined);
+    let consecutiveFailures = 0;
     while (!signal.aborted) {
       isWoken = false;
-      const beganMs = performance.now();
+      const startedAtMs = performance.now();
       try {
         const next = await runRound(job, signal);
-        inARow = 0;
+        consecutiveFailures = 0;
         job.flow?.recovered();
-        await rest(next === 'more' ? 0 : (next?.pauseMs ?? sharedPauseMs(job.everyMs)), true);
+        await waitForNextRound(next === 'more' ? 0 : (next?.pauseMs ?? alignPauseMs(job.everyMs)), true);
       } catch (error) {
         // A round that was interrupted by `stop` doesn't count as a failure.
         if (signal.aborted) break;
-        inARow += 1;
-        const retryInMs = backoffMs(inARow, backoff);
-        report(error, { inARow, retryInMs }, performance.now() - beganMs);
-        await rest(retryInMs, false);
+        consecutiveFailures += 1;
+        const retryInMs = backoffMs(consecutiveFailures, backoff);
+        report(error, { inARow: consecutiveFailures, retryInMs }, performance.now() - startedAtMs);
+        await waitForNextRound(retryInMs, false);
       }
     }
     try {
       await job.finish?.();
     } catch (error) {
-      report(error, { inARow: inARow + 1, retryInMs: 0 });
+      report(error, { inARow: consecutiveFailures + 1, retryInMs: 0 });
     }
     // The process may live on, for example as a standby.
     job.flow?.recovered();
@@ -142,7 +142,7 @@ export function startJob(job: Job): RunningJob {
  * Shortens a pause so that it ends on a whole second, or on an even fraction of one. Waking up costs an idle process
  * more than its rounds do, and this lets its jobs wake up together.
  */
-function sharedPauseMs(everyMs: number | undefined): number | undefined {
+function alignPauseMs(everyMs: number | undefined): number | undefined {
   if (!everyMs) return everyMs;
   const stepMs = Math.min(everyMs, SECOND_MS);
   if (everyMs % stepMs !== 0 || SECOND_MS % stepMs !== 0) return everyMs;
@@ -159,15 +159,15 @@ async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {
 }
 
 function createReporter(job: Job): (error: unknown, failure: Failure, tookMs?: number) => void {
-  const lines = createRateLimiter(LOGGED_FAILURES);
-  let isRowLogged = false;
+  const logLimiter = createRateLimiter(FAILURE_LOG_RATE);
+  let isStreakLogged = false;
   return (error, failure, tookMs) => {
     try {
-      if (failure.inARow === 1) isRowLogged = false;
+      if (failure.inARow === 1) isStreakLogged = false;
       job.flow?.failed(error, failure.retryInMs, tookMs);
       job.countFailure?.(error);
-      if ((job.logsOnce && isRowLogged) || !lines.take('log').allowed) return;
-      isRowLogged = true;
+      if ((job.logsOnce && isStreakLogged) || !logLimiter.take('log').allowed) return;
+      isStreakLogged = true;
       job.logFailure?.(error, failure);
     } catch {
       // An error while reporting a failure must not stop the job.

@@ -35,21 +35,21 @@ export type Lease<Grant> = {
   release(): Promise<void>;
 };
 
-export function createLease<Grant>(terms: LeaseTerms<Grant>): Lease<Grant> {
-  const { store, name, ttlMs, holder = randomUUID() } = terms;
-  let endsAtMs = 0;
+export function createLease<Grant>(options: LeaseTerms<Grant>): Lease<Grant> {
+  const { store, name, ttlMs, holder = randomUUID() } = options;
+  let expiresAtMs = 0;
   return {
     async acquire() {
       // Measure from before the request, on the local clock, so that the lease expires here before it does in the
       // store.
-      const askedAtMs = performance.now();
+      const requestedAtMs = performance.now();
       const grant = await store.acquireLease(name, holder, ttlMs);
-      endsAtMs = grant === undefined ? 0 : askedAtMs + ttlMs;
+      expiresAtMs = grant === undefined ? 0 : requestedAtMs + ttlMs;
       return grant;
     },
-    remainingMs: () => Math.max(0, endsAtMs - performance.now()),
+    remainingMs: () => Math.max(0, expiresAtMs - performance.now()),
     async release() {
-      endsAtMs = 0;
+      expiresAtMs = 0;
       await store.releaseLease(name, holder).catch(() => {});
     },
   };
@@ -74,8 +74,8 @@ export type HeldLease = AsyncDisposable & {
  * @returns undefined while another process holds it
  * @throws whatever the store throws
  */
-export async function holdLease(terms: LeaseTerms): Promise<HeldLease | undefined> {
-  const lease = createLease(terms);
+export async function holdLease(options: LeaseTerms): Promise<HeldLease | undefined> {
+  const lease = createLease(options);
   if ((await lease.acquire()) === undefined) return undefined;
   const lost = new AbortController();
   const disposed = new AbortController();
@@ -90,7 +90,7 @@ export async function holdLease(terms: LeaseTerms): Promise<HeldLease | undefine
   const renewUntilEnded = async (): Promise<void> => {
     while (!ended.aborted) {
       watchExpiry();
-      await pause(terms.ttlMs / 4, ended, { ref: false });
+      await pause(options.ttlMs / 4, ended, { ref: false });
       // If the store is down, keep retrying until the lease expires.
       if (!ended.aborted) await lease.acquire().catch(() => {});
     }
@@ -102,7 +102,7 @@ export async function holdLease(terms: LeaseTerms): Promise<HeldLease | undefine
     check() {
       if (lease.remainingMs() === 0) lost.abort();
       if (lost.signal.aborted)
-        throw new ColonnadeError('conflict', `another process has taken over the lease ${terms.name}`);
+        throw new ColonnadeError('conflict', `another process has taken over the lease ${options.name}`);
     },
     async [Symbol.asyncDispose]() {
       disposed.abort();

@@ -5,23 +5,23 @@ import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { keepCopies } from './copies.ts';
 
-function keep(file: string, content: string) {
+function writeAndTrack(file: string, content: string) {
   mkdirSync(path.dirname(file), { recursive: true });
   writeFileSync(file, content, { mode: 0o600 });
-  const [kept] = keepCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
-  assert.ok(kept);
-  assert.equal(kept.findFault(), undefined);
-  return kept;
+  const [trackedFile] = keepCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
+  assert.ok(trackedFile);
+  assert.equal(trackedFile.findFault(), undefined);
+  return trackedFile;
 }
 
 test('accepts a renewed file, names each kind of damage, and writes the last good content back', async () => {
   await using dir = await tempDir('copies');
-  const { path: file, findFault, writeBack } = keep(path.join(dir.path, 'key'), 'old -----END KEY');
-  const faults = ['renewed -----END KEY', 'cut off', ''].map((content) => {
+  const { path: file, findFault, writeBack } = writeAndTrack(path.join(dir.path, 'key'), 'old -----END KEY');
+  const problems = ['renewed -----END KEY', 'cut off', ''].map((content) => {
     writeFileSync(file, content);
     return findFault();
   });
-  assert.deepEqual(faults, [undefined, 'is damaged', 'is empty']);
+  assert.deepEqual(problems, [undefined, 'is damaged', 'is empty']);
   chmodSync(file, 0o644);
   assert.match(findFault() ?? '', /chmod 600/u);
   rmSync(file);
@@ -33,12 +33,12 @@ test('accepts a renewed file, names each kind of damage, and writes the last goo
 test('a key whose folder is not writable is saved elsewhere until it is back', async () => {
   await using dir = await tempDir('copies');
   const folder = path.join(dir.path, 'keys');
-  const { path: file, findFault, writeBack } = keep(path.join(folder, 'key'), 'the key');
+  const { path: file, findFault, writeBack } = writeAndTrack(path.join(folder, 'key'), 'the key');
   rmSync(folder, { recursive: true });
   writeFileSync(folder, '');
   const [, spare = ''] = /cp -p (\S+)/u.exec(await writeBack().then(String, String)) ?? [];
   assert.equal(readFileSync(spare, 'utf8'), 'the key');
   rmSync(folder);
-  keep(file, 'the key');
+  writeAndTrack(file, 'the key');
   assert.deepEqual([findFault(), existsSync(spare)], [undefined, false]);
 });

@@ -13,12 +13,12 @@ export type FileRule = {
   /** Nobody can issue this file again, so if its folder is read-only, it is saved in a temporary one. */
   isIrreplaceable?: boolean;
   /** Judges new content, and returns its fault. Throwing means that the file is damaged. */
-  check?: ((content: Buffer, earlier: Buffer) => string | undefined) | undefined;
+  check?: ((content: Buffer, previous: Buffer) => string | undefined) | undefined;
   /** Whether the file went missing in the normal course of work. */
   isRetired?: (() => boolean) | undefined;
 };
 
-type Copy = { content: Buffer; mode: number; version: string };
+type FileCopy = { content: Buffer; mode: number; version: string };
 
 const MISSING = 'is missing';
 const DAMAGED = 'is damaged';
@@ -26,39 +26,39 @@ const PEM_END = '-----END ';
 
 export const checkJson = (content: Buffer): undefined => void JSON.parse(String(content));
 
-type Copies = {
+type FileCopies = {
   (): NeededFile[];
   /** Looks at one file now, so that its copy doesn't lag behind a change that this process has made. */
   update(rule: FileRule): void;
 };
 
 /** Keeps the last good content of small files in memory. A file stays needed even if `list` no longer returns it. */
-export function keepCopies(list: () => readonly FileRule[]): Copies {
+export function keepCopies(list: () => readonly FileRule[]): FileCopies {
   const files = new Map<string, NeededFile>();
-  const keep = (rule: FileRule) => {
-    const file = files.get(rule.path) ?? keepCopy(rule, () => void files.delete(rule.path));
+  const track = (rule: FileRule) => {
+    const file = files.get(rule.path) ?? trackFile(rule, () => void files.delete(rule.path));
     files.set(rule.path, file);
     return file;
   };
   const listAll = () => {
-    for (const rule of list()) keep(rule);
+    for (const rule of list()) track(rule);
     return [...files.values()];
   };
-  return Object.assign(listAll, { update: (rule: FileRule) => void keep(rule).findFault() });
+  return Object.assign(listAll, { update: (rule: FileRule) => void track(rule).findFault() });
 }
 
-function keepCopy(rule: FileRule, forget: () => undefined): NeededFile {
-  let copy: Copy | undefined;
+function trackFile(rule: FileRule, forget: () => undefined): NeededFile {
+  let copy: FileCopy | undefined;
   let spareDir: string | undefined;
   return {
     path: rule.path,
     findFault() {
-      const found = examine(rule, copy);
-      if (typeof found === 'string') {
+      const result = inspectFile(rule, copy);
+      if (typeof result === 'string') {
         // If the file was never usable, the process started without it.
-        return copy === undefined || (found === MISSING && rule.isRetired?.()) ? forget() : found;
+        return copy === undefined || (result === MISSING && rule.isRetired?.()) ? forget() : result;
       }
-      copy = found;
+      copy = result;
       if (spareDir !== undefined) rmSync(spareDir, { recursive: true, force: true });
       spareDir = undefined;
       return undefined;
@@ -67,7 +67,7 @@ function keepCopy(rule: FileRule, forget: () => undefined): NeededFile {
       if (copy === undefined) return;
       try {
         await mkdir(path.dirname(rule.path), { recursive: true, mode: 0o700 });
-        await replaceFile(rule.path, copy.content, { mode: copy.mode, draft: draftOf(rule.path) });
+        await replaceFile(rule.path, copy.content, { mode: copy.mode, draft: getDraftPath(rule.path) });
       } catch (cause) {
         if (!rule.isIrreplaceable) throw cause;
         spareDir ??= await mkdtemp(path.join(tmpdir(), 'colonnade-'));
@@ -75,35 +75,38 @@ function keepCopy(rule: FileRule, forget: () => undefined): NeededFile {
         await replaceFile(spare, copy.content, { mode: 0o600 });
         // Under systemd, the process has its own /tmp.
         const root = process.platform === 'linux' ? `/proc/${process.pid}/root` : '';
-        throw new Error(`${codeOf(cause)}, so copy it with "cp -p ${root}${spare} ${rule.path}"`, { cause });
+        throw new Error(`${getErrorCode(cause)}, so copy it with "cp -p ${root}${spare} ${rule.path}"`, {
+          cause,
+        });
       }
     },
   };
 }
 
 /** @returns the file's current copy, or its fault */
-function examine(rule: FileRule, earlier: Copy | undefined): Copy | string {
+function inspectFile(rule: FileRule, previous: FileCopy | undefined): FileCopy | string {
   try {
     const stat = statSync(rule.path);
     // Reading a pipe would block.
     if (!stat.isFile()) return 'is not a file';
     const version = `${stat.ino} ${stat.size} ${stat.mode} ${stat.ctimeMs}`;
-    if (version === earlier?.version) return earlier;
+    if (version === previous?.version) return previous;
     if ((rule.isPrivate || wasReadPrivately(rule.path)) && (stat.mode & 0o077) !== 0)
       return 'is open to other users, and needs "chmod 600"';
     const content = readFileSync(rule.path);
     if (content.length === 0) return 'is empty';
-    if (earlier?.content.includes(PEM_END) && !content.includes(PEM_END)) return DAMAGED;
+    if (previous?.content.includes(PEM_END) && !content.includes(PEM_END)) return DAMAGED;
     return (
-      (earlier && rule.check?.(content, earlier.content)) ?? { content, mode: stat.mode & 0o777, version }
+      (previous && rule.check?.(content, previous.content)) ?? { content, mode: stat.mode & 0o777, version }
     );
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).syscall === undefined) return DAMAGED;
-    return codeOf(thrown) === 'ENOENT' ? MISSING : `cannot be read (${codeOf(thrown)})`;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) return DAMAGED;
+    return getErrorCode(error) === 'ENOENT' ? MISSING : `cannot be read (${getErrorCode(error)})`;
   }
 }
 
-const codeOf = (thrown: unknown) => (thrown as NodeJS.ErrnoException).code;
+const getErrorCode = (error: unknown) => (error as NodeJS.ErrnoException).code;
 
 /** The draft is hidden, because crypto-kms reads every other file in its folders. */
-const draftOf = (file: string) => path.join(path.dirname(file), `.tmp-${process.pid}-${path.basename(file)}`);
+const getDraftPath = (file: string) =>
+  path.join(path.dirname(file), `.tmp-${process.pid}-${path.basename(file)}`);

@@ -14,14 +14,14 @@ export type NeededFile = {
 
 type Source = () => readonly NeededFile[];
 
-const EVERY_MS = 10_000;
+const CHECK_INTERVAL_MS = 10_000;
 /** A fault must last this long, because deployments remove and rewrite files just before a restart. */
 const CONFIRM_MS = 2000;
 const MAX_LISTED = 10;
 
 // Like the signal that restores the files, these belong to the whole process.
 const sources = new Set<Source>();
-let lost: { path: string; fault: string }[] = [];
+let lostFiles: { path: string; fault: string }[] = [];
 
 /** Adds files to the regular check, which `runService` runs. If two sources list a path, the first one counts. */
 export function needAtRestart(source: Source): Disposable {
@@ -30,32 +30,32 @@ export function needAtRestart(source: Source): Disposable {
 }
 
 export function listLostFiles(): OwnVitals['lost_files'] {
-  if (lost.length === 0) return undefined;
-  return { pid: process.pid, count: lost.length, files: lost.slice(0, MAX_LISTED) };
+  if (lostFiles.length === 0) return undefined;
+  return { pid: process.pid, count: lostFiles.length, files: lostFiles.slice(0, MAX_LISTED) };
 }
 
 /** Checks the files regularly. Only SIGUSR2 writes them back, because someone may have deleted a key on purpose. */
 export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncDisposable {
   // The first look takes the copies, so it must not wait for the job.
-  let suspects = findFaults();
+  let suspects = findUnusableFiles();
   let failures = new Map<string, string>();
-  let isAsked = false;
+  let isRestoreRequested = false;
   const job = startJob({
-    everyMs: EVERY_MS,
+    everyMs: CHECK_INTERVAL_MS,
     waitsFirst: true,
     async run() {
-      if (isAsked) {
-        isAsked = false;
+      if (isRestoreRequested) {
+        isRestoreRequested = false;
         failures = await writeBackMissing(logger);
       }
-      const earlier = new Set(suspects.map(({ path }) => path));
-      const reported = lost.length;
-      suspects = findFaults();
+      const previousPaths = new Set(suspects.map(({ path }) => path));
+      const reportedCount = lostFiles.length;
+      suspects = findUnusableFiles();
       if (suspects.length === 0) failures.clear();
-      lost = suspects
-        .filter(({ path }) => earlier.has(path))
+      lostFiles = suspects
+        .filter(({ path }) => previousPaths.has(path))
         .map(({ path, fault }) => ({ path, fault: failures.get(path) ?? fault }));
-      if (lost.length > reported)
+      if (lostFiles.length > reportedCount)
         logger.error(
           { ...listLostFiles() },
           'do not restart: files are lost. SIGUSR2 writes missing ones back',
@@ -64,21 +64,21 @@ export function watchNeededFiles(logger: Pick<Logger, 'warn' | 'error'>): AsyncD
     },
     logFailure: (err) => logger.error({ err }, 'the files that a restart needs could not be checked'),
   });
-  const ask = () => {
-    isAsked = true;
+  const requestRestore = () => {
+    isRestoreRequested = true;
     job.wake();
   };
-  process.on('SIGUSR2', ask);
+  process.on('SIGUSR2', requestRestore);
   return {
     async [Symbol.asyncDispose]() {
       await job.stop();
-      process.off('SIGUSR2', ask);
-      lost = [];
+      process.off('SIGUSR2', requestRestore);
+      lostFiles = [];
     },
   };
 }
 
-function findFaults(): (NeededFile & { fault: string })[] {
+function findUnusableFiles(): (NeededFile & { fault: string })[] {
   const files = new Map<string, NeededFile>();
   for (const source of sources)
     for (const file of source()) if (!files.has(file.path)) files.set(file.path, file);
@@ -91,7 +91,7 @@ function findFaults(): (NeededFile & { fault: string })[] {
 /** @returns the fault of each file that could not be written */
 async function writeBackMissing(logger: Pick<Logger, 'warn'>): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
-  for (const { path, writeBack } of findFaults()) {
+  for (const { path, writeBack } of findUnusableFiles()) {
     if (existsSync(path)) continue;
     try {
       await writeBack();

@@ -15,7 +15,7 @@ const CONTEXT_LINES = 3;
 /** Diffing takes quadratic time. Beyond this many edits, everything from the first to the last counts as changed. */
 const MAX_EDITS = 500;
 /** In a line longer than this, most of the unchanged text is left out. */
-const LINE_CHARS = 120;
+const MAX_LINE_CHARS = 120;
 const CONTEXT_CHARS = 30;
 
 const SIGNS = { removed: '-', added: '+', context: ' ' } as const;
@@ -29,9 +29,13 @@ export function detailText({ role, text }: Line): string {
 export function diffLines(before: readonly string[], after: readonly string[]): Line[] {
   const hunks = findHunks(before, after);
   return hunks.flatMap(({ common, removed, added }, i) => [
-    ...fold(common, i === 0 ? 0 : CONTEXT_LINES, removed.length + added.length === 0 ? 0 : CONTEXT_LINES),
-    ...removed.map((text, at): Line => ({ role: 'removed', ...aroundDifference(text, added[at]) })),
-    ...added.map((text, at): Line => ({ role: 'added', ...aroundDifference(text, removed[at]) })),
+    ...collapseContext(
+      common,
+      i === 0 ? 0 : CONTEXT_LINES,
+      removed.length + added.length === 0 ? 0 : CONTEXT_LINES,
+    ),
+    ...removed.map((text, index): Line => ({ role: 'removed', ...clipToDifference(text, added[index]) })),
+    ...added.map((text, index): Line => ({ role: 'added', ...clipToDifference(text, removed[index]) })),
   ]);
 }
 
@@ -40,14 +44,17 @@ type Hunk = Record<'common' | 'removed' | 'added', readonly string[]>;
 
 function findHunks(before: readonly string[], after: readonly string[]): Hunk[] {
   const [start, end] = measureCommonEnds(before, after);
-  const [old, fresh] = [before.slice(start, before.length - end), after.slice(start, after.length - end)];
-  const parts = diffArrays(old, fresh, { maxEditLength: MAX_EDITS }) ?? [
-    { value: old, removed: true, added: false },
-    { value: fresh, removed: false, added: true },
+  const [oldLines, newLines] = [
+    before.slice(start, before.length - end),
+    after.slice(start, after.length - end),
+  ];
+  const changes = diffArrays(oldLines, newLines, { maxEditLength: MAX_EDITS }) ?? [
+    { value: oldLines, removed: true, added: false },
+    { value: newLines, removed: false, added: true },
   ];
   let hunk: Hunk = { common: before.slice(0, start), removed: [], added: [] };
   const hunks = [hunk];
-  for (const { value, removed, added } of parts) {
+  for (const { value, removed, added } of changes) {
     if (removed || added) hunk[removed ? 'removed' : 'added'] = value;
     else {
       hunk = { common: value, removed: [], added: [] };
@@ -58,35 +65,38 @@ function findHunks(before: readonly string[], after: readonly string[]): Hunk[] 
 }
 
 /** Counts the items that two sequences share at their start, and then at their end. */
-function measureCommonEnds(one: ArrayLike<string>, other: ArrayLike<string>): [start: number, end: number] {
-  const shortest = Math.min(one.length, other.length);
+function measureCommonEnds(left: ArrayLike<string>, right: ArrayLike<string>): [start: number, end: number] {
+  const shortest = Math.min(left.length, right.length);
   let [start, end] = [0, 0];
-  while (start < shortest && one[start] === other[start]) start += 1;
-  while (start + end < shortest && one[one.length - 1 - end] === other[other.length - 1 - end]) end += 1;
+  while (start < shortest && left[start] === right[start]) start += 1;
+  while (start + end < shortest && left[left.length - 1 - end] === right[right.length - 1 - end]) end += 1;
   return [start, end];
 }
 
-function fold(lines: readonly string[], head: number, tail: number): Line[] {
-  const context = (text: string): Line => ({
+function collapseContext(lines: readonly string[], head: number, tail: number): Line[] {
+  const toContextLine = (text: string): Line => ({
     role: 'context',
-    text: text.length > LINE_CHARS ? `${text.slice(0, boundaryAt(text, LINE_CHARS))}…` : text,
+    text: text.length > MAX_LINE_CHARS ? `${text.slice(0, alignToCodePoint(text, MAX_LINE_CHARS))}…` : text,
   });
-  const hidden = lines.length - head - tail;
-  if (hidden < 2) return lines.map(context);
+  const hiddenCount = lines.length - head - tail;
+  if (hiddenCount < 2) return lines.map(toContextLine);
   return [
-    ...lines.slice(0, head).map(context),
-    { role: 'note', text: `… ${hidden} unchanged lines` },
-    ...lines.slice(head + hidden).map(context),
+    ...lines.slice(0, head).map(toContextLine),
+    { role: 'note', text: `… ${hiddenCount} unchanged lines` },
+    ...lines.slice(head + hiddenCount).map(toContextLine),
   ];
 }
 
-function aroundDifference(text: string, other: string | undefined): Omit<Line, 'role'> {
+function clipToDifference(text: string, other: string | undefined): Omit<Line, 'role'> {
   if (other === undefined) return { text };
-  const [same, sameAtEnd] = measureCommonEnds(text, other);
-  const [start, end] = [boundaryAt(text, same), boundaryAt(text, text.length - sameAtEnd)];
-  if (Math.max(text.length, other.length) <= LINE_CHARS) return { text, differs: [start, end] };
-  const from = boundaryAt(text, Math.max(0, start - CONTEXT_CHARS));
-  const to = boundaryAt(text, Math.min(text.length, end + CONTEXT_CHARS));
+  const [prefixLength, suffixLength] = measureCommonEnds(text, other);
+  const [start, end] = [
+    alignToCodePoint(text, prefixLength),
+    alignToCodePoint(text, text.length - suffixLength),
+  ];
+  if (Math.max(text.length, other.length) <= MAX_LINE_CHARS) return { text, differs: [start, end] };
+  const from = alignToCodePoint(text, Math.max(0, start - CONTEXT_CHARS));
+  const to = alignToCodePoint(text, Math.min(text.length, end + CONTEXT_CHARS));
   const head = `${from > 0 ? '…' : ''}${text.slice(from, start)}`;
   return {
     text: `${head}${text.slice(start, to)}${to < text.length ? '…' : ''}`,
@@ -95,6 +105,6 @@ function aroundDifference(text: string, other: string | undefined): Omit<Line, '
 }
 
 /** Moves an index back if it would split a surrogate pair. */
-function boundaryAt(text: string, index: number): number {
+function alignToCodePoint(text: string, index: number): number {
   return /[\udc00-\udfff]/.test(text.charAt(index)) ? index - 1 : index;
 }

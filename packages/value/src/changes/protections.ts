@@ -10,10 +10,12 @@ export function withProtectedMinions<R extends Row>(row: R): R {
   const { kind, path, before, after } = row;
   if (kind !== 'protection' || path !== 'collection') return row;
   const hasValues = before !== undefined || after !== undefined;
-  const sides = hasValues ? { before: covered(before), after: covered(after) } : {};
+  const sides = hasValues
+    ? { before: describeCoveredMinions(before), after: describeCoveredMinions(after) }
+    : {};
   return { ...row, op: 'update', path: 'covers', ...sides };
 }
 
-function covered(collection: Value | undefined): string {
+function describeCoveredMinions(collection: Value | undefined): string {
   return typeof collection === 'string' ? `collection ${collection}` : 'all minions';
 }

@@ -6,26 +6,27 @@ import { parseValue } from '../parse.ts';
 import type { Value } from '../value.ts';
 import { describeWho, detailText, inlineText, verbOfVersion, viewChange } from './index.ts';
 
-function shown(before: Value | undefined, after: Value | undefined): string[] {
+function renderChange(before: Value | undefined, after: Value | undefined): string[] {
   const view = viewChange({ before, after });
   return [inlineText(view), ...(view.inline ? [] : view.lines.map(detailText))].filter((line) => line !== '');
 }
 
 const TEXT = Array.from({ length: 40 }, (_, i) => `line ${i + 1}\n`).join('');
-const made = (at: string) => withState(objectOf([['type', 'password']]), objectOf([['made_at', at]]));
+const buildGenerated = (madeAt: string) =>
+  withState(objectOf([['type', 'password']]), objectOf([['made_at', madeAt]]));
 
 test('a long text shows the changed line with its context, also inside a template or a mapping', () => {
   const edited = TEXT.replace('line 30', 'line thirty');
-  assert.deepEqual(shown(TEXT, edited), [
+  assert.deepEqual(renderChange(TEXT, edited), [
     '  … 26 unchanged lines',
     ...['  | line 27', '  | line 28', '  | line 29'],
     ...['- | line 30', '+ | line thirty'],
     ...['  | line 31', '  | line 32', '  | line 33'],
     '  … 7 unchanged lines',
   ]);
-  assert.ok(shown(markerOf('!text', TEXT), markerOf('!text', edited)).includes('+ | line thirty'));
+  assert.ok(renderChange(markerOf('!text', TEXT), markerOf('!text', edited)).includes('+ | line thirty'));
   assert.deepEqual(
-    shown(undefined, parseValue('{"conf":"a\\n b\\n","ports":[80,{"tls":true,"name":"the shop"}]}')),
+    renderChange(undefined, parseValue('{"conf":"a\\n b\\n","ports":[80,{"tls":true,"name":"the shop"}]}')),
     [
       ...['+ | conf: |', '+ |   a', '+ |    b'],
       ...['+ | ports:', '+ |   - 80', '+ |   - tls: true', '+ |     name: "the shop"'],
@@ -35,65 +36,69 @@ test('a long text shows the changed line with its context, also inside a templat
 
 test('a long line is cut around the difference, but nothing that changes is cut', () => {
   const key = `ssh-rsa ${'A'.repeat(300)}`;
-  assert.deepEqual(shown(`${key}old ann`, `${key}new ann`), [
+  assert.deepEqual(renderChange(`${key}old ann`, `${key}new ann`), [
     `- | …${'A'.repeat(30)}old ann`,
     `+ | …${'A'.repeat(30)}new ann`,
   ]);
-  assert.deepEqual(shown(undefined, key), [`+ | "${key}"`]);
-  assert.equal(shown(key, `x${key}x`)[1], `+ | x${key}x`);
+  assert.deepEqual(renderChange(undefined, key), [`+ | "${key}"`]);
+  assert.equal(renderChange(key, `x${key}x`)[1], `+ | x${key}x`);
 });
 
 test('differences that print as nothing become visible', () => {
-  assert.deepEqual(shown('a b', 'a\u00a0b'), ['"a b" -> "a\\u00a0b"']);
-  assert.deepEqual(shown('a\nb', 'a \r\nb '), ['- | a', '- | b', '+ | a \\r', '+ | b\\u0020']);
-  assert.deepEqual(shown('a\nb', 'a\nb\n'), ['  | a', '- | b', '+ | b\\n']);
-  assert.deepEqual(shown('a\n\tb\\.', 'a\n\\tb\\.'), ['  | a', '- | \\tb\\.', '+ | \\\\tb\\.']);
-  assert.deepEqual(shown('a\nb\\n', 'a\nb\\\n'), ['  | a', '- | b\\\\n', '+ | b\\\\\\n']);
-  assert.match(shown('pay', 'p\u0430y')[0] ?? '', /similar characters: \\u0061 became \\u0430/u);
-  assert.match(shown('caf\u00e9', 'cafe\u0301')[0] ?? '', /similar characters/u);
-  assert.deepEqual(shown('cafe', 'café'), ['"cafe" -> "café"']);
+  assert.deepEqual(renderChange('a b', 'a\u00a0b'), ['"a b" -> "a\\u00a0b"']);
+  assert.deepEqual(renderChange('a\nb', 'a \r\nb '), ['- | a', '- | b', '+ | a \\r', '+ | b\\u0020']);
+  assert.deepEqual(renderChange('a\nb', 'a\nb\n'), ['  | a', '- | b', '+ | b\\n']);
+  assert.deepEqual(renderChange('a\n\tb\\.', 'a\n\\tb\\.'), ['  | a', '- | \\tb\\.', '+ | \\\\tb\\.']);
+  assert.deepEqual(renderChange('a\nb\\n', 'a\nb\\\n'), ['  | a', '- | b\\\\n', '+ | b\\\\\\n']);
+  assert.match(renderChange('pay', 'p\u0430y')[0] ?? '', /similar characters: \\u0061 became \\u0430/u);
+  assert.match(renderChange('caf\u00e9', 'cafe\u0301')[0] ?? '', /similar characters/u);
+  assert.deepEqual(renderChange('cafe', 'café'), ['"cafe" -> "café"']);
 });
 
 test('reordered keys are named, without hiding other changes', () => {
   const before = parseValue('{"a":1,"b":2,"c":3}');
-  assert.deepEqual(shown(before, parseValue('{"c":3,"a":1,"b":2}')), ['(keys reordered: c is now first)']);
-  assert.deepEqual(shown(before, parseValue('{"b":2,"c":4,"a":1}')), [
+  assert.deepEqual(renderChange(before, parseValue('{"c":3,"a":1,"b":2}')), [
+    '(keys reordered: c is now first)',
+  ]);
+  assert.deepEqual(renderChange(before, parseValue('{"b":2,"c":4,"a":1}')), [
     '(keys reordered: a is now after c)',
     ...['  | b: 2', '- | c: 3', '+ | c: 4', '  | a: 1'],
   ]);
 });
 
 test('secrets are described, and a draft of one is never printed', () => {
-  assert.deepEqual(shown(markerOf('!sealed', 'a'), markerOf('!sealed', 'b')), ['(secret replaced)']);
-  assert.deepEqual(shown(made('Monday'), made('Friday')), ['(generated value rotated)']);
-  assert.deepEqual(shown(1n, [markerOf('!secret', TEXT)]), ['1 -> [!secret]']);
-  assert.doesNotMatch(shown(TEXT.toUpperCase(), [markerOf('!secret', TEXT)]).join(), /line/u);
+  assert.deepEqual(renderChange(markerOf('!sealed', 'a'), markerOf('!sealed', 'b')), ['(secret replaced)']);
+  assert.deepEqual(renderChange(buildGenerated('Monday'), buildGenerated('Friday')), [
+    '(generated value rotated)',
+  ]);
+  assert.deepEqual(renderChange(1n, [markerOf('!secret', TEXT)]), ['1 -> [!secret]']);
+  assert.doesNotMatch(renderChange(TEXT.toUpperCase(), [markerOf('!secret', TEXT)]).join(), /line/u);
 });
 
 test('a version is described with its true verb', () => {
-  const old = { op: 'create', name: 'pin', pillarenv: 'base', outline: made('Monday') };
+  const old = { op: 'create', name: 'pin', pillarenv: 'base', outline: buildGenerated('Monday') };
   const versions = [
     { op: 'move', name: 'code' },
     { op: 'move', pillarenv: 'dev' },
     { op: 'restore' },
-    { op: 'update', outline: made('Friday') },
+    { op: 'update', outline: buildGenerated('Friday') },
     { op: 'update', outline: 1n },
   ];
   assert.deepEqual(
-    versions.map((one) => verbOfVersion({ ...old, ...one }, old)),
+    versions.map((overrides) => verbOfVersion({ ...old, ...overrides }, old)),
     ['renamed', 'moved', 'restored', 'rotated', 'changed'],
   );
 });
 
 test('minions are named only if they are few or no collection fits', () => {
-  const who = { count: 80, minions: ['m/a', 'm/b', 'm/c', 'm/d'], new_minion: false };
+  const affected = { count: 80, minions: ['m/a', 'm/b', 'm/c', 'm/d'], new_minion: false };
   const shop = { id: 'shop', count: 70 };
-  assert.equal(describeWho(who), '80 minions: m/a, m/b, m/c, …');
-  assert.equal(describeWho({ ...who, all: true, new_minion: true }), 'all 80 minions; new minions');
-  assert.equal(describeWho({ ...who, count: 70, collections: [shop] }), 'all 70 of shop');
+  assert.equal(describeWho(affected), '80 minions: m/a, m/b, m/c, …');
+  assert.equal(describeWho({ ...affected, all: true, new_minion: true }), 'all 80 minions; new minions');
+  assert.equal(describeWho({ ...affected, count: 70, collections: [shop] }), 'all 70 of shop');
   assert.equal(
-    describeWho({ ...who, collections: [shop], others: 10 }),
+    describeWho({ ...affected, collections: [shop], others: 10 }),
     '80 minions: all 70 of shop and 10 more',
   );
-  assert.equal(describeWho({ ...who, count: 1, minions: ['m/a'], all: true }), 'm/a');
+  assert.equal(describeWho({ ...affected, count: 1, minions: ['m/a'], all: true }), 'm/a');
 });

@@ -20,24 +20,28 @@ export type ChangeView = {
   note?: string | undefined;
 };
 
-const INLINE_CHARS = 60;
-const KEYS_NAMED = 10;
+const MAX_INLINE_CHARS = 60;
+const MAX_LISTED_KEYS = 10;
 const MAX_MOVES = 200;
 
 /** Describes a change to one value. If the sides differ at all, the view shows how. */
 export function viewChange({ before, after }: Sides): ChangeView {
-  if (before === undefined || after === undefined) return viewSides(before, after);
+  if (before === undefined || after === undefined) return buildSidesView(before, after);
   if (valuesIdentical(before, after)) return { lines: [] };
   if (tagOf(before) === '!sealed' && tagOf(after) === '!sealed')
     return { lines: [], note: 'secret replaced' };
   if (oneLine(before) === oneLine(after))
     return { lines: [], note: isRotation(before, after) ? 'generated value rotated' : 'secret replaced' };
-  const moved = hasFields(before) && hasFields(after) ? findMoved(before, after) : undefined;
+  const moved = hasFields(before) && hasFields(after) ? findMovedKeys(before, after) : undefined;
   if (moved === undefined)
-    return { ...viewSides(before, after), note: describeLookalikes(oneLine(before), oneLine(after)) };
-  const more = moved.keys.length > KEYS_NAMED ? ` and ${moved.keys.length - KEYS_NAMED} more` : '';
-  const note = `keys reordered: ${moved.keys.slice(0, KEYS_NAMED).join(', ')}${more}`;
-  return { lines: valuesIdentical(moved.sorted, after) ? [] : viewSides(moved.sorted, after).lines, note };
+    return { ...buildSidesView(before, after), note: describeLookalikes(oneLine(before), oneLine(after)) };
+  const suffix =
+    moved.keys.length > MAX_LISTED_KEYS ? ` and ${moved.keys.length - MAX_LISTED_KEYS} more` : '';
+  const note = `keys reordered: ${moved.keys.slice(0, MAX_LISTED_KEYS).join(', ')}${suffix}`;
+  return {
+    lines: valuesIdentical(moved.sorted, after) ? [] : buildSidesView(moved.sorted, after).lines,
+    note,
+  };
 }
 
 /** Formats what fits beside the path: `16 -> 32`, the note, or nothing. Without `inline`, show `lines` below it. */
@@ -56,40 +60,44 @@ export function outlineOfEffect(side: Value | undefined): Value | undefined {
   return isOutline ? side : outlineOf(side);
 }
 
-function viewSides(before: Value | undefined, after: Value | undefined): ChangeView {
+function buildSidesView(before: Value | undefined, after: Value | undefined): ChangeView {
   const sides = [before, after];
-  const lines = diffLines(...linesOfSides(before, after));
-  const [old, fresh] = sides.map((side) => (side === undefined ? undefined : oneLine(side)));
-  const isShort = Math.max(old?.length ?? 0, fresh?.length ?? 0) <= INLINE_CHARS && !sides.some(isMultiline);
-  return isShort ? { inline: { before: old, after: fresh }, lines } : { lines };
+  const lines = diffLines(...formatSides(before, after));
+  const [oldText, newText] = sides.map((side) => (side === undefined ? undefined : oneLine(side)));
+  const isShort =
+    Math.max(oldText?.length ?? 0, newText?.length ?? 0) <= MAX_INLINE_CHARS && !sides.some(isMultiline);
+  return isShort ? { inline: { before: oldText, after: newText }, lines } : { lines };
 }
 
 /** Strings lose their quotes only if they cannot be mistaken for another type. */
-function linesOfSides(before: Value | undefined, after: Value | undefined): [string[], string[]] {
-  const alone = (side: Value | undefined) =>
+function formatSides(before: Value | undefined, after: Value | undefined): [string[], string[]] {
+  const formatSingleSide = (side: Value | undefined) =>
     side === undefined ? [] : isMultiline(side) ? textLines(side) : layOut(side);
-  if (before === undefined || after === undefined) return [alone(before), alone(after)];
+  if (before === undefined || after === undefined) return [formatSingleSide(before), formatSingleSide(after)];
   if (typeof before !== 'string' || typeof after !== 'string' || before === '' || after === '')
     return [layOut(before), layOut(after)];
   // Show a final newline only if the other side has none.
-  const linesOf = (text: string, other: string) => textLines(text, !other.endsWith('\n'));
-  return [linesOf(before, after), linesOf(after, before)];
+  const toLines = (text: string, other: string) => textLines(text, !other.endsWith('\n'));
+  return [toLines(before, after), toLines(after, before)];
 }
 
 /** Names the keys that changed places, and returns `before` in the new order. */
-function findMoved(before: ValueObject, after: ValueObject): { keys: string[]; sorted: Value } | undefined {
-  const old = keysOf(before).filter((key) => Object.hasOwn(after, key));
-  const fresh = keysOf(after).filter((key) => Object.hasOwn(before, key));
-  const displaced = fresh.filter((key, i) => key !== old[i]);
+function findMovedKeys(
+  before: ValueObject,
+  after: ValueObject,
+): { keys: string[]; sorted: Value } | undefined {
+  const oldKeys = keysOf(before).filter((key) => Object.hasOwn(after, key));
+  const newKeys = keysOf(after).filter((key) => Object.hasOwn(before, key));
+  const displaced = newKeys.filter((key, i) => key !== oldKeys[i]);
   if (displaced.length === 0) return undefined;
-  const parts = diffArrays(old, fresh, { maxEditLength: MAX_MOVES });
-  const moved = parts?.flatMap(({ added, value }) => (added ? value : [])) ?? displaced;
-  const places = new Map(fresh.map((key, i) => [key, i]));
-  const placeOf = (key: string) => places.get(key) ?? fresh.length;
+  const changes = diffArrays(oldKeys, newKeys, { maxEditLength: MAX_MOVES });
+  const moved = changes?.flatMap(({ added, value }) => (added ? value : [])) ?? displaced;
+  const positions = new Map(newKeys.map((key, i) => [key, i]));
+  const getPosition = (key: string) => positions.get(key) ?? newKeys.length;
   const describe = (key: string) => {
-    const previous = fresh[placeOf(key) - 1];
+    const previous = newKeys[getPosition(key) - 1];
     return `${keyText(key)} is now ${previous === undefined ? 'first' : `after ${keyText(previous)}`}`;
   };
-  const sorted = objectOf(entriesOf(before).toSorted(([a], [b]) => placeOf(a) - placeOf(b)));
+  const sorted = objectOf(entriesOf(before).toSorted(([a], [b]) => getPosition(a) - getPosition(b)));
   return { keys: moved.map(describe), sorted };
 }

@@ -1,7 +1,7 @@
 import { visibleName } from './visible.ts';
 
 /** The minions that an effect applies to. */
-type Who = {
+type AffectedMinions = {
   count: number;
   /** The first few, as `master/id`. */
   minions: readonly string[];
@@ -20,27 +20,32 @@ export const FEW_MINIONS = 3;
  * Describes minions by their collections, as in `all 80 of prod-shop`. Falls back to their names if there are only a
  * few, or if no collection fits.
  */
-export function describeWho(who: Who): string {
-  const parts = [describeExisting(who), who.new_minion ? 'new minions' : ''];
+export function describeWho(affected: AffectedMinions): string {
+  const parts = [describeExisting(affected), affected.new_minion ? 'new minions' : ''];
   return parts.filter((part) => part !== '').join('; ');
 }
 
-function describeExisting(who: Who): string {
-  const { count, minions } = who;
-  const named = minions.slice(0, FEW_MINIONS).map(visibleName).join(', ');
-  return describeCoverage(who) ?? (count > FEW_MINIONS ? `${count} minions: ${named}, …` : named);
+function describeExisting(affected: AffectedMinions): string {
+  const { count, minions } = affected;
+  const names = minions.slice(0, FEW_MINIONS).map(visibleName).join(', ');
+  return describeCoverage(affected) ?? (count > FEW_MINIONS ? `${count} minions: ${names}, …` : names);
 }
 
 /** Returns undefined if the minions are better described by their names. */
-export function describeCoverage({ count, all, collections = [], others = 0 }: Who): string | undefined {
+export function describeCoverage({
+  count,
+  all,
+  collections = [],
+  others = 0,
+}: AffectedMinions): string | undefined {
   if (count <= FEW_MINIONS) return undefined;
   if (all) return `all ${count} minions`;
   if (collections.length === 0) return undefined;
-  const whole = collections
+  const collectionList = collections
     .map(({ id, count: size }) =>
       size > 2 ? `all ${size} of ${visibleName(id)}` : `${size} in ${visibleName(id)} (all)`,
     )
     .join(', ');
-  if (collections.length === 1 && others === 0) return whole;
-  return `${count} minions: ${whole}${others === 0 ? '' : ` and ${others} more`}`;
+  if (collections.length === 1 && others === 0) return collectionList;
+  return `${count} minions: ${collectionList}${others === 0 ? '' : ` and ${others} more`}`;
 }

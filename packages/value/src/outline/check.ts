@@ -22,9 +22,9 @@ export function checkOutline(outline: Value, maxDepth: number): void {
   const check = (value: Value): void => {
     if (typeof value !== 'object' || value === null) return;
     const tag = Array.isArray(value) ? undefined : Object.keys(value).find(isTag);
-    const fault =
-      tag === undefined ? faultOfContainer(value) : faultOfMarker(value as ValueObject, tag, path);
-    if (fault !== undefined) throw new ValueError('syntax', `${showPath(path)}: ${fault}`);
+    const problem =
+      tag === undefined ? findContainerProblem(value) : findMarkerProblem(value as ValueObject, tag, path);
+    if (problem !== undefined) throw new ValueError('syntax', `${showPath(path)}: ${problem}`);
     if (tag !== undefined) return;
     if (path.length >= maxDepth) throw new ValueError('too_deep', `nested deeper than ${maxDepth}`);
     for (const [step, member] of Array.isArray(value) ? value.entries() : Object.entries(value))
@@ -33,20 +33,20 @@ export function checkOutline(outline: Value, maxDepth: number): void {
   check(outline);
 }
 
-function faultOfContainer(container: Value[] | ValueObject): string | undefined {
+function findContainerProblem(container: Value[] | ValueObject): string | undefined {
   if (Array.isArray(container) || Object.keys(container).every((key) => readKey(key) !== undefined))
     return undefined;
   return `a key begins with "!" but is not one of ${TAGS.join(', ')}; double the "!" for an ordinary key`;
 }
 
-function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): string | undefined {
+function findMarkerProblem(marker: ValueObject, tag: Tag, path: readonly Step[]): string | undefined {
   if (Object.keys(marker).length > 1) return `${tag} must be the only key of its mapping`;
   const content = marker[tag] as Value;
   switch (tag) {
     case '!secret':
       if (typeof content !== 'object' || content === null) return undefined;
       return isScalarTag(tagOf(content))
-        ? faultOfMarker(content as ValueObject, tagOf(content) as Tag, path)
+        ? findMarkerProblem(content as ValueObject, tagOf(content) as Tag, path)
         : '!secret takes one string, number or boolean; mark each field of a mapping or list';
     case '!sealed':
       return typeof content === 'string' && FIELD_ID.test(content)
@@ -74,18 +74,18 @@ function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): st
         : undefined;
     }
     default:
-      return faultOfReference(marker, tag);
+      return findReferenceProblem(marker, tag);
   }
 }
 
-function faultOfReference(marker: ValueObject, tag: Tag): string | undefined {
+function findReferenceProblem(marker: ValueObject, tag: Tag): string | undefined {
   if (typeof marker[tag] !== 'string')
     return `${tag} takes ${tag.endsWith('ref') ? 'a path such as db:host' : 'text'}`;
   try {
     referencesOf(marker);
     return undefined;
-  } catch (thrown) {
-    if (thrown instanceof ValueError) return thrown.message;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ValueError) return error.message;
+    throw error;
   }
 }

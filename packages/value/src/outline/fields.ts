@@ -18,16 +18,16 @@ export type FoundMarker = { path: readonly Step[]; tag: Tag; marker: ValueObject
 
 /** Lists an outline's markers in order, excluding those nested inside other markers. */
 export function markersIn(outline: Value): FoundMarker[] {
-  const found: FoundMarker[] = [];
-  mapMarkers(outline, (one) => {
-    found.push(one);
-    return one.marker;
+  const markers: FoundMarker[] = [];
+  mapMarkers(outline, (entry) => {
+    markers.push(entry);
+    return entry.marker;
   });
-  return found;
+  return markers;
 }
 
 /** Replaces each marker in an outline. Unchanged subtrees keep their identity. */
-export function mapMarkers(outline: Value, replace: (found: FoundMarker) => Value): Value {
+export function mapMarkers(outline: Value, replace: (entry: FoundMarker) => Value): Value {
   const path: Step[] = [];
   const visit = (step: Step, value: Value): Value => {
     path.push(step);
@@ -56,9 +56,9 @@ export function mapMarkers(outline: Value, replace: (found: FoundMarker) => Valu
 export function referencesOf(marker: ValueObject): Reference[] {
   const tag = tagOf(marker);
   if (!isReferenceTag(tag)) return [];
-  const written = contentOf(marker) as string;
-  if (tag === '!ref' || tag === '!secret-ref') return [parseReference(written)];
-  return parseText(written).filter((piece) => typeof piece !== 'string');
+  const content = contentOf(marker) as string;
+  if (tag === '!ref' || tag === '!secret-ref') return [parseReference(content)];
+  return parseText(content).filter((piece) => typeof piece !== 'string');
 }
 
 /** Returns the field at a parsed path, or undefined if there is none. Paths can't reach inside a marker. */
@@ -99,10 +99,10 @@ export function setField(outline: Value, keys: readonly string[], field: Value):
       return [...container, set(member, depth + 1)];
     if (isMapping(container) && !isMarker(container))
       return objectOf([...entriesOf(container), [String(step ?? key), set(member, depth + 1)]]);
-    const what = Array.isArray(container)
+    const description = Array.isArray(container)
       ? `a list with no position ${showPath([key])}; positions count from 0, and ${container.length} appends an item`
       : `${isMarker(container) ? `a ${tagOf(container)}` : 'not a mapping'}, so it has no fields`;
-    throw new ValueError('syntax', `${showPath(keys.slice(0, depth))} is ${what}`);
+    throw new ValueError('syntax', `${showPath(keys.slice(0, depth))} is ${description}`);
   };
   return set(outline, 0);
 }

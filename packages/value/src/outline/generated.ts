@@ -65,12 +65,12 @@ export function generatedValueOf(marker: ValueObject, state = stateOf(marker)): 
 
 /** Lists every `!sealed` in an outline with its ID, including those inside generated values. */
 export function sealedIn(outline: Value): (FoundMarker & { id: string })[] {
-  return markersIn(outline).flatMap((found) => {
-    if (found.tag === '!sealed') return [{ ...found, id: contentOf(found.marker) as string }];
-    if (found.tag !== '!generate') return [];
-    return sealedIn(stateOf(found.marker) ?? null).map((inner) => ({
+  return markersIn(outline).flatMap((entry) => {
+    if (entry.tag === '!sealed') return [{ ...entry, id: contentOf(entry.marker) as string }];
+    if (entry.tag !== '!generate') return [];
+    return sealedIn(stateOf(entry.marker) ?? null).map((inner) => ({
       ...inner,
-      path: [...found.path, found.tag, ...inner.path],
+      path: [...entry.path, entry.tag, ...inner.path],
     }));
   });
 }

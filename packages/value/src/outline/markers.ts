@@ -26,7 +26,7 @@ export type Tag = (typeof TAGS)[number];
 /** The ID format for secret fields and recipes. */
 export const FIELD_ID = /^[0-9a-f]{12}$/u;
 
-const NUMBER_KEY = '!int ';
+const NUMBER_KEY_PREFIX = '!int ';
 const KNOWN_TAGS: ReadonlySet<string> = new Set(TAGS);
 
 /** Returns a marker's tag, or undefined for any other value. */
@@ -47,7 +47,7 @@ export function isMarker(value: Value | undefined): value is ValueObject {
 }
 
 export function isReferenceTag(tag: Tag | undefined): tag is ReferenceTag {
-  return REFERENCE_TAGS.some((one) => one === tag);
+  return REFERENCE_TAGS.some((candidate) => candidate === tag);
 }
 
 export function isScalarTag(tag: Tag | undefined): boolean {
@@ -64,7 +64,7 @@ export function contentOf(marker: ValueObject): Value {
 
 /** Encodes a string or number as an outline key. */
 export function writeKey(key: string | bigint): string {
-  if (typeof key === 'bigint') return `${NUMBER_KEY}${key}`;
+  if (typeof key === 'bigint') return `${NUMBER_KEY_PREFIX}${key}`;
   return key.startsWith('!') ? `!${key}` : key;
 }
 
@@ -72,7 +72,7 @@ export function writeKey(key: string | bigint): string {
 export function readKey(key: string): string | bigint | undefined {
   if (!key.startsWith('!')) return key;
   if (key.startsWith('!!')) return key.slice(1);
-  return key.startsWith(NUMBER_KEY) ? readInteger(key.slice(NUMBER_KEY.length)) : undefined;
+  return key.startsWith(NUMBER_KEY_PREFIX) ? readInteger(key.slice(NUMBER_KEY_PREFIX.length)) : undefined;
 }
 
 /** Parses an integer in the range that Salt can deliver. A plus sign or leading zeros are not allowed. */
@@ -103,8 +103,8 @@ export function plainOf(outline: Value): Value | undefined {
     return items.includes(undefined) ? undefined : (items as Value[]);
   }
   const members: [string, Value][] = [];
-  for (const [written, member] of entriesOf(outline)) {
-    const key = readKey(written);
+  for (const [encodedKey, member] of entriesOf(outline)) {
+    const key = readKey(encodedKey);
     const value = typeof key === 'string' ? plainOf(member) : undefined;
     if (value === undefined) return undefined;
     members.push([key as string, value]);

@@ -116,8 +116,8 @@ test('sets a field in place, and marks each scalar as secret', () => {
 });
 
 test('only secret markers can yield a secret', () => {
-  const gives = (tag: string) => mayGiveSecret({ a: [{ [tag]: 'x' }] });
+  const yieldsSecret = (tag: string) => mayGiveSecret({ a: [{ [tag]: 'x' }] });
   for (const tag of ['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text'])
-    assert.ok(gives(tag), tag);
-  for (const tag of ['!ref', '!text', 'secret']) assert.ok(!gives(tag), tag);
+    assert.ok(yieldsSecret(tag), tag);
+  for (const tag of ['!ref', '!text', 'secret']) assert.ok(!yieldsSecret(tag), tag);
 });

@@ -27,13 +27,13 @@ const QUOTED = /^'(-?[0-9]*)'$/u;
  * @throws ValueError
  */
 export function parsePath(path: string): string[] {
-  return path === '' ? [] : splitPath(path).map(keyOfPart);
+  return path === '' ? [] : splitPath(path).map(partToKey);
 }
 
 /** @throws ValueError */
 export function parseReference(path: string): Reference {
   const [name = '', ...keys] = splitPath(path);
-  return { name: unescapePart(name), keys: keys.map(keyOfPart) };
+  return { name: unescapePart(name), keys: keys.map(partToKey) };
 }
 
 function splitPath(path: string): string[] {
@@ -49,7 +49,7 @@ function splitPath(path: string): string[] {
   }
 }
 
-function keyOfPart(part: string): string {
+function partToKey(part: string): string {
   return writeKey(readInteger(part) ?? QUOTED.exec(part)?.[1] ?? unescapePart(part));
 }
 
@@ -59,12 +59,12 @@ function unescapePart(part: string): string {
 
 /** Formats a path as a user would write it. */
 export function writePath(steps: readonly Step[]): string {
-  return steps.map(writeStep).join(':');
+  return steps.map(formatStep).join(':');
 }
 
 /** Formats the path of a pillar's field as it appears in a reference. */
 export function writeReference(name: string, steps: readonly Step[] = []): string {
-  return [escapePart(name), ...steps.map(writeStep)].join(':');
+  return [escapePart(name), ...steps.map(formatStep)].join(':');
 }
 
 /** Formats a path for a message, escaping and truncating it. */
@@ -75,7 +75,7 @@ export function showPath(steps: readonly Step[], name?: string): string {
     : escapeInvisible(path.length > 200 ? `${path.slice(0, 200).toWellFormed()}…` : path);
 }
 
-function writeStep(step: Step): string {
+function formatStep(step: Step): string {
   const key = typeof step === 'number' ? step : (readKey(step) ?? step);
   if (typeof key !== 'string') return String(key);
   if (key === '' || readInteger(key) !== undefined) return `'${key}'`;
@@ -91,12 +91,16 @@ function escapePart(text: string): string {
  * the same digits.
  */
 export function findStep(container: Value, key: string): Step | undefined {
-  const read = readKey(key);
+  const decodedKey = readKey(key);
   if (Array.isArray(container))
-    return typeof read === 'bigint' && read >= 0n && read < container.length ? Number(read) : undefined;
+    return typeof decodedKey === 'bigint' && decodedKey >= 0n && decodedKey < container.length
+      ? Number(decodedKey)
+      : undefined;
   if (!isMapping(container) || isMarker(container)) return undefined;
   if (Object.hasOwn(container, key)) return key;
-  return typeof read === 'bigint' && Object.hasOwn(container, String(read)) ? String(read) : undefined;
+  return typeof decodedKey === 'bigint' && Object.hasOwn(container, String(decodedKey))
+    ? String(decodedKey)
+    : undefined;
 }
 
 const PLACEHOLDER = /\$\$\{|\$\{((?:[^}\\]|\\.)*)(\}?)/gsu;
@@ -108,10 +112,10 @@ const PLACEHOLDER = /\$\$\{|\$\{((?:[^}\\]|\\.)*)(\}?)/gsu;
 export function parseText(text: string): (string | Reference)[] {
   const pieces: (string | Reference)[] = [];
   let end = 0;
-  for (const { 0: found, 1: path, 2: brace, index } of text.matchAll(PLACEHOLDER)) {
+  for (const { 0: match, 1: path, 2: brace, index } of text.matchAll(PLACEHOLDER)) {
     if (brace === '') throw new ValueError('syntax', 'a "${" is not closed; write "$${" to keep it as text');
     pieces.push(text.slice(end, index), path === undefined ? '${' : parseReference(path));
-    end = index + found.length;
+    end = index + match.length;
   }
   return [...pieces, text.slice(end)].filter((piece) => piece !== '');
 }

@@ -8,14 +8,14 @@ import { contentOf, readKey, tagOf } from './markers.ts';
 export function outlineText(outline: Value): string {
   if (typeof outline !== 'object' || outline === null) return orderedText(outline);
   if (Array.isArray(outline)) return `[${outline.map(outlineText).join(', ')}]`;
-  if (tagOf(outline) !== undefined) return markerText(outline);
+  if (tagOf(outline) !== undefined) return formatMarker(outline);
   const members = entriesOf(outline).map(
     ([key, member]) => `${orderedText(readKey(key) ?? key)}: ${outlineText(member)}`,
   );
   return `{${members.join(', ')}}`;
 }
 
-function markerText(marker: ValueObject): string {
+function formatMarker(marker: ValueObject): string {
   const [tag, content] = [tagOf(marker), contentOf(marker)];
   switch (tag) {
     case '!int':

@@ -20,38 +20,40 @@ export type Compiler = {
 export function createCompiler(
   { tree, rules, byScope }: FileEstate,
   envs: readonly string[],
-  supplied: TestValues,
+  getTestValue: TestValues,
 ): Compiler {
-  const guessed = { wholes: new Set<string>(), fields: new Set<string>() };
-  const shared = new Map<FilePillar, StoredPillar>();
+  const guessedPaths = { wholes: new Set<string>(), fields: new Set<string>() };
+  const cache = new Map<FilePillar, StoredPillar>();
 
-  function storedFor(facts: Facts, pillar: FilePillar): StoredPillar {
-    const stored = shared.get(pillar) ?? storedForm(pillar, facts, supplied);
-    if (!stored.isPerMinion && pillar.scope.kind !== 'minion') shared.set(pillar, stored);
+  function getStoredPillar(facts: Facts, pillar: FilePillar): StoredPillar {
+    const stored = cache.get(pillar) ?? storedForm(pillar, facts, getTestValue);
+    if (!stored.isPerMinion && pillar.scope.kind !== 'minion') cache.set(pillar, stored);
     return stored;
   }
 
   function compile({ master, id, named, grains }: Minion) {
     const candidate = { master, id, facts: grains && rules.length > 0 ? inventoryOf(grains) : undefined };
-    const held = rules.filter(({ rule }) => ruleHolds(rule, candidate)).map((collection) => collection.id);
-    const collections = [...fitRuled(named, held), ...named];
+    const ruleCollections = rules
+      .filter(({ rule }) => ruleHolds(rule, candidate))
+      .map((collection) => collection.id);
+    const collections = [...fitRuled(named, ruleCollections), ...named];
     const facts = factsOf(master, id);
     const { keys, build } = mergeMinion({ master, id, collections }, envs, tree, (scope) =>
-      (byScope.get(scope) ?? []).map((one) => storedFor(facts, one)),
+      (byScope.get(scope) ?? []).map((pillar) => getStoredPillar(facts, pillar)),
     );
-    const opened = new Map<PillarRecord, Value>();
+    const plaintexts = new Map<PillarRecord, Value>();
     for (const key of keys) {
       for (const layer of (key.layers as readonly StoredPillar[]).filter(({ isSecret }) => isSecret)) {
         const { plaintext } = layer;
-        opened.set(layer, plaintext === undefined ? fakeWholeSecret(layer, key, keys) : plaintext);
-        if (plaintext === undefined) guessed.wholes.add(writeReference(key.name));
-        for (const path of layer.guessed) guessed.fields.add(path);
+        plaintexts.set(layer, plaintext === undefined ? fakeWholeSecret(layer, key, keys) : plaintext);
+        if (plaintext === undefined) guessedPaths.wholes.add(writeReference(key.name));
+        for (const path of layer.guessed) guessedPaths.fields.add(path);
       }
     }
     const inventory =
       grains && grainPathsOf(keys).length > 0 ? { facts: { properties: { grains } } } : undefined;
-    return build(opened, grainsOf(inventory));
+    return build(plaintexts, grainsOf(inventory));
   }
 
-  return { compile, guessed };
+  return { compile, guessed: guessedPaths };
 }

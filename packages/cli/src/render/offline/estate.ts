@@ -26,8 +26,8 @@ import { refusal } from '../../errors.ts';
 import { readWorkingTree } from '../../files/folder.ts';
 import { checkFiles } from '../../files/send-files.ts';
 
-type FileOf<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K }>;
-export type FilePillar = FileOf<'pillar'>;
+type FileRecordOfKind<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K }>;
+export type FilePillar = FileRecordOfKind<'pillar'>;
 
 /** An estate's files, indexed for merging. If there are problems, the other fields must not be used. */
 export type FileEstate = {
@@ -37,7 +37,7 @@ export type FileEstate = {
   tree: CollectionTree;
   /** Sorted by ID, which is the order in which a minion joins them. */
   rules: { id: string; rule: CollectionRule }[];
-  minions: FileOf<'minion'>[];
+  minions: FileRecordOfKind<'minion'>[];
   pillars: FilePillar[];
   byScope: ReadonlyMap<string, readonly FilePillar[]>;
 };
@@ -60,7 +60,7 @@ export function readFileEstate(folder: string): FileEstate {
   const pillars = records.filter((record) => record.kind === 'pillar');
   const findProblems = () =>
     files.records.flatMap(({ record, file, line }) => {
-      const reason = faultOf(record, parents);
+      const reason = findRecordProblem(record, parents);
       return reason === undefined ? [] : { file, line: line(), reason };
     });
   return {
@@ -85,40 +85,44 @@ export function pillarenvOf(scope: FileScope): string {
 
 type Parents = ReadonlyMap<string, string | undefined>;
 
-function faultOf(record: FileRecord, parents: Parents): string | undefined {
-  if (record.kind === 'pillar') return faultOfPillar(record);
-  if (record.kind === 'collection') return faultOfParent(record, parents);
+function findRecordProblem(record: FileRecord, parents: Parents): string | undefined {
+  if (record.kind === 'pillar') return findPillarProblem(record);
+  if (record.kind === 'collection') return findParentProblem(record, parents);
   const missing = record.kind === 'minion' ? record.collections.find((id) => !parents.has(id)) : undefined;
   return missing && `collections: no file defines the collection ${missing}`;
 }
 
-function faultOfParent({ parent }: FileOf<'collection'>, parents: Parents): string | undefined {
+function findParentProblem({ parent }: FileRecordOfKind<'collection'>, parents: Parents): string | undefined {
   if (parent !== undefined && !parents.has(parent)) return `parent: no file defines the collection ${parent}`;
-  for (let at = parent, levels = 2; at !== undefined; at = parents.get(at), levels += 1)
+  for (
+    let ancestor = parent, levels = 2;
+    ancestor !== undefined;
+    ancestor = parents.get(ancestor), levels += 1
+  )
     if (levels > LIMITS.collectionDepth)
       return `parent: the parents form a cycle, or a tree of more than ${LIMITS.collectionDepth} levels`;
   return undefined;
 }
 
-function faultOfPillar({ name, form, hidden }: FilePillar): string | undefined {
+function findPillarProblem({ name, form, hidden }: FilePillar): string | undefined {
   try {
     checkSent(form);
     const isOutline = hidden || (plainOf(form) === undefined && tagOf(form) !== '!secret');
     if (isOutline) requireOutlinePlace({ tgtType: 'root', name });
     if (name === MERGE_OPTIONS) readMergeOptions([form]);
-    for (const found of markersIn(form)) {
-      const recipe = found.tag === '!generate' ? readRecipe(found) : undefined;
+    for (const foundMarker of markersIn(form)) {
+      const recipe = foundMarker.tag === '!generate' ? readRecipe(foundMarker) : undefined;
       if (recipe?.type === 'certificate' && recipe.per === undefined) {
         fillFacts(recipe, undefined);
         if (recipe.names === undefined)
-          return `${showPath(found.path, name)}: a certificate needs names, or per: minion`;
+          return `${showPath(foundMarker.path, name)}: a certificate needs names, or per: minion`;
       }
-      if (found.tag === '!secret' && contentOf(found.marker) !== null)
-        return `${showPath(found.path, name)}: a file must not hold a secret; pass test values with --secrets`;
+      if (foundMarker.tag === '!secret' && contentOf(foundMarker.marker) !== null)
+        return `${showPath(foundMarker.path, name)}: a file must not hold a secret; pass test values with --secrets`;
     }
     return undefined;
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    return `${showPath([], name)}: ${thrown.message.replace(/^(?:outline|value): /u, '')}`;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    return `${showPath([], name)}: ${error.message.replace(/^(?:outline|value): /u, '')}`;
   }
 }

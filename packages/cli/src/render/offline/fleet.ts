@@ -26,72 +26,78 @@ export type Choice = {
 export type Fleet = { master: string; minions: Minion[]; gaps: string[] };
 
 /** Used if the files name no master, and no pillar depends on which one it is. */
-const ANY_MASTER = 'salt';
+const DEFAULT_MASTER = 'salt';
 
 /**
  * Decides which minions to render.
  * @param grains undefined without --grains
  * @throws ColonnadeError `misconfigured`
  */
-export function chooseFleet(estate: FileEstate, grains: Grains | undefined, choice: Choice): Fleet {
-  const gaps: string[] = [];
+export function chooseFleet(estate: FileEstate, grains: Grains | undefined, selection: Choice): Fleet {
+  const warnings: string[] = [];
   const masters = [...new Set(estate.minions.map(({ master }) => master))].sort();
-  const master = choice.master ?? findMaster(estate, masters, choice.minion);
+  const master = selection.master ?? findMaster(estate, masters, selection.minion);
   checkId(zMasterId, master, '--master');
-  const stranger =
+  const unknownMasterWarning =
     masters.length === 0 || masters.includes(master)
       ? undefined
       : `The files have no minions for the master ${master}${suggest(master, masters)}`;
-  if (stranger !== undefined) gaps.push(stranger);
-  for (const id of choice.collection)
+  if (unknownMasterWarning !== undefined) warnings.push(unknownMasterWarning);
+  for (const id of selection.collection)
     if (!estate.collections.includes(id))
       throw refusal(`--collection: no file defines the collection ${id}${suggest(id, estate.collections)}`);
 
-  const filed = new Map(estate.minions.filter((one) => one.master === master).map((one) => [one.id, one]));
-  const known = [...new Set([...filed.keys(), ...(grains?.keys() ?? [])])];
-  const isSilent = (id: string) => grains?.has(id) === true && grains.get(id) === undefined;
-  const isChosen = choice.minion.length > 0;
-  const ids = isChosen ? [...new Set(choice.minion)] : known.filter((id) => !isSilent(id));
+  const minionsWithFiles = new Map(
+    estate.minions.filter((minion) => minion.master === master).map((minion) => [minion.id, minion]),
+  );
+  const knownIds = [...new Set([...minionsWithFiles.keys(), ...(grains?.keys() ?? [])])];
+  const returnedNoGrains = (id: string) => grains?.has(id) === true && grains.get(id) === undefined;
+  const hasExplicitMinions = selection.minion.length > 0;
+  const ids = hasExplicitMinions
+    ? [...new Set(selection.minion)]
+    : knownIds.filter((id) => !returnedNoGrains(id));
   if (ids.length === 0)
-    throw refusal(stranger ?? 'The files name no minions. Name them with --minion or --grains.');
-  for (const id of ids) checkId(zMinionId, id, isChosen ? '--minion' : '--grains');
-  const unfiled = new Set(ids.filter((id) => !filed.has(id)));
-  const elsewhere = estate.minions.filter(({ id }) => unfiled.has(id));
-  for (const [other, some] of Map.groupBy(elsewhere, (one) => one.master))
-    gaps.push(
-      `Rendered as new minions of ${master}, although they have a file under the master ${other}: ${nameSome(some.map(({ id }) => id))}. Check --master.`,
+    throw refusal(unknownMasterWarning ?? 'The files name no minions. Name them with --minion or --grains.');
+  for (const id of ids) checkId(zMinionId, id, hasExplicitMinions ? '--minion' : '--grains');
+  const idsWithoutFiles = new Set(ids.filter((id) => !minionsWithFiles.has(id)));
+  const otherMastersMinions = estate.minions.filter(({ id }) => idsWithoutFiles.has(id));
+  for (const [otherMaster, group] of Map.groupBy(otherMastersMinions, (minion) => minion.master))
+    warnings.push(
+      `Rendered as new minions of ${master}, although they have a file under the master ${otherMaster}: ${nameSome(group.map(({ id }) => id))}. Check --master.`,
     );
-  for (const { id } of elsewhere) unfiled.delete(id);
-  for (const id of choice.minion.filter((one) => unfiled.has(one) && !grains?.has(one))) {
+  for (const { id } of otherMastersMinions) idsWithoutFiles.delete(id);
+  for (const id of selection.minion.filter(
+    (minionId) => idsWithoutFiles.has(minionId) && !grains?.has(minionId),
+  )) {
     if (/[*?]/u.test(id))
       throw refusal(`--minion takes an ID, not a pattern such as ${id}. Repeat it for each minion.`);
-    const hint = suggest(id, known);
-    if (choice.collection.length === 0 || hint !== '.')
-      gaps.push(`The minion ${id} has no file, so it is rendered as a new minion${hint}`);
+    const hint = suggest(id, knownIds);
+    if (selection.collection.length === 0 || hint !== '.')
+      warnings.push(`The minion ${id} has no file, so it is rendered as a new minion${hint}`);
   }
-  const absent = choice.minion.filter((id) => grains?.has(id) === false);
-  if (grains !== undefined && absent.length > 0)
-    gaps.push(
-      `The file for --grains has nothing for ${nameSome(absent)}, only for ${nameSome([...grains.keys()])}.`,
+  const absentIds = selection.minion.filter((id) => grains?.has(id) === false);
+  if (grains !== undefined && absentIds.length > 0)
+    warnings.push(
+      `The file for --grains has nothing for ${nameSome(absentIds)}, only for ${nameSome([...grains.keys()])}.`,
     );
-  const silent = isChosen ? [] : known.filter(isSilent);
-  if (silent.length > 0)
-    gaps.push(`Left out, because Salt returned no grains for them: ${nameSome(silent)}.`);
-  if (!isChosen && grains === undefined)
-    gaps.push(
+  const silentIds = hasExplicitMinions ? [] : knownIds.filter(returnedNoGrains);
+  if (silentIds.length > 0)
+    warnings.push(`Left out, because Salt returned no grains for them: ${nameSome(silentIds)}.`);
+  if (!hasExplicitMinions && grains === undefined)
+    warnings.push(
       'Only minions with their own pillars or explicit memberships have a file. Add the others with --grains.',
     );
 
   const minions = ids.sort(compareCodePoints).map((id) => ({
     master,
     id,
-    named: [...new Set([...(filed.get(id)?.collections ?? []), ...choice.collection])],
+    named: [...new Set([...(minionsWithFiles.get(id)?.collections ?? []), ...selection.collection])],
     grains: grains?.get(id),
   }));
   return {
     master,
     minions,
-    gaps: [...gaps, ...gapsOfRules(estate, minions), ...gapsOfEnvs(estate, choice.env)],
+    gaps: [...warnings, ...listRuleWarnings(estate, minions), ...listEnvWarnings(estate, selection.env)],
   };
 }
 
@@ -100,19 +106,19 @@ function findMaster(
   masters: readonly string[],
   ids: readonly string[],
 ): string {
-  const [owner, other] = masters.filter((master) =>
-    ids.every((id) => minions.some((one) => one.master === master && one.id === id)),
+  const [owner, otherOwner] = masters.filter((master) =>
+    ids.every((id) => minions.some((minion) => minion.master === master && minion.id === id)),
   );
-  if (owner !== undefined && other === undefined) return owner;
+  if (owner !== undefined && otherOwner === undefined) return owner;
   if (masters.length > 1)
     throw refusal(
       `The files have minions of several masters. Choose one with --master: ${masters.join(', ')}.`,
     );
   if (masters[0] !== undefined) return masters[0];
-  const matters =
-    rules.some(({ rule }) => fieldsOf(rule).includes('master')) ||
+  const dependsOnMaster =
+    rules.some(({ rule }) => listRuleFields(rule).includes('master')) ||
     pillars.some(({ form }) => orderedText(form).includes('colonnade:master'));
-  if (!matters) return ANY_MASTER;
+  if (!dependsOnMaster) return DEFAULT_MASTER;
   throw refusal(
     "A rule or a reference depends on the master's ID, but the files name no master. Pass --master.",
   );
@@ -123,24 +129,28 @@ function checkId(schema: z.ZodType, id: string, option: string): void {
   if (issue !== undefined) throw refusal(`${option}: "${id}" is not valid: ${issue.message}`);
 }
 
-function gapsOfRules({ rules }: FileEstate, minions: readonly Minion[]): string[] {
-  const blind = minions.filter(({ grains }) => grains === undefined);
-  const onInventory = rules.filter(({ rule }) => blind.some((minion) => needsInventory(rule, minion)));
-  const undecided = blind.filter((minion) => onInventory.some(({ rule }) => needsInventory(rule, minion)));
-  const onProperties = rules.filter(({ rule }) =>
-    fieldsOf(rule).some((field) => /^properties\.(?!grains(?:\.|$))/u.test(field)),
+function listRuleWarnings({ rules }: FileEstate, minions: readonly Minion[]): string[] {
+  const minionsWithoutGrains = minions.filter(({ grains }) => grains === undefined);
+  const inventoryRules = rules.filter(({ rule }) =>
+    minionsWithoutGrains.some((minion) => needsInventory(rule, minion)),
   );
-  const nameAll = (some: readonly { id: string }[]) => nameSome(some.map(({ id }) => id));
-  const gaps: string[] = [];
+  const undecided = minionsWithoutGrains.filter((minion) =>
+    inventoryRules.some(({ rule }) => needsInventory(rule, minion)),
+  );
+  const propertyRules = rules.filter(({ rule }) =>
+    listRuleFields(rule).some((field) => /^properties\.(?!grains(?:\.|$))/u.test(field)),
+  );
+  const formatIds = (records: readonly { id: string }[]) => nameSome(records.map(({ id }) => id));
+  const warnings: string[] = [];
   if (undecided.length > 0)
-    gaps.push(
-      `There are no grains for ${nameAll(undecided)}, so memberships by rule may be missing: ${nameAll(onInventory)}. Use --grains or --collection.`,
+    warnings.push(
+      `There are no grains for ${formatIds(undecided)}, so memberships by rule may be missing: ${formatIds(inventoryRules)}. Use --grains or --collection.`,
     );
-  if (onProperties.length > 0 && blind.length < minions.length)
-    gaps.push(
-      `Grains don't supply the inventory properties that these rules test, so their members may differ: ${nameAll(onProperties)}.`,
+  if (propertyRules.length > 0 && minionsWithoutGrains.length < minions.length)
+    warnings.push(
+      `Grains don't supply the inventory properties that these rules test, so their members may differ: ${formatIds(propertyRules)}.`,
     );
-  return gaps;
+  return warnings;
 }
 
 /** If the ID and the master don't decide a rule, neither the rule nor its negation holds. */
@@ -150,21 +160,23 @@ function needsInventory(rule: CollectionRule, { master, id }: Minion): boolean {
 }
 
 /** @throws ColonnadeError `misconfigured` if a chosen environment has no pillars */
-function gapsOfEnvs({ pillars }: FileEstate, chosen: readonly string[]): string[] {
+function listEnvWarnings({ pillars }: FileEstate, selectedEnvs: readonly string[]): string[] {
   const envs = [
     ...new Set([BASE_ENV, ...pillars.flatMap(({ scope }) => (scope.kind === 'env' ? scope.id : []))]),
   ];
-  for (const id of chosen)
+  for (const id of selectedEnvs)
     if (!envs.includes(id))
       throw refusal(`--env: the files have no pillars in the environment ${id}${suggest(id, envs)}`);
-  const others = envs.filter((id) => id !== BASE_ENV && !chosen.includes(id));
-  if (others.length === 0) return [];
+  const omittedEnvs = envs.filter((id) => id !== BASE_ENV && !selectedEnvs.includes(id));
+  if (omittedEnvs.length === 0) return [];
   return [
-    `These environments are left out, because the files don't say which ones the master uses: ${nameSome(others)}. Add one with --env.`,
+    `These environments are left out, because the files don't say which ones the master uses: ${nameSome(omittedEnvs)}. Add one with --env.`,
   ];
 }
 
-function fieldsOf(rule: CollectionRule): RuleCondition['field'][] {
+function listRuleFields(rule: CollectionRule): RuleCondition['field'][] {
   if ('field' in rule) return [rule.field];
-  return 'not' in rule ? fieldsOf(rule.not) : ('all' in rule ? rule.all : rule.any).flatMap(fieldsOf);
+  return 'not' in rule
+    ? listRuleFields(rule.not)
+    : ('all' in rule ? rule.all : rule.any).flatMap(listRuleFields);
 }

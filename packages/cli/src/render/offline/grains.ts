@@ -15,25 +15,28 @@ import { readTextFile } from '../../terminal/input.ts';
 /** Each minion's grains by ID, or undefined for a minion that returned an error instead. */
 export type Grains = ReadonlyMap<string, ValueObject | undefined>;
 
-const FILE_MIB = 256;
-const HOW = `Save the output of: salt '*' grains.items --static --out=json`;
+const MAX_FILE_MIB = 256;
+const GRAINS_ADVICE = `Save the output of: salt '*' grains.items --static --out=json`;
 
 /** @throws ColonnadeError `misconfigured` | `too_large` */
 export async function readGrains(file: string): Promise<Grains> {
-  const refuse = (why: string) => refusal(`${file === '-' ? 'Standard input' : file} ${why}. ${HOW}`);
-  const text = await readTextFile(file, FILE_MIB);
-  let returned: Value;
+  const invalidGrainsError = (reason: string) =>
+    refusal(`${file === '-' ? 'Standard input' : file} ${reason}. ${GRAINS_ADVICE}`);
+  const text = await readTextFile(file, MAX_FILE_MIB);
+  let saltOutput: Value;
   try {
-    returned = parseValue(text);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    if (/^\}\s*^\{/mu.test(text)) throw refuse('has several JSON documents, because --static was missing');
-    throw refuse(text.trim() === '' ? 'is empty' : `is not JSON: ${thrown.message}`);
+    saltOutput = parseValue(text);
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    if (/^\}\s*^\{/mu.test(text))
+      throw invalidGrainsError('has several JSON documents, because --static was missing');
+    throw invalidGrainsError(text.trim() === '' ? 'is empty' : `is not JSON: ${error.message}`);
   }
-  const entries = isMapping(returned) ? entriesOf(returned) : [];
-  if (!entries.some(([, grains]) => isMapping(grains))) throw refuse('has no grains of any minion');
-  if (isMapping(returned) && typeof returned.id === 'string' && 'saltversion' in returned)
-    throw refuse('has the grains of one minion, but not under its ID');
+  const entries = isMapping(saltOutput) ? entriesOf(saltOutput) : [];
+  if (!entries.some(([, grains]) => isMapping(grains)))
+    throw invalidGrainsError('has no grains of any minion');
+  if (isMapping(saltOutput) && typeof saltOutput.id === 'string' && 'saltversion' in saltOutput)
+    throw invalidGrainsError('has the grains of one minion, but not under its ID');
   return new Map(
     entries.map(([id, grains]) => {
       if (!isMapping(grains)) return [id, undefined];
@@ -43,7 +46,7 @@ export async function readGrains(file: string): Promise<Grains> {
   );
 }
 
-const LINE = /^[^\p{Cc}\u2028\u2029]{1,256}$/u;
+const SINGLE_LINE = /^[^\p{Cc}\u2028\u2029]{1,256}$/u;
 const UNREACHABLE = new BlockList();
 UNREACHABLE.addSubnet('127.0.0.0', 8);
 UNREACHABLE.addSubnet('169.254.0.0', 16);
@@ -55,30 +58,32 @@ UNREACHABLE.addSubnet('fe80::', 10, 'ipv6');
  * grains, because only the master knows its `inventory_grains`.
  */
 export function inventoryOf(grains: ValueObject): InventoryFacts {
-  const line = (name: string) => {
-    const text = textOf(grains[name] || '');
-    return LINE.test(text) ? text : undefined;
+  const getTextGrain = (name: string) => {
+    const text = toPythonString(grains[name] || '');
+    return SINGLE_LINE.test(text) ? text : undefined;
   };
-  const listed = (name: string) => [grains[name] ?? []].flat().map(textOf);
+  const getListGrain = (name: string) => [grains[name] ?? []].flat().map(toPythonString);
   return {
-    hostname: line('fqdn'),
+    hostname: getTextGrain('fqdn'),
     os: {
-      name: line('os'),
-      version: line('osrelease'),
-      service_pack: line('osservicepack'),
-      string: line('osfinger'),
+      name: getTextGrain('os'),
+      version: getTextGrain('osrelease'),
+      service_pack: getTextGrain('osservicepack'),
+      string: getTextGrain('osfinger'),
     },
-    ips: [...listed('ipv4'), ...listed('ipv6')].filter(isReachable).slice(0, LIMITS.inventoryItems),
+    ips: [...getListGrain('ipv4'), ...getListGrain('ipv6')]
+      .filter(isReachable)
+      .slice(0, LIMITS.inventoryItems),
     agent_type: 'salt',
-    roles: listed('roles')
-      .filter((role) => LINE.test(role) && !role.includes(','))
+    roles: getListGrain('roles')
+      .filter((role) => SINGLE_LINE.test(role) && !role.includes(','))
       .slice(0, LIMITS.inventoryItems),
     properties: { grains },
   };
 }
 
 /** Formats a scalar as Python's `str` does. */
-function textOf(value: Value): string {
+function toPythonString(value: Value): string {
   if (typeof value === 'boolean') return value ? 'True' : 'False';
   return typeof value === 'string' ? value : orderedText(value);
 }

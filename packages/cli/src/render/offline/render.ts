@@ -36,41 +36,41 @@ export async function renderOffline(
     throw refusal(
       `--out must be outside ${folder}, because "plan" and "apply" refuse SLS files among an estate's files.`,
     );
-  const tell = (findings: readonly Problem[]) => {
+  const printFindings = (findings: readonly Problem[]) => {
     for (const { file, line, reason } of findings.slice(0, MOST_SHOWN))
       out.note(`${path.join(folder, file)}${line === undefined ? '' : `:${line}`}: ${reason}`);
   };
   const estate = readFileEstate(folder);
   if (estate.problems.length > 0) {
-    tell(estate.problems);
+    printFindings(estate.problems);
     throw refusal(
       `Nothing was written, because the files have ${quantity(estate.problems.length, 'error')}.`,
     );
   }
-  tell(estate.notes);
+  printFindings(estate.notes);
   const grains = options.grains === undefined ? undefined : await readGrains(options.grains);
   const fleet = chooseFleet(estate, grains, options);
-  const supplied =
+  const getTestValue =
     options.secrets === undefined ? () => undefined : await readTestValues(options.secrets, estate.pillars);
-  for (const gap of fleet.gaps) out.note(`warning: ${gap}`);
+  for (const warning of fleet.gaps) out.note(`warning: ${warning}`);
 
-  const compiler = createCompiler(estate, options.env, supplied);
+  const compiler = createCompiler(estate, options.env, getTestValue);
   const count = await writeTree(options.out, compileAll(fleet, compiler, options, out.note), {
     signal,
     note: out.note,
   });
-  const [wholes, fields] = [[...compiler.guessed.wholes].sort(), [...compiler.guessed.fields].sort()];
-  if (wholes.length + fields.length > 0)
+  const [wholePillars, fields] = [[...compiler.guessed.wholes].sort(), [...compiler.guessed.fields].sort()];
+  if (wholePillars.length + fields.length > 0)
     out.note(
       "The files don't show the shape of these secrets. If a stand-in doesn't fit, set its path with --secrets:",
     );
-  for (const name of wholes) out.note(`  ${name} (a whole pillar, which could be any value)`);
+  for (const name of wholePillars) out.note(`  ${name} (a whole pillar, which could be any value)`);
   for (const field of fields) out.note(`  ${field} (rendered as a string)`);
   const result = {
     out: options.out,
     minions: BigInt(count),
     warnings: fleet.gaps,
-    unknown_shapes: [...wholes, ...fields],
+    unknown_shapes: [...wholePillars, ...fields],
   };
   await (json
     ? out.json(fromPlain(result))
@@ -88,31 +88,31 @@ function* compileAll(
   { listsCollections }: Options,
   note: (text: string) => void,
 ): Generator<RenderedMinion> {
-  const failed: Failure[] = [];
+  const failures: Failure[] = [];
   {
     using progress = createProgress();
-    for (const [at, minion] of minions.entries()) {
-      progress.say(`rendering minion ${at + 1} of ${minions.length}`);
+    for (const [index, minion] of minions.entries()) {
+      progress.say(`rendering minion ${index + 1} of ${minions.length}`);
       const { id, grains } = minion;
       try {
         const { collections, ...compiled } = compile(minion);
         // The guard state stops a run whose pillar lacks this key. It has no clock, so that renders can be compared.
         const status = { bridge: 'ok', ...(listsCollections && { collections }), master };
-        if (failed.length === 0) yield { id, ...compiled, status };
-      } catch (thrown) {
-        if (!(thrown instanceof ColonnadeError)) throw thrown;
-        const lacksGrains = grains === undefined && thrown.message.includes('colonnade:grains');
-        failed.push({
+        if (failures.length === 0) yield { id, ...compiled, status };
+      } catch (error) {
+        if (!(error instanceof ColonnadeError)) throw error;
+        const lacksGrains = grains === undefined && error.message.includes('colonnade:grains');
+        failures.push({
           id,
-          why: `${thrown.message}${lacksGrains ? '; supply its grains with --grains' : ''}`,
+          why: `${error.message}${lacksGrains ? '; supply its grains with --grains' : ''}`,
         });
       }
     }
   }
-  if (failed.length === 0) return;
-  for (const line of describeFailures(failed)) note(line);
+  if (failures.length === 0) return;
+  for (const line of describeFailures(failures)) note(line);
   throw new ColonnadeError(
     'value_invalid',
-    `Nothing was written, because the merge fails for ${nameSome(failed.map(({ id }) => id))}. Fix the cause, or choose other minions with --minion.`,
+    `Nothing was written, because the merge fails for ${nameSome(failures.map(({ id }) => id))}. Fix the cause, or choose other minions with --minion.`,
   );
 }

@@ -35,7 +35,7 @@ const ENCRYPTED = objectOf([[ENC_MARKER, null]]);
 export function storedForm(
   { scope, name, form, hidden }: FilePillar,
   facts: Facts,
-  supplied: TestValues,
+  getTestValue: TestValues,
 ): StoredPillar {
   const pillarenv = pillarenvOf(scope);
   const pid = `${pillarenv} ${name}`;
@@ -59,49 +59,52 @@ export function storedForm(
   const plain = hidden ? undefined : plainOf(form);
   if (plain !== undefined) return { ...stored, value: plain, isSecret: false };
   if (!hidden && tagOf(form) === '!secret') {
-    const whole = supplied(name, []);
-    const plaintext = whole === undefined ? undefined : plainOf(whole);
+    const testValue = getTestValue(name, []);
+    const plaintext = testValue === undefined ? undefined : plainOf(testValue);
     // A value that JSON can't express has to be a secret field.
-    if (whole === undefined || plaintext !== undefined) return { ...stored, plaintext };
+    if (testValue === undefined || plaintext !== undefined) return { ...stored, plaintext };
   }
 
   const fields = objectOf([]);
-  const seedOf = (path: readonly Step[]) => `${pillarenv} ${writeReference(name, path)}`;
-  const seal = (path: readonly Step[], value: Value, id = hash('sha256', seedOf(path)).slice(0, 12)) => {
+  const getSeed = (path: readonly Step[]) => `${pillarenv} ${writeReference(name, path)}`;
+  const seal = (path: readonly Step[], value: Value, id = hash('sha256', getSeed(path)).slice(0, 12)) => {
     fields[id] = value;
     return markerOf('!sealed', id);
   };
-  const generate = (found: FoundMarker): ValueObject => {
-    const recipe = readRecipe(found);
-    const isOwn = recipe.per === 'minion';
-    stored.isPerMinion ||= isOwn;
-    const seed = `${seedOf(found.path)}${isOwn ? ` ${facts.master}/${facts.minion}` : ''}`;
-    const made = fakeGenerated(fillFacts(recipe, facts), seed, facts);
+  const generate = (foundMarker: FoundMarker): ValueObject => {
+    const recipe = readRecipe(foundMarker);
+    const isPerMinion = recipe.per === 'minion';
+    stored.isPerMinion ||= isPerMinion;
+    const seed = `${getSeed(foundMarker.path)}${isPerMinion ? ` ${facts.master}/${facts.minion}` : ''}`;
+    const standIn = fakeGenerated(fillFacts(recipe, facts), seed, facts);
     const secrecy: Record<string, string> = GENERATED_PARTS[recipe.type as keyof typeof GENERATED_PARTS];
-    const valueAt = (at: readonly Step[]): Value => {
-      if (typeof made === 'string') return seal(at, supplied(name, at) ?? made);
+    const buildValue = (path: readonly Step[]): Value => {
+      if (typeof standIn === 'string') return seal(path, getTestValue(name, path) ?? standIn);
       return objectOf(
-        Object.entries(made).map(([part, fake]) => {
-          const value = supplied(name, [...at, part]) ?? fake;
-          return [part, secrecy[part] === 'private' ? seal([...at, part], value) : value];
+        Object.entries(standIn).map(([part, fake]) => {
+          const value = getTestValue(name, [...path, part]) ?? fake;
+          return [part, secrecy[part] === 'private' ? seal([...path, part], value) : value];
         }),
       );
     };
     const state: ValueObject = recipe.previous
-      ? { current: valueAt([...found.path, 'current']), previous: valueAt([...found.path, 'previous']) }
-      : { current: valueAt(found.path) };
+      ? {
+          current: buildValue([...foundMarker.path, 'current']),
+          previous: buildValue([...foundMarker.path, 'previous']),
+        }
+      : { current: buildValue(foundMarker.path) };
     // Without an ID in its state, even a recipe with `per: minion` stores its value inline.
-    return withState(recipeOf(found.marker), state);
+    return withState(recipeOf(foundMarker.marker), state);
   };
-  const value = mapMarkers(form, (found) => {
-    const { tag, marker, path } = found;
-    if (tag === '!generate') return generate(found);
+  const value = mapMarkers(form, (foundMarker) => {
+    const { tag, marker, path } = foundMarker;
+    if (tag === '!generate') return generate(foundMarker);
     if (tag !== '!secret' && tag !== '!sealed') return marker;
-    const field = supplied(name, path);
+    const field = getTestValue(name, path);
     if (field === undefined) stored.guessed.push(writeReference(name, path));
     // A secret in a list has an ID, which keeps its stand-in the same when the list is reordered.
     const id = tag === '!sealed' ? (contentOf(marker) as string) : undefined;
-    return seal(path, field === undefined ? fakePassword(id ?? seedOf(path)) : field, id);
+    return seal(path, field === undefined ? fakePassword(id ?? getSeed(path)) : field, id);
   });
   return { ...stored, value: joinOutline(ENCRYPTED, { value, hidden }), plaintext: fields };
 }

@@ -35,9 +35,9 @@ export async function readTestValues(file: string, pillars: readonly FilePillar[
   if (!isMapping(document) || isMarker(document))
     throw refusal(`${file} must be a mapping of paths to values, such as "postgres:password: test".`);
   const byName = new Map<string, Value>();
-  for (const [key, written] of entriesOf(document)) {
+  for (const [key, rawValue] of entriesOf(document)) {
     const path = String(readKey(key));
-    const field = mapMarkers(written, ({ tag, marker }) => {
+    const field = mapMarkers(rawValue, ({ tag, marker }) => {
       if (tag === '!secret') return contentOf(marker);
       if (isScalarTag(tag)) return marker;
       throw refusal(`${file}: ${path} has the tag ${tag}, but test values must be written out.`);
@@ -45,26 +45,30 @@ export async function readTestValues(file: string, pillars: readonly FilePillar[
     try {
       const { name, keys } = parseReference(path);
       byName.set(name, setField(byName.get(name) ?? objectOf([]), keys, field));
-    } catch (thrown) {
-      if (!(thrown instanceof ValueError)) throw thrown;
-      throw refusal(`${file}: ${path} cannot be set: ${thrown.message}.`);
+    } catch (error) {
+      if (!(error instanceof ValueError)) throw error;
+      throw refusal(`${file}: ${path} cannot be set: ${error.message}.`);
     }
   }
-  const secrets = new Set(pillars.flatMap(secretPathsIn));
-  for (const [name, supplied] of byName) {
-    const stray = findStray(name, [], supplied, secrets);
-    if (stray === undefined) continue;
-    const inside = [...secrets].filter((one) => one.startsWith(`${stray}:`));
-    if (inside.length > 0)
-      throw refusal(`${file}: ${stray} is not a single secret. Set those inside it: ${nameSome(inside)}.`);
-    throw refusal(`${file}: the estate's files have no secret at ${stray}${suggest(stray, [...secrets])}`);
+  const secretPaths = new Set(pillars.flatMap(listSecretPaths));
+  for (const [name, testValue] of byName) {
+    const strayPath = findStrayPath(name, [], testValue, secretPaths);
+    if (strayPath === undefined) continue;
+    const nestedPaths = [...secretPaths].filter((secretPath) => secretPath.startsWith(`${strayPath}:`));
+    if (nestedPaths.length > 0)
+      throw refusal(
+        `${file}: ${strayPath} is not a single secret. Set those inside it: ${nameSome(nestedPaths)}.`,
+      );
+    throw refusal(
+      `${file}: the estate's files have no secret at ${strayPath}${suggest(strayPath, [...secretPaths])}`,
+    );
   }
   return (name, path) => {
-    const supplied = byName.get(name);
+    const testValue = byName.get(name);
     const keys = path.map((step) => (typeof step === 'number' ? writeKey(BigInt(step)) : step));
-    const found = supplied === undefined ? undefined : findField(supplied, keys)?.value;
+    const fieldValue = testValue === undefined ? undefined : findField(testValue, keys)?.value;
     // A field holds a scalar, so a mapping at its path is meant for the secrets that another scope has below it.
-    return path.length > 0 && isContainer(found) ? undefined : found;
+    return path.length > 0 && isContainer(fieldValue) ? undefined : fieldValue;
   };
 }
 
@@ -73,28 +77,32 @@ function isContainer(value: Value | undefined): value is Value[] | ValueObject {
 }
 
 /** Lists a pillar's secrets, and each part of its generated values that a minion receives. */
-function secretPathsIn({ name, form }: FilePillar): string[] {
+function listSecretPaths({ name, form }: FilePillar): string[] {
   return markersIn(form).flatMap(({ tag, marker, path }) => {
     if (tag === '!secret' || tag === '!sealed') return writeReference(name, path);
     if (tag !== '!generate') return [];
     const { type, previous } = recipeOf(marker);
     const parts = GENERATED_PARTS[type as keyof typeof GENERATED_PARTS];
-    const ages = previous === true ? [['current'], ['previous']] : [[]];
-    const ends = parts === undefined ? [[]] : Object.keys(parts).map((part) => [part]);
-    return ages.flatMap((age) => ends.map((end) => writeReference(name, [...path, ...age, ...end])));
+    const versionPaths = previous === true ? [['current'], ['previous']] : [[]];
+    const partPaths = parts === undefined ? [[]] : Object.keys(parts).map((part) => [part]);
+    return versionPaths.flatMap((versionPath) =>
+      partPaths.map((partPath) => writeReference(name, [...path, ...versionPath, ...partPath])),
+    );
   });
 }
 
 /** Finds a supplied value that is neither a secret nor inside one, which is probably a typo. */
-function findStray(
+function findStrayPath(
   name: string,
   path: readonly Step[],
   value: Value,
-  secrets: ReadonlySet<string>,
+  secretPaths: ReadonlySet<string>,
 ): string | undefined {
-  const written = writeReference(name, path);
-  if (secrets.has(written)) return undefined;
-  if (!isContainer(value)) return written;
+  const reference = writeReference(name, path);
+  if (secretPaths.has(reference)) return undefined;
+  if (!isContainer(value)) return reference;
   const members: [Step, Value][] = Array.isArray(value) ? [...value.entries()] : entriesOf(value);
-  return members.map(([step, member]) => findStray(name, [...path, step], member, secrets)).find(Boolean);
+  return members
+    .map(([step, member]) => findStrayPath(name, [...path, step], member, secretPaths))
+    .find(Boolean);
 }

@@ -5,20 +5,20 @@ import { p256 } from '@noble/curves/nist.js';
 import { getKeys } from 'micro-key-producer/ssh.js';
 
 /** Every stand-in contains this word. It has only letters, so that it fits into a generated password. */
-const MARK = 'STANDIN';
+const STAND_IN_MARKER = 'STANDIN';
 /** Parsers of keys and certificates ignore any text after the END line. */
-const TRAILER = `${MARK}: made for tests by colonnade render. Anyone can derive the key.\n`;
+const TRAILER = `${STAND_IN_MARKER}: made for tests by colonnade render. Anyone can derive the key.\n`;
 
-function bytesOf(seed: string, length: number): Buffer {
+function deriveBytes(seed: string, length: number): Buffer {
   return createHash('shake256', { outputLength: length }).update(seed).digest();
 }
 
 export function fakePassword(seed: string, length = 32): string {
-  return `${MARK}${bytesOf(seed, length).toString('hex')}`.slice(0, length);
+  return `${STAND_IN_MARKER}${deriveBytes(seed, length).toString('hex')}`.slice(0, length);
 }
 
 export function fakeSshKey(seed: string): { private: string; public: string } {
-  const { privateKey, publicKey } = getKeys(bytesOf(seed, 32), MARK, bytesOf(seed, 4));
+  const { privateKey, publicKey } = getKeys(deriveBytes(seed, 32), STAND_IN_MARKER, deriveBytes(seed, 4));
   // Unlike OpenSSH, the library writes a blank line after the header.
   return {
     private: `${privateKey.replace('-----\n\n', '-----\n').trimEnd()}\n${TRAILER}`,
@@ -36,13 +36,18 @@ export function fakeCertificate(
   roots.set(ca, root);
   const { privateKey, publicKey } = deriveKeys(seed);
   const [first = ''] = names;
-  const cert = sign(root, nameOf(first.length > COMMON_NAME_LENGTH ? MARK : first), publicKey, [
-    extension('551d13', sequence(), CRITICAL), // basicConstraints: not a CA
-    extension('551d0f', hex('03020780'), CRITICAL), // keyUsage: digitalSignature
-    extension('551d25', sequence(oid('2b06010505070301'), oid('2b06010505070302'))), // serverAuth, clientAuth
-    extension('551d11', sequence(...names.map(alternativeName))),
-    extension('551d23', sequence(der(0x80, root.keyId))),
-  ]);
+  const cert = sign(
+    root,
+    encodeDistinguishedName(first.length > COMMON_NAME_LENGTH ? STAND_IN_MARKER : first),
+    publicKey,
+    [
+      extension('551d13', sequence(), CRITICAL), // basicConstraints: not a CA
+      extension('551d0f', hex('03020780'), CRITICAL), // keyUsage: digitalSignature
+      extension('551d25', sequence(oid('2b06010505070301'), oid('2b06010505070302'))), // serverAuth, clientAuth
+      extension('551d11', sequence(...names.map(encodeAlternativeName))),
+      extension('551d23', sequence(der(0x80, root.keyId))),
+    ],
+  );
   return { key: `${privateKey.export({ type: 'pkcs8', format: 'pem' })}${TRAILER}`, cert, ca: root.cert };
 }
 
@@ -53,16 +58,19 @@ type Issuer = { name: Buffer; secret: Buffer; keyId: Buffer };
 const COMMON_NAME_LENGTH = 64;
 const CRITICAL = hex('0101ff');
 const ECDSA_WITH_SHA256 = sequence(oid('2a8648ce3d040302'));
-const FOREVER = sequence(der(0x17, Buffer.from('200101000000Z')), der(0x18, Buffer.from('99991231235959Z')));
+const UNLIMITED_VALIDITY = sequence(
+  der(0x17, Buffer.from('200101000000Z')),
+  der(0x18, Buffer.from('99991231235959Z')),
+);
 
 const roots = new Map<string, Issuer & { cert: string }>();
 
 function createRoot(ca: string): Issuer & { cert: string } {
   const { secret, publicKey } = deriveKeys(`ca ${ca}`);
   const issuer = {
-    name: nameOf(`${MARK} ${ca}`.slice(0, COMMON_NAME_LENGTH)),
+    name: encodeDistinguishedName(`${STAND_IN_MARKER} ${ca}`.slice(0, COMMON_NAME_LENGTH)),
     secret,
-    keyId: keyIdOf(publicKey),
+    keyId: computeKeyId(publicKey),
   };
   const cert = sign(issuer, issuer.name, publicKey, [
     extension('551d13', sequence(hex('0101ff')), CRITICAL), // basicConstraints: a CA
@@ -73,7 +81,7 @@ function createRoot(ca: string): Issuer & { cert: string } {
 
 function deriveKeys(seed: string) {
   // The leading 1 keeps the number within the curve's order.
-  const secret = Buffer.concat([hex('01'), bytesOf(seed, 31)]);
+  const secret = Buffer.concat([hex('01'), deriveBytes(seed, 31)]);
   const curve = createECDH('prime256v1');
   curve.setPrivateKey(secret);
   const point = curve.getPublicKey();
@@ -89,13 +97,13 @@ function deriveKeys(seed: string) {
 }
 
 function sign(issuer: Issuer, subject: Buffer, publicKey: Buffer, extensions: readonly Buffer[]): string {
-  const keyId = keyIdOf(publicKey);
+  const keyId = computeKeyId(publicKey);
   const body = sequence(
     hex('a003020102'), // version 3
     der(0x02, hex('01'), keyId.subarray(0, 15)), // serial number
     ECDSA_WITH_SHA256,
     issuer.name,
-    FOREVER,
+    UNLIMITED_VALIDITY,
     subject,
     publicKey,
     der(0xa3, sequence(...extensions, extension('551d0e', der(0x04, keyId)))),
@@ -106,16 +114,17 @@ function sign(issuer: Issuer, subject: Buffer, publicKey: Buffer, extensions: re
   return `-----BEGIN CERTIFICATE-----\n${base64.replaceAll(/.{1,64}/gu, '$&\n')}-----END CERTIFICATE-----\n${TRAILER}`;
 }
 
-function keyIdOf(publicKey: Buffer): Buffer {
+function computeKeyId(publicKey: Buffer): Buffer {
   return hash('sha256', publicKey, 'buffer').subarray(0, 20);
 }
 
-function nameOf(commonName: string): Buffer {
-  const part = (type: string, text: string) => der(0x31, sequence(oid(type), der(0x0c, Buffer.from(text))));
-  return sequence(part('55040a', MARK), part('550403', commonName));
+function encodeDistinguishedName(commonName: string): Buffer {
+  const encodeAttribute = (type: string, text: string) =>
+    der(0x31, sequence(oid(type), der(0x0c, Buffer.from(text))));
+  return sequence(encodeAttribute('55040a', STAND_IN_MARKER), encodeAttribute('550403', commonName));
 }
 
-function alternativeName(name: string): Buffer {
+function encodeAlternativeName(name: string): Buffer {
   const version = isIP(name);
   if (version === 0 || name.includes('%')) return der(0x82, Buffer.from(name));
   if (version === 4) return der(0x87, Buffer.from(name.split('.').map(Number)));

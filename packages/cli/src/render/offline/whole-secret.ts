@@ -28,34 +28,34 @@ export function fakeWholeSecret(
   { name, strategy, layers }: LayeredKey,
   keys: readonly LayeredKey[],
 ): Value {
-  const others = layers
+  const otherLayers = layers
     .filter((layer) => !isWholeSecret(layer))
     .map(({ value }) => readOutline(value)?.value ?? outlineOf(value));
   const paths = keys
-    .flatMap((key) => key.layers.flatMap(referencesIn))
+    .flatMap((key) => key.layers.flatMap(listRecordReferences))
     .filter((reference) => reference.name === name && reference.keys.length > 0)
     .map((reference) => reference.keys)
     .sort((a, b) => b.length - a.length);
   let shape: Value = objectOf([]);
   for (const path of paths) {
-    if ([shape, ...others].some((value) => findField(value, path) !== undefined)) continue;
+    if ([shape, ...otherLayers].some((value) => findField(value, path) !== undefined)) continue;
     // A whole secret is JSON, so its keys are strings.
     const steps = path.map((key) => writeKey(String(readKey(key))));
     shape = setField(shape, steps, fakePassword(`${secret.pillarenv} ${writeReference(name, path)}`));
   }
-  if (paths.length > 0 || others.some((value) => isMapping(value) && !isMarker(value)))
+  if (paths.length > 0 || otherLayers.some((value) => isMapping(value) && !isMarker(value)))
     return plainOf(shape) ?? null;
-  if (strategy !== 'deep' && others.some(Array.isArray)) return [];
+  if (strategy !== 'deep' && otherLayers.some(Array.isArray)) return [];
   return fakePassword(secret.pid);
 }
 
-const known = new WeakMap<PillarRecord, readonly Reference[]>();
+const referenceCache = new WeakMap<PillarRecord, readonly Reference[]>();
 
-function referencesIn(record: PillarRecord): readonly Reference[] {
+function listRecordReferences(record: PillarRecord): readonly Reference[] {
   if (!record.isSecret) return [];
   const references =
-    known.get(record) ??
+    referenceCache.get(record) ??
     markersIn(readOutline(record.value)?.value ?? null).flatMap(({ marker }) => referencesOf(marker));
-  known.set(record, references);
+  referenceCache.set(record, references);
   return references;
 }

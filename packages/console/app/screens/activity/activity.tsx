@@ -16,11 +16,11 @@ import { EntryLine } from './entry-line.tsx';
  * An audit record is written shortly after its change. Reveals and denied requests are not in the change stream, so
  * they are found by polling.
  */
-const AFTER_CHANGE_MS = 400;
-const EAGER_FOR_MS = 3000;
-const IDLE_MS = 15_000;
+const FAST_POLL_MS = 400;
+const FAST_POLL_DURATION_MS = 3000;
+const IDLE_POLL_MS = 15_000;
 /** Only this many changes to pillars show their values automatically, because each needs a request. */
-const WITH_VALUES = 15;
+const MAX_ENTRIES_WITH_VALUES = 15;
 
 const AUDIT_VIEWS = {
   change: 'Changes',
@@ -35,26 +35,26 @@ export function Activity() {
   const { show, user, name, cluster, since, until } = address.value.query;
   const filter = { show, user, name, cluster, since, until };
   const loaded = usePages((cursor, signal) => readEntries(filter, cursor, signal), Object.values(filter));
-  const waiting = useWaiting(filter, loaded.isStale ? undefined : loaded.data);
+  const newCount = useNewEntryCount(filter, loaded.isStale ? undefined : loaded.data);
   const hasFilters = show !== 'hooks' && show !== 'generations';
   const isFiltered = Boolean(user || name || cluster || since || until);
   // Only a phone folds the filters away.
-  const [isUnfolded, setUnfolded] = useState(isFiltered);
-  useEffect(() => void document.querySelector('.feed')?.scrollTo(0, 0), [isUnfolded]);
-  const showNews = () => {
+  const [isExpanded, setExpanded] = useState(isFiltered);
+  useEffect(() => void document.querySelector('.feed')?.scrollTo(0, 0), [isExpanded]);
+  const showNewEntries = () => {
     refresh();
     document.querySelector('.feed')?.scrollTo(0, 0);
   };
   return (
-    <div class={isUnfolded ? 'page activity' : 'page activity folded'}>
+    <div class={isExpanded ? 'page activity' : 'page activity folded'}>
       <div class="title">
         <h1>Activity</h1>
         {hasFilters && (
           <button
             type="button"
             class="unfold"
-            aria-expanded={isUnfolded}
-            onClick={() => setUnfolded(!isUnfolded)}
+            aria-expanded={isExpanded}
+            onClick={() => setExpanded(!isExpanded)}
           >
             {isFiltered ? 'Filters on' : 'Filters'}
           </button>
@@ -72,39 +72,42 @@ export function Activity() {
         <div class="feed">
           {hasFilters && <Filters {...filter} />}
           <Await loaded={loaded} what="the activity">
-            {(entries) => <Days entries={entries} more={loaded.more} isFiltered={isFiltered} />}
+            {(entries) => <EntriesByDay entries={entries} more={loaded.more} isFiltered={isFiltered} />}
           </Await>
         </div>
-        <News text={waiting > 0 && `Show ${waiting} new`} onShow={showNews} />
+        <News text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
       </div>
     </div>
   );
 }
 
 /** Counts the entries that have arrived since the list was loaded. */
-function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
+function useNewEntryCount(filter: EntryFilter, shownEntries: Entry[] | undefined): number {
   const [settledClock, setSettledClock] = useState(latestClock.value);
   useEffect(() => {
-    const timer = setTimeout(() => setSettledClock(latestClock.value), EAGER_FOR_MS);
+    const timer = setTimeout(() => setSettledClock(latestClock.value), FAST_POLL_DURATION_MS);
     return () => clearTimeout(timer);
   }, [latestClock.value]);
   // Don't poll the unfiltered list of requests, because each poll would show up in the next one.
   const isWatched =
-    shown !== undefined && filter.show !== 'all' && filter.show !== 'deleted' && filter.until === undefined;
+    shownEntries !== undefined &&
+    filter.show !== 'all' &&
+    filter.show !== 'deleted' &&
+    filter.until === undefined;
   const { data, isStale } = useLoad(
     (signal) =>
       isWatched
-        ? readEntries({ ...filter, since: shown[0]?.at ?? filter.since }, undefined, signal, true)
+        ? readEntries({ ...filter, since: shownEntries[0]?.at ?? filter.since }, undefined, signal, true)
         : undefined,
-    [shown],
-    settledClock === latestClock.value ? IDLE_MS : AFTER_CHANGE_MS,
+    [shownEntries],
+    settledClock === latestClock.value ? IDLE_POLL_MS : FAST_POLL_MS,
   );
-  const known = new Set(shown?.map(({ id }) => id));
-  return isStale ? 0 : (data?.items.filter(({ id }) => !known.has(id)).length ?? 0);
+  const shownIds = new Set(shownEntries?.map(({ id }) => id));
+  return isStale ? 0 : (data?.items.filter(({ id }) => !shownIds.has(id)).length ?? 0);
 }
 
 function Filters(filter: EntryFilter) {
-  const text = (field: 'user' | 'name' | 'cluster', label: string) => (
+  const renderTextFilter = (field: 'user' | 'name' | 'cluster', label: string) => (
     <label>
       {label}
       <input
@@ -116,7 +119,7 @@ function Filters(filter: EntryFilter) {
       />
     </label>
   );
-  const time = (field: 'since' | 'until', label: string) => (
+  const renderTimeFilter = (field: 'since' | 'until', label: string) => (
     <label>
       {label}
       <input
@@ -130,18 +133,20 @@ function Filters(filter: EntryFilter) {
   if (filter.show === 'deleted') {
     return (
       <div class="filters">
-        {text('name', 'Pillar')}
+        {renderTextFilter('name', 'Pillar')}
         <p>Open a pillar to restore it. This list shows up to 500, so type a name to find any others.</p>
       </div>
     );
   }
   return (
     <div class="filters">
-      {text('user', 'User')}
-      {text('name', 'Pillar or object')}
-      {mayEverywhere('audit:read') && filter.show !== 'pillars' && text('cluster', 'Kubernetes cluster')}
-      {time('since', 'From')}
-      {time('until', 'Until')}
+      {renderTextFilter('user', 'User')}
+      {renderTextFilter('name', 'Pillar or object')}
+      {mayEverywhere('audit:read') &&
+        filter.show !== 'pillars' &&
+        renderTextFilter('cluster', 'Kubernetes cluster')}
+      {renderTimeFilter('since', 'From')}
+      {renderTimeFilter('until', 'Until')}
       {!mayEverywhere('audit:read') && (
         <p>
           Your role does not cover the audit log, so this list shows only the last change to each pillar, for
@@ -153,16 +158,24 @@ function Filters(filter: EntryFilter) {
   );
 }
 
-function Days({ entries, more, isFiltered }: { entries: Entry[]; more?: () => void; isFiltered: boolean }) {
-  const first = new Set(entries.filter(({ pid }) => pid).slice(0, WITH_VALUES));
+function EntriesByDay({
+  entries,
+  more,
+  isFiltered,
+}: {
+  entries: Entry[];
+  more?: () => void;
+  isFiltered: boolean;
+}) {
+  const entriesWithValues = new Set(entries.filter(({ pid }) => pid).slice(0, MAX_ENTRIES_WITH_VALUES));
   return (
     <>
-      {[...Map.groupBy(entries, ({ at }) => formatDate(at))].map(([day, ofDay]) => (
+      {[...Map.groupBy(entries, ({ at }) => formatDate(at))].map(([day, dayEntries]) => (
         <section key={day}>
           <h2>{day}</h2>
           <ol>
-            {ofDay.map((entry) => (
-              <EntryLine key={entry.id} entry={entry} hasValues={first.has(entry)} />
+            {dayEntries.map((entry) => (
+              <EntryLine key={entry.id} entry={entry} hasValues={entriesWithValues.has(entry)} />
             ))}
           </ol>
         </section>

@@ -14,13 +14,13 @@ import type { Entry } from './entry.ts';
 import { groupGenerated } from './generated.ts';
 import { verbOfPillar } from './wording.ts';
 
-const PAGE = '50';
+const ENTRY_PAGE_SIZE = '50';
 const MAX_PILLARS = 500;
 /** Per-minion generated values share a row, so they don't count toward `MAX_PILLARS`, but they do count toward this. */
 const MAX_READ = 5000;
 const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
 
-const RUNS = {
+const HOOK_RUN_LABELS = {
   running: { kind: 'run', verb: 'is running' },
   ok: { kind: 'run', verb: 'ran' },
   warning: { kind: 'soon', verb: 'got a warning from' },
@@ -42,58 +42,67 @@ export async function readEntries(
   signal?: AbortSignal,
   isPoll = false,
 ): Promise<Page> {
-  const query = { cursor, limit: PAGE };
-  if (show === 'hooks') return mapPage(await call('GET /hooks/runs', { query, signal }), fromRun);
+  const query = { cursor, limit: ENTRY_PAGE_SIZE };
+  if (show === 'hooks') return mapPage(await call('GET /hooks/runs', { query, signal }), fromHookRun);
   if (show === 'generations')
     return mapPage(await call('GET /generations', { query, signal }), fromGeneration);
   if (show === 'deleted') return await readDeleted(filter.name, signal);
   if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, isPoll, signal);
-  const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
-  const find = (more: { notes?: 'show'; routine?: 'omit' }) =>
-    call('GET /audit', { query: { ...filter, ...query, kind, ...more }, signal });
+  const kind = show === 'all' ? undefined : (KINDS.find((candidate) => candidate === show) ?? 'notable');
+  const fetchAudit = (extraQuery: { notes?: 'show'; routine?: 'omit' }) =>
+    call('GET /audit', { query: { ...filter, ...query, kind, ...extraQuery }, signal });
   // During an upgrade, an older process rejects the parameters that it doesn't know.
-  const orWith = (more: { notes?: 'show' }) => (thrown: unknown) =>
-    hasStatus(thrown, 400) || hasStatus(thrown, 422) ? find(more) : Promise.reject(thrown);
-  const found = await find({ notes: 'show', routine: show === 'all' ? undefined : 'omit' })
-    .catch(orWith({ notes: 'show' }))
-    .catch(orWith({}));
-  const items = show === 'all' ? found.items : withoutRepeats(found.items);
-  const page = mapPage({ ...found, items }, fromAudit);
+  const retryWith = (extraQuery: { notes?: 'show' }) => (error: unknown) =>
+    hasStatus(error, 400) || hasStatus(error, 422) ? fetchAudit(extraQuery) : Promise.reject(error);
+  const auditPage = await fetchAudit({ notes: 'show', routine: show === 'all' ? undefined : 'omit' })
+    .catch(retryWith({ notes: 'show' }))
+    .catch(retryWith({}));
+  const items = show === 'all' ? auditPage.items : omitDuplicateApplies(auditPage.items);
+  const page = mapPage({ ...auditPage, items }, fromAudit);
   const at = page.items[0]?.at ?? new Date().toISOString();
-  return { ...page, items: [...warningsOf(found, at, cursor), ...page.items] };
+  return { ...page, items: [...buildWarningEntries(auditPage, at, cursor), ...page.items] };
 }
 
 /** Returns the rows that say what a page of the audit log lacks. */
-function warningsOf(
+function buildWarningEntries(
   {
     unverified,
-    complete_until: reach,
-    missing_files: missing,
+    complete_until: completeUntil,
+    missing_files: missingFiles,
   }: { unverified: number; complete_until?: string | undefined; missing_files?: number | undefined },
   at: string,
   cursor: string | undefined,
 ): Entry[] {
-  const row = (id: string, deed: string, object: string): Entry[] => [
-    { id, at, kind: 'failed', user: 'audit-sink', deed: `${deed}. Run`, object, details: {} },
+  const buildRow = (id: string, message: string, object: string): Entry[] => [
+    { id, at, kind: 'failed', user: 'audit-sink', deed: `${message}. Run`, object, details: {} },
   ];
   const skipped = `skipped ${formatCount(unverified, 'line')} that failed the hash chain check`;
   return [
-    ...(reach
-      ? row('behind', `is behind, so requests after ${formatExact(reach)} may be missing`, 'colonnade health')
+    ...(completeUntil
+      ? buildRow(
+          'behind',
+          `is behind, so requests after ${formatExact(completeUntil)} may be missing`,
+          'colonnade health',
+        )
       : []),
-    ...(missing
-      ? row('missing', `cannot find ${formatCount(missing, 'file')} of the log`, 'colonnade health')
+    ...(missingFiles
+      ? buildRow('missing', `cannot find ${formatCount(missingFiles, 'file')} of the log`, 'colonnade health')
       : []),
-    ...(unverified > 0 ? row(`unverified ${cursor}`, skipped, 'colonnade audit verify') : []),
+    ...(unverified > 0 ? buildRow(`unverified ${cursor}`, skipped, 'colonnade audit verify') : []),
   ];
 }
 
 /** Drops the request that applied a proposal if its changes have their own records, which say the same and more. */
-function withoutRepeats(records: readonly AuditEntry[]): AuditEntry[] {
+function omitDuplicateApplies(records: readonly AuditEntry[]): AuditEntry[] {
   const isRequest = ({ resource }: AuditEntry) => resource === 'proposals/apply';
-  const appliedBy = ({ outcome }: AuditEntry) => (outcome?.result === 'applied' ? [outcome.proposal] : []);
-  const told = new Set(records.filter((one) => !isRequest(one)).flatMap(appliedBy));
-  return records.filter((one) => !isRequest(one) || !appliedBy(one).some((id) => told.has(id)));
+  const getAppliedProposals = ({ outcome }: AuditEntry) =>
+    outcome?.result === 'applied' ? [outcome.proposal] : [];
+  const recordedProposals = new Set(
+    records.filter((record) => !isRequest(record)).flatMap(getAppliedProposals),
+  );
+  return records.filter(
+    (record) => !isRequest(record) || !getAppliedProposals(record).some((id) => recordedProposals.has(id)),
+  );
 }
 
 function mapPage<T>(
@@ -108,11 +117,11 @@ function mapPage<T>(
  * to read.
  */
 async function readDeleted(name: string | undefined, signal?: AbortSignal): Promise<Page> {
-  const all = await readPages(
+  const deletedPillars = await readPages(
     (cursor) => call('GET /history/deleted', { query: { name, cursor, limit: PAGE_ROWS }, signal }),
     MAX_PILLARS,
   );
-  const items = all
+  const items = deletedPillars
     .sort((a, b) => b.clock - a.clock)
     .map(({ by, at, ...pillar }) => ({
       ...fromPillar({ ...pillar, updated_by: by, updated_at: at }),
@@ -135,16 +144,16 @@ async function readPillars(
     isPoll ? undefined : readEmergencies(signal),
   ]);
   const [fromMs, toMs] = [Date.parse(body.since), until ? Date.parse(until) : Number.POSITIVE_INFINITY];
-  const isAsked = (one: Entry) =>
-    (!user || one.user === user) && Date.parse(one.at) >= fromMs && Date.parse(one.at) < toMs;
+  const matchesFilter = (entry: Entry) =>
+    (!user || entry.user === user) && Date.parse(entry.at) >= fromMs && Date.parse(entry.at) < toMs;
   const items = [
     ...pillars
       .sort((a, b) => b.clock - a.clock)
       .map((pillar) => ({
         ...fromPillar(pillar),
-        mayBeEmergency: emergencies.some((one) => touches(one, pillar.pillarenv, pillar.name)),
+        mayBeEmergency: emergencies.some((proposal) => touches(proposal, pillar.pillarenv, pillar.name)),
       })),
-    ...(deleted?.items.filter(isAsked) ?? []),
+    ...(deleted?.items.filter(matchesFilter) ?? []),
   ];
   items.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
   return { items: name ? items : groupGenerated(items, pillars), next_cursor: null };
@@ -152,7 +161,7 @@ async function readPillars(
 
 /** Reads the latest emergencies. An older pillar-api has no proposals. */
 async function readEmergencies(signal?: AbortSignal) {
-  const query = { state: 'overridden', limit: PAGE } as const;
+  const query = { state: 'overridden', limit: ENTRY_PAGE_SIZE } as const;
   return (await call('GET /proposals', { query, signal }).catch(ifMissing))?.items;
 }
 
@@ -160,19 +169,19 @@ function searchPillars(
   filter: Request<'POST /pillars/search'>['body'],
   signal?: AbortSignal,
 ): Promise<PillarView[]> {
-  let ordinary = 0;
+  let ordinaryCount = 0;
   return readPages(async (cursor) => {
     const body = { ...filter, cursor, limit: BigInt(PAGE_ROWS) };
     const page = await call('POST /pillars/search', { body, signal });
-    ordinary += page.items.filter(({ name }) => !isGeneratedName(name)).length;
-    return ordinary < MAX_PILLARS ? page : { ...page, next_cursor: null };
+    ordinaryCount += page.items.filter(({ name }) => !isGeneratedName(name)).length;
+    return ordinaryCount < MAX_PILLARS ? page : { ...page, next_cursor: null };
   }, MAX_READ);
 }
 
-type Written = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'updated_at' | 'updated_by'> &
+type PillarWrite = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'updated_at' | 'updated_by'> &
   Partial<Pick<PillarView, 'created_at'>>;
 
-function fromPillar(pillar: Written): Entry {
+function fromPillar(pillar: PillarWrite): Entry {
   const { pid, clock, name, pillarenv, updated_at: at, updated_by: user } = pillar;
   const [link, place] = [linkTo(['pillars', pid]), describeScope(pillarenv).name];
   return {
@@ -190,8 +199,8 @@ function fromPillar(pillar: Written): Entry {
   };
 }
 
-function fromAudit(found: AuditEntry): Entry {
-  const record = withoutProposalId(found);
+function fromAudit(auditEntry: AuditEntry): Entry {
+  const record = withoutProposalId(auditEntry);
   const { audit_id: id, at, kind, user, verb, uid, uri, notes, outcome, facts, cluster } = record;
   // A cluster's resource may have the same name as one of Colonnade's.
   const [resource = ''] = cluster === undefined ? record.resource.split('/') : [];
@@ -203,7 +212,7 @@ function fromAudit(found: AuditEntry): Entry {
     user: user === 'enrolment' && resource === 'identity' ? 'A host' : user,
     cluster,
     ...describeAction(record),
-    link: linkOf(resource, record),
+    link: getResourceLink(resource, record),
     ...(resource === 'identity' && describeEnrollment(record)),
     reason: notes?.reason,
     pid: resource === 'pillars' && kind === 'change' && outcome?.result !== 'proposed' ? uid : undefined,
@@ -227,7 +236,7 @@ function describeEnrollment({ resource, notes }: AuditEntry): Partial<Entry> {
   return { deed: `enrolled for ${kind}`, object: name, rest: '', link };
 }
 
-function linkOf(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {
+function getResourceLink(resource: string, { uid, name, namespace }: AuditEntry): string | undefined {
   if (resource === 'pillars' && uid) return linkTo([resource, uid]);
   if (resource === 'tasks' && name) return linkToView('tasks', name);
   if (resource === 'services' && name) return linkToView('events', name);
@@ -237,7 +246,7 @@ function linkOf(resource: string, { uid, name, namespace }: AuditEntry): string 
     : undefined;
 }
 
-function fromRun({
+function fromHookRun({
   run: id,
   event,
   subject,
@@ -251,7 +260,7 @@ function fromRun({
     hook,
     `${reason}, ${duration_ms} ms\n${message}`,
   ]);
-  const { kind, verb } = RUNS[status ?? 'running'];
+  const { kind, verb } = HOOK_RUN_LABELS[status ?? 'running'];
   const details = { Run: id, 'Event ID': eventId, Fault: fault, ...Object.fromEntries(hooks) };
   return {
     id,
@@ -273,10 +282,10 @@ function fromGeneration({
   failed_count,
 }: Item<'GET /generations'>): Entry {
   const kind = status === 'failed' || failed_count > 0 ? 'failed' : 'run';
-  const deed =
+  const action =
     status === 'failed'
       ? `failed to generate policies${failed_count > 0 ? ` for ${formatCount(failed_count, 'minion')}` : ''}`
       : `generated policies for ${formatCount(updated_count, 'minion')}`;
   const details = { Generation: id, Reason: reason };
-  return { id, at: id, kind, user: 'hook-runner', deed, object: '', generation: id, details };
+  return { id, at: id, kind, user: 'hook-runner', deed: action, object: '', generation: id, details };
 }

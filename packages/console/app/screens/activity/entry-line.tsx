@@ -24,10 +24,10 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
   const [isOpen, setOpen] = useState(false);
   const needsHistory = entry.isMove === true || entry.mayBeEmergency === true;
   const { version, before } = useVersion(entry, hasValues || isOpen || needsHistory);
-  const { deed, object, where } = wordEntry(entry, withPlace(version), withPlace(before));
+  const { deed, object, where } = wordEntry(entry, withScopeName(version), withScopeName(before));
   const reason = entry.reason || version?.reason;
-  const recorded = outcome?.result === 'emergency' ? outcome.proposal : undefined;
-  const emergency = entry.clock === undefined ? recorded : version?.emergency;
+  const auditedEmergency = outcome?.result === 'emergency' ? outcome.proposal : undefined;
+  const emergency = entry.clock === undefined ? auditedEmergency : version?.emergency;
   const proposal = emergency === undefined && outcome?.proposal && linkTo(['proposals', outcome.proposal]);
   const rows = Object.entries({ Time: formatExact(at), ...details }).filter(([, text]) => text !== '');
   return (
@@ -51,7 +51,7 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
         ) : (
           <span class="mono">{showName(object)}</span>
         )}
-        {where && <Where text={where} pillarenv={version?.pillarenv} />}
+        {where && <EntryScope text={where} pillarenv={version?.pillarenv} />}
         {rest}
         {emergency !== undefined && <InEmergency proposal={emergency} />}
         {proposal && proposal !== link && (
@@ -95,7 +95,7 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
 }
 
 /** A task's ID tells people little, so it becomes a link to the task. */
-function Where({ text, pillarenv = '' }: { text: string; pillarenv?: string }) {
+function EntryScope({ text, pillarenv = '' }: { text: string; pillarenv?: string }) {
   if (text !== ` in ${pillarenv}` || parseEnv(pillarenv).kind !== 'task')
     return <span class="faint">{text}</span>;
   return (
@@ -108,20 +108,20 @@ function Where({ text, pillarenv = '' }: { text: string; pillarenv?: string }) {
   );
 }
 
-function withPlace(version: Version | undefined) {
+function withScopeName(version: Version | undefined) {
   return version && { ...version, place: describeScope(version.pillarenv).name };
 }
 
 /** Finds the pillar version that an entry wrote, and the version before it. */
-function useVersion({ pid, clock, at: recorded, user, outcome }: Entry, isWanted: boolean) {
+function useVersion({ pid, clock, at: recordedAt, user, outcome }: Entry, isEnabled: boolean) {
   const loaded = useLoad(
-    (signal) => (pid && isWanted ? readVersions(pid, undefined, signal) : undefined),
-    [pid, isWanted],
+    (signal) => (pid && isEnabled ? readVersions(pid, undefined, signal) : undefined),
+    [pid, isEnabled],
   );
   const versions = loaded.data?.items ?? [];
   const index = versions.findIndex((version) => {
     if (clock !== undefined) return version.clock === clock;
-    const earlierMs = Date.parse(recorded) - Date.parse(version.at);
+    const earlierMs = Date.parse(recordedAt) - Date.parse(version.at);
     return version.by === (outcome?.author || user) && earlierMs >= 0 && earlierMs < SAME_REQUEST_MS;
   });
   return { version: versions[index], before: index < 0 ? undefined : versions[index + 1] };

@@ -11,9 +11,9 @@ import type { Entry } from './entry.ts';
  * @param pillars the changed pillars. If the recipe is among them, the entry names it
  */
 export function groupGenerated(entries: readonly Entry[], pillars: readonly PillarView[]): Entry[] {
-  const recipes = new Map(pillars.flatMap(recipesOf));
-  const groups = Map.groupBy(entries, (one) =>
-    isGeneratedName(one.object) ? JSON.stringify([one.object, one.user, one.deed]) : one,
+  const recipes = new Map(pillars.flatMap(listPerMinionRecipes));
+  const groups = Map.groupBy(entries, (entry) =>
+    isGeneratedName(entry.object) ? JSON.stringify([entry.object, entry.user, entry.deed]) : entry,
   );
   return [...groups.values()].flatMap((group) => {
     const [newest] = group;
@@ -24,18 +24,20 @@ export function groupGenerated(entries: readonly Entry[], pillars: readonly Pill
       object: name,
       link: linkTo(['activity'], { show: 'pillars', name }),
     };
-    const told = `${verb} ${formatCount(group.length, 'per-minion value')} of`;
-    return [{ id, at, kind, user, deed: told, ...recipe, details: { 'Stored as': name } }];
+    const summary = `${verb} ${formatCount(group.length, 'per-minion value')} of`;
+    return [{ id, at, kind, user, deed: summary, ...recipe, details: { 'Stored as': name } }];
   });
 }
 
 /** Returns a pillar's `per: minion` recipes, each with the name that its values are stored under. */
-function recipesOf({ pid, name, pillarenv, outline = null }: PillarView) {
+function listPerMinionRecipes({ pid, name, pillarenv, outline = null }: PillarView) {
   if (isGeneratedName(name)) return [];
   return markersIn(outline).flatMap(({ tag, marker, path }) => {
-    const stored = tag === '!generate' ? generatedNameOf(marker) : undefined;
-    if (stored === undefined) return [];
+    const storedName = tag === '!generate' ? generatedNameOf(marker) : undefined;
+    if (storedName === undefined) return [];
     const place = describeScope(pillarenv).name;
-    return [[stored, { object: writeReference(name, path), link: linkTo(['pillars', pid]), place }] as const];
+    return [
+      [storedName, { object: writeReference(name, path), link: linkTo(['pillars', pid]), place }] as const,
+    ];
   });
 }

@@ -4,9 +4,9 @@ import { useLoad } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 
-const NAMED = 20;
+const MAX_MINIONS_SHOWN = 20;
 
-type Named = { master: string; minion_id: string; reason?: string };
+type GenerationMinion = { master: string; minion_id: string; reason?: string };
 
 /** The rows of a generation's details that name the minions that it updated or left behind. */
 export function GenerationMinions({ id }: { id: string }) {
@@ -27,20 +27,28 @@ export function GenerationMinions({ id }: { id: string }) {
   );
 }
 
-function Minions({ term, minions, count }: { term: string; minions: readonly Named[]; count: number }) {
+function Minions({
+  term,
+  minions,
+  count,
+}: {
+  term: string;
+  minions: readonly GenerationMinion[];
+  count: number;
+}) {
   if (count === 0) return null;
-  const named = minions.slice(0, NAMED);
+  const shownMinions = minions.slice(0, MAX_MINIONS_SHOWN);
   return (
     <div>
       <dt>{term}</dt>
       <dd class="mono">
-        {named.map(({ master, minion_id: id, reason }) => (
+        {shownMinions.map(({ master, minion_id: id, reason }) => (
           <p key={`${master}/${id}`}>
             <a href={linkTo(['minions', master, id])}>{showName(id)}</a> on {master}
             {reason && `: ${reason}`}
           </p>
         ))}
-        {count > named.length && <p>and {formatCount(count - named.length, 'more minion')}</p>}
+        {count > shownMinions.length && <p>and {formatCount(count - shownMinions.length, 'more minion')}</p>}
       </dd>
     </div>
   );

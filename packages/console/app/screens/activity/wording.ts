@@ -3,7 +3,7 @@ import { describeMove } from '@colonnade/api-client/audit-sentences';
 import { verbOfVersion } from '@colonnade/value/changes';
 import { MASK } from '../../lib/values.ts';
 
-type Told = {
+type EntryWording = {
   deed: string;
   object: string;
   place?: string;
@@ -12,7 +12,7 @@ type Told = {
   isMove?: boolean;
 };
 /** `place` is the readable name of the version's scope. */
-type Placed = Parameters<typeof verbOfVersion>[0] & { name: string; place: string };
+type VersionWithScope = Parameters<typeof verbOfVersion>[0] & { name: string; place: string };
 
 /** Returns the verb for a pillar's last write, as far as the pillar itself shows it. */
 export function verbOfPillar(pillar: { created_at?: string; updated_at: string }): string {
@@ -21,17 +21,17 @@ export function verbOfPillar(pillar: { created_at?: string; updated_at: string }
 
 /** Returns the parts of a sentence such as "moved", "motd", " from db to web". */
 export function wordEntry(
-  entry: Told,
-  version?: Placed,
-  before?: Placed,
+  entry: EntryWording,
+  version?: VersionWithScope,
+  before?: VersionWithScope,
 ): { deed: string; object: string; where: string } {
   const isFromPillar = entry.clock !== undefined;
-  const deed = version && isFromPillar ? verbOfVersion(version, before) : entry.deed;
+  const action = version && isFromPillar ? verbOfVersion(version, before) : entry.deed;
   if (version?.op === 'move' && before && (isFromPillar || entry.isMove))
-    return { deed, ...describeMove(before, version) };
+    return { deed: action, ...describeMove(before, version) };
   // An older audit record does not say which minion or environment a pillar belongs to, but the version does.
   const { place } = version ?? entry;
-  return { deed, object: entry.object, where: place ? ` in ${place}` : (entry.where ?? '') };
+  return { deed: action, object: entry.object, where: place ? ` in ${place}` : (entry.where ?? '') };
 }
 
 /** Replaces the IDs of secret fields, so that every secret in the feed looks the same. */

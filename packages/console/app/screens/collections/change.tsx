@@ -21,31 +21,34 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   // Track only the fields that the user edited, so that the others follow a newer version.
   const [draft, setDraft] = useState<Partial<Placement>>({});
   const { name, parent_id: parent } = { ...collection, ...draft };
-  const parents = useMemo(() => findPlaces(tree, collection), [tree, collection]);
+  const parents = useMemo(() => listPossibleParents(tree, collection), [tree, collection]);
   const isMoved = parent !== collection.parent_id;
-  const trial = useLoad(
+  const dryRun = useLoad(
     (signal) => (isMoved && seesEstate() ? tryMove(tree, collection.id, parent, signal) : undefined),
     [isMoved, parent],
   );
   const isHeld = useIsHeld([collection.id, parent ?? []].flat()) && isMoved;
   const isRenamed = name !== collection.name;
-  const fault = isRenamed ? findNameFault(name) : undefined;
-  const isReady = name.trim() !== '' && fault === undefined && (isMoved ? !trial.isStale : isRenamed);
-  const shown = showName(collection.id);
+  const problem = isRenamed ? findNameFault(name) : undefined;
+  const isReady = name.trim() !== '' && problem === undefined && (isMoved ? !dryRun.isStale : isRenamed);
+  const displayId = showName(collection.id);
   const save = async (reason: string) => {
     // Send the parent only if it changed, because sending it at all requires permission on the parent.
-    const fieldsOf = (one: Placement) => ({ name: one.name, parent_id: isMoved ? one.parent_id : undefined });
+    const pickFields = (source: Placement) => ({
+      name: source.name,
+      parent_id: isMoved ? source.parent_id : undefined,
+    });
     const saved = await changeCollection(
       collection,
-      fieldsOf({ name: name.trim(), parent_id: parent }),
+      pickFields({ name: name.trim(), parent_id: parent }),
       reason,
     );
-    announce(`The collection ${shown} was ${isMoved ? 'moved' : 'renamed'}.`, () =>
-      changeCollection(saved, fieldsOf(collection)),
+    announce(`The collection ${displayId} was ${isMoved ? 'moved' : 'renamed'}.`, () =>
+      changeCollection(saved, pickFields(collection)),
     );
     onClose();
   };
-  const title = `Rename or move ${shown}`;
+  const title = `Rename or move ${displayId}`;
   return (
     <Modal label={title} onClose={onClose}>
       <Confirm
@@ -59,11 +62,11 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
           label="Display name"
           value={name}
           onChange={(text) => setDraft({ ...draft, name: text })}
-          hint={`The ID ${shown} does not change.`}
+          hint={`The ID ${displayId} does not change.`}
         />
-        {fault && (
+        {problem && (
           <p class="alarm" role="alert">
-            {fault}
+            {problem}
           </p>
         )}
         <ParentChoice
@@ -71,8 +74,8 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
           value={parent}
           onChange={(id) => setDraft({ ...draft, parent_id: id })}
         />
-        {isMoved && <Move from={branchOf(tree, collection.parent_id)} to={branchOf(tree, parent)} />}
-        {isMoved && <ReferenceCheck trial={trial} />}
+        {isMoved && <MoveSummary from={branchOf(tree, collection.parent_id)} to={branchOf(tree, parent)} />}
+        {isMoved && <ReferenceCheck trial={dryRun} />}
       </Confirm>
     </Modal>
   );
@@ -82,21 +85,21 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
  * Lists the possible parents. A tree has a single owner, and a collection cannot be its own ancestor. Moving to the top
  * level takes a collection out of every scoped role, so it requires a role for the whole estate.
  */
-function findPlaces(tree: Tree, { id, owner, parent_id }: Collection): (string | null)[] {
+function listPossibleParents(tree: Tree, { id, owner, parent_id }: Collection): (string | null)[] {
   const others = findParents(tree).filter(
-    (one) => tree.get(one)?.owner === owner && !branchOf(tree, one).includes(id),
+    (candidate) => tree.get(candidate)?.owner === owner && !branchOf(tree, candidate).includes(id),
   );
-  const all = [...(mayEverywhere('collection:write') ? [null] : []), ...others];
-  return all.includes(parent_id) ? all : [parent_id, ...all];
+  const parents = [...(mayEverywhere('collection:write') ? [null] : []), ...others];
+  return parents.includes(parent_id) ? parents : [parent_id, ...parents];
 }
 
-function Move({ from, to }: { from: string[]; to: string[] }) {
-  const only = (ours: string[], theirs: string[]) =>
+function MoveSummary({ from, to }: { from: string[]; to: string[] }) {
+  const formatDifference = (ours: string[], theirs: string[]) =>
     ours
       .filter((id) => !theirs.includes(id))
       .map(showName)
       .join(', ');
-  const [lost, gained] = [only(from, to), only(to, from)];
+  const [lost, gained] = [formatDifference(from, to), formatDifference(to, from)];
   return (
     <div role="status">
       {lost && <p class="was">Its minions no longer get the pillars of {lost} through it.</p>}

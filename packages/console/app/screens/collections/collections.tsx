@@ -19,16 +19,22 @@ import { type Branch, flatten, type Tree } from './tree.ts';
  */
 export function Collections({ id }: { id: string | undefined }) {
   const loaded = useLoad(async (signal) => {
-    const tree: Tree = new Map((await readCollections(signal)).map((one) => [one.id, one]));
+    const tree: Tree = new Map(
+      (await readCollections(signal)).map((collection) => [collection.id, collection]),
+    );
     return { tree, rows: flatten(tree, ownCollections(), mayOn('estate:read', { pillarenv: 'base' })) };
   }, []);
   const counts = useCounts();
-  const minions = useMemo(() => new Map(counts?.collections.map((one) => [one.id, one.minions])), [counts]);
+  const minionCounts = useMemo(
+    () => new Map(counts?.collections.map((count) => [count.id, count.minions])),
+    [counts],
+  );
   const [isCreating, setCreating] = useState(false);
   const { tree, rows = [] } = loaded.data ?? {};
-  const countOf = ({ collection }: Branch) => (collection ? minions.get(collection.id) : counts?.minions);
+  const getMinionCount = ({ collection }: Branch) =>
+    collection ? minionCounts.get(collection.id) : counts?.minions;
   const index = id === undefined ? 0 : rows.findIndex(({ collection }) => collection?.id === id);
-  const chosen = rows[index];
+  const selectedRow = rows[index];
   const open = ({ collection }: Branch) =>
     go(linkTo(collection ? ['collections', collection.id] : ['collections']));
   return (
@@ -52,23 +58,27 @@ export function Collections({ id }: { id: string | undefined }) {
                 onOpen={open}
                 selection={{ index, set: open }}
               >
-                {(branch) => <BranchLine {...branch} count={countOf(branch)} />}
+                {(branch) => <BranchLine {...branch} count={getMinionCount(branch)} />}
               </List>
             )
           }
         </Await>
       </div>
-      {tree && chosen && (
+      {tree && selectedRow && (
         <Detail
-          key={chosen.collection?.id}
+          key={selectedRow.collection?.id}
           tree={tree}
-          collection={chosen.collection}
-          count={countOf(chosen)}
+          collection={selectedRow.collection}
+          count={getMinionCount(selectedRow)}
         />
       )}
-      {tree && !chosen && !loaded.isStale && <Missing id={id} />}
+      {tree && !selectedRow && !loaded.isStale && <MissingCollection id={id} />}
       {tree && isCreating && (
-        <CreateCollection tree={tree} below={chosen?.collection?.id} onClose={() => setCreating(false)} />
+        <CreateCollection
+          tree={tree}
+          below={selectedRow?.collection?.id}
+          onClose={() => setCreating(false)}
+        />
       )}
     </div>
   );
@@ -85,7 +95,7 @@ function BranchLine({ collection, depth, count }: Branch & { count?: number }) {
   );
 }
 
-function Missing({ id }: { id: string | undefined }) {
+function MissingCollection({ id }: { id: string | undefined }) {
   if (id === undefined) {
     const coversSome = mayOnCollection('estate:read') || ownCollections().length > 0;
     if (!coversSome) return <NotCovered what="collections" />;

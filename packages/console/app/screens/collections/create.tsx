@@ -13,11 +13,11 @@ import type { Tree } from './tree.ts';
 const TITLE = 'New collection';
 
 export function mayCreate(tree: Tree): boolean {
-  return mayCreateAtTop(tree) || findParents(tree).length > 0;
+  return canCreateAtTopLevel(tree) || findParents(tree).length > 0;
 }
 
 /** A role may name a collection that does not exist yet, in which case the user may create it. */
-function mayCreateAtTop(tree: Tree): boolean {
+function canCreateAtTopLevel(tree: Tree): boolean {
   const missing = ownCollections().filter((id) => !tree.has(id));
   return [undefined, ...missing].some((id) => mayOnCollection('collection:write', id));
 }
@@ -26,12 +26,14 @@ type Props = { tree: Tree; below: string | undefined; onClose: () => void };
 
 /** Creates a collection and opens it. `below` is the initially selected parent. */
 export function CreateCollection({ tree, below, onClose }: Props) {
-  const parents = useMemo(() => [...(mayCreateAtTop(tree) ? [null] : []), ...findParents(tree)], [tree]);
-  const [typed, setTyped] = useState('');
+  const parents = useMemo(() => [...(canCreateAtTopLevel(tree) ? [null] : []), ...findParents(tree)], [tree]);
+  const [idInput, setIdInput] = useState('');
   const [name, setName] = useState('');
-  const [parent, setParent] = useState(parents.find((one) => one === below) ?? parents[0] ?? null);
-  const id = typed.trim();
-  const fault = (id && findFault(tree, id, parent)) || findNameFault(name);
+  const [parent, setParent] = useState(
+    parents.find((candidate) => candidate === below) ?? parents[0] ?? null,
+  );
+  const id = idInput.trim();
+  const problem = (id && findIdProblem(tree, id, parent)) || findNameFault(name);
   const save = async (reason: string) => {
     const created = await createCollection({ id, name: name.trim() || id, parent_id: parent }, reason);
     announce(`The collection ${showName(id)} was created.`, async () => {
@@ -43,16 +45,16 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   };
   return (
     <Modal label={TITLE} onClose={onClose}>
-      <Confirm title={TITLE} action="Create" onConfirm={id && !fault ? save : undefined} onCancel={onClose}>
+      <Confirm title={TITLE} action="Create" onConfirm={id && !problem ? save : undefined} onCancel={onClose}>
         <TextField
           label="ID"
-          value={typed}
-          onChange={setTyped}
+          value={idInput}
+          onChange={setIdInput}
           hint="For example, web-eu. It cannot be changed later."
         />
-        {fault && (
+        {problem && (
           <p class="alarm" role="alert">
-            {fault}
+            {problem}
           </p>
         )}
         <TextField label="Display name (optional)" value={name} onChange={setName} />
@@ -62,12 +64,12 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   );
 }
 
-export function findNameFault(typed: string): string | undefined {
-  const name = typed.trim();
+export function findNameFault(input: string): string | undefined {
+  const name = input.trim();
   return showName(name) === name ? undefined : `This name has an invisible character: ${showName(name)}`;
 }
 
-function findFault(tree: Tree, id: string, parent: string | null): string | undefined {
+function findIdProblem(tree: Tree, id: string, parent: string | null): string | undefined {
   if (tree.has(id)) return `The collection ${showName(id)} already exists.`;
   if (id === 'base') return 'base is the scope of every minion. Choose another ID.';
   if (/[:;,]/u.test(id)) return 'An ID cannot contain a colon, a semicolon or a comma.';

@@ -10,16 +10,16 @@ import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 import type { Tree } from './tree.ts';
 
-const NAMED = 5;
+const MAX_NAMES_SHOWN = 5;
 
 type Props = { tree: Tree; collection: Collection; onClose: () => void };
 /** Something that keeps a collection from being deleted. */
-type Obstacle = { what: string; names: string[]; remedy: string };
+type DeletionBlocker = { what: string; names: string[]; remedy: string };
 
 /** Deletes a collection, or explains what prevents that. The user's role must cover minions. */
 export function DeleteCollection({ tree, collection, onClose }: Props) {
   const { id, parent_id: parent } = collection;
-  const { data: obstacles, error } = useLoad((signal) => findObstacles(tree, id, signal), [tree]);
+  const { data: blockers, error } = useLoad((signal) => findBlockers(tree, id, signal), [tree]);
   const remove = async (reason: string) => {
     await deleteCollection(collection, reason);
     announce(`The collection ${showName(id)} was deleted.`);
@@ -28,20 +28,20 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
     // The focused button disappears along with the collection.
     requestAnimationFrame(() => focusOn('.tree .list'));
   };
-  if (obstacles === undefined && error === undefined) return null;
+  if (blockers === undefined && error === undefined) return null;
   const title = `Delete ${showName(id)}`;
   return (
     <Modal label={title} onClose={onClose}>
-      {obstacles?.length === 0 ? (
+      {blockers?.length === 0 ? (
         <Confirm title={title} action="Delete" onConfirm={remove} onCancel={onClose}>
           <p>Its membership rule and schemas are deleted too. This cannot be undone.</p>
         </Confirm>
       ) : (
         <Notice title={`${showName(id)} cannot be deleted yet`} onClose={onClose}>
-          {obstacles?.map(({ what, names, remedy }) => (
+          {blockers?.map(({ what, names, remedy }) => (
             <p key={what} class="alarm" role="alert">
-              <b>It still has {what}:</b> {names.slice(0, NAMED).map(showName).join(', ')}
-              {names.length > NAMED && ' and more'}. {remedy}
+              <b>It still has {what}:</b> {names.slice(0, MAX_NAMES_SHOWN).map(showName).join(', ')}
+              {names.length > MAX_NAMES_SHOWN && ' and more'}. {remedy}
             </p>
           ))}
           <ActionError error={error} />
@@ -51,31 +51,31 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
   );
 }
 
-async function findObstacles(tree: Tree, id: string, signal: AbortSignal): Promise<Obstacle[]> {
+async function findBlockers(tree: Tree, id: string, signal: AbortSignal): Promise<DeletionBlocker[]> {
   const [{ pillars }, members, protections] = await Promise.all([
     call('GET /collections/:id', { params: { id }, signal }),
-    call('GET /minions', { query: { collection: id, limit: String(NAMED + 1) }, signal }),
+    call('GET /minions', { query: { collection: id, limit: String(MAX_NAMES_SHOWN + 1) }, signal }),
     readPages((cursor) => call('GET /protections', { query: { cursor, limit: PAGE_ROWS }, signal })),
   ]);
-  const idsOf = (records: readonly { id: string }[]) => records.map((one) => one.id);
+  const toIds = (records: readonly { id: string }[]) => records.map((record) => record.id);
   const hasRule = tree.get(id)?.rule !== undefined;
-  const all: Obstacle[] = [
+  const blockers: DeletionBlocker[] = [
     {
       what: 'collections below it',
-      names: idsOf([...tree.values()].filter(({ parent_id }) => parent_id === id)),
+      names: toIds([...tree.values()].filter(({ parent_id }) => parent_id === id)),
       remedy: 'Move or delete them first.',
     },
     {
       what: 'members',
-      names: idsOf(members.items),
+      names: toIds(members.items),
       remedy: hasRule ? 'Remove them and the membership rule first.' : 'Remove them first.',
     },
     { what: 'pillars', names: pillars.map(({ name }) => name), remedy: 'Move or delete them first.' },
     {
       what: 'a protection',
-      names: idsOf(protections.filter(({ collection }) => collection === id)),
+      names: toIds(protections.filter(({ collection }) => collection === id)),
       remedy: 'An admin must delete it first.',
     },
   ];
-  return all.filter(({ names }) => names.length > 0);
+  return blockers.filter(({ names }) => names.length > 0);
 }

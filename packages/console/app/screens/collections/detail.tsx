@@ -29,7 +29,7 @@ export function Detail({ tree, collection, count }: Props) {
     pillarenv = 'base',
   } = collection ?? {};
   const [isRestoring, setRestoring] = useState(false);
-  const mayChange = collection !== undefined && mayOnCollection('collection:write', id);
+  const canChange = collection !== undefined && mayOnCollection('collection:write', id);
   return (
     <div class="detail">
       <div class="title">
@@ -52,12 +52,12 @@ export function Detail({ tree, collection, count }: Props) {
           {owner && <span>owned by {showName(owner)}</span>}
         </p>
         <div class="tools spaced">
-          {mayChange && <Actions tree={tree} collection={collection} />}
+          {canChange && <Actions tree={tree} collection={collection} />}
           {mayEverywhere('pillar:write') && (
             <Button onClick={() => setRestoring(true)}>Put all pillars back…</Button>
           )}
         </div>
-        {mayChange && !mayOnMinions('estate:read') && (
+        {canChange && !mayOnMinions('estate:read') && (
           <p class="rule">
             Only a collection without members can be deleted, and your role does not let you see its members.
             An editor for the whole estate can delete it.

@@ -12,9 +12,9 @@ import { readMinion, saveAndAnnounce } from '../minions/memberships.tsx';
 import { OutlookList, useOutlook } from '../minions/outlook.tsx';
 
 /** Fetch more results than the picker shows, so that an exact match is likely to be among them. */
-const SEARCHED = '100';
+const SEARCH_LIMIT = '100';
 
-const WORDS = {
+const LABELS = {
   add: {
     action: 'Add',
     title: 'Add a minion to',
@@ -29,64 +29,64 @@ const WORDS = {
   },
 };
 
-export type Deed = keyof typeof WORDS;
+export type Deed = keyof typeof LABELS;
 type Props = { collection: string; deed: Deed; onClose: () => void };
 
 /** Adds a minion to a collection or removes it, after previewing the effect on that minion. */
 export function ChangeMember({ collection, deed, onClose }: Props) {
-  const words = WORDS[deed];
+  const labels = LABELS[deed];
   const [text, setText] = useState('');
   const [picked, setPicked] = useState<Minion>();
-  const found = useMatches(text.trim(), deed === 'remove' ? collection : undefined);
+  const matches = useMatches(text.trim(), deed === 'remove' ? collection : undefined);
   // After a conflict, this reloads to show the other user's version.
-  const present = useLoad((signal) => picked && readMinion(picked, signal), [picked]);
-  const minion = present.isStale ? undefined : present.data;
-  const fault = minion && findFault(minion, collection, deed);
+  const current = useLoad((signal) => picked && readMinion(picked, signal), [picked]);
+  const minion = current.isStale ? undefined : current.data;
+  const problem = minion && findProblem(minion, collection, deed);
   const others = minion?.collections.filter((id) => id !== collection) ?? [];
   const collections = deed === 'add' ? [...others, collection] : others;
-  const isPossible = minion !== undefined && fault === undefined;
-  const outlook = useOutlook(isPossible ? { master: minion.master, id: minion.id, collections } : undefined);
+  const isPossible = minion !== undefined && problem === undefined;
+  const preview = useOutlook(isPossible ? { master: minion.master, id: minion.id, collections } : undefined);
   const isHeld = useIsHeld([collection, ...others, ...(minion?.rule_collections ?? [])]);
-  const save = async (one: Minion, reason: string) => {
+  const save = async (member: Minion, reason: string) => {
     await saveAndAnnounce(
-      one,
+      member,
       collections,
       reason,
-      `${showName(one.id)} was ${words.done} ${showName(collection)}.`,
+      `${showName(member.id)} was ${labels.done} ${showName(collection)}.`,
     );
     onClose();
   };
-  const choose = (one: Minion | undefined, name: string) => {
-    setPicked(one);
+  const choose = (choice: Minion | undefined, name: string) => {
+    setPicked(choice);
     setText(name);
   };
-  const title = `${words.title} ${showName(collection)}`;
+  const title = `${labels.title} ${showName(collection)}`;
   return (
     <Modal label={title} onClose={onClose}>
       <Confirm
         title={title}
-        action={words.action}
+        action={labels.action}
         isHeld={isHeld}
-        onConfirm={isPossible && outlook.isSettled ? (reason) => save(minion, reason) : undefined}
+        onConfirm={isPossible && preview.isSettled ? (reason) => save(minion, reason) : undefined}
         onCancel={onClose}
       >
         <Picker
           label="Minion"
           opensAtOnce
           text={text}
-          onText={(typed) => choose(undefined, typed)}
-          options={found.isStale ? undefined : found.data}
+          onText={(input) => choose(undefined, input)}
+          options={matches.isStale ? undefined : matches.data}
           describe={({ id, master }) => ({ name: showName(id), note: `on ${master}` })}
-          onPick={(one) => choose(one, one.id)}
-          empty={words.empty}
+          onPick={(choice) => choose(choice, choice.id)}
+          empty={labels.empty}
         />
-        <ActionError error={found.error ?? present.error} />
+        <ActionError error={matches.error ?? current.error} />
         {minion && (
           <p role="status">
-            <b>{showName(minion.id)}</b> on {minion.master} {fault ?? describeAfter(collections)}
+            <b>{showName(minion.id)}</b> on {minion.master} {problem ?? describeNewMemberships(collections)}
           </p>
         )}
-        {isPossible && <OutlookList outlook={outlook} />}
+        {isPossible && <OutlookList outlook={preview} />}
       </Confirm>
     </Modal>
   );
@@ -96,7 +96,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
 function useMatches(search: string, collection: string | undefined) {
   return useLoad(
     async (signal) => {
-      const query = { search: search || undefined, collection, limit: SEARCHED };
+      const query = { search: search || undefined, collection, limit: SEARCH_LIMIT };
       const { items } = await call('GET /minions', { query, signal });
       return items.sort((a, b) => Number(b.id === search) - Number(a.id === search));
     },
@@ -104,19 +104,19 @@ function useMatches(search: string, collection: string | undefined) {
   );
 }
 
-function findFault(
+function findProblem(
   { collections, rule_collections }: Minion,
   collection: string,
-  deed: Deed,
+  action: Deed,
 ): string | undefined {
-  if (collections.includes(collection)) return deed === 'add' ? 'is already a member.' : undefined;
-  if (deed === 'add') return undefined;
+  if (collections.includes(collection)) return action === 'add' ? 'is already a member.' : undefined;
+  if (action === 'add') return undefined;
   return rule_collections?.includes(collection)
     ? 'is a member by rule. To remove it, change the membership rule.'
     : 'is not a member.';
 }
 
-function describeAfter(collections: readonly string[]): string {
+function describeNewMemberships(collections: readonly string[]): string {
   if (collections.length === 0) return 'will not be assigned to any collection.';
   return `will be in ${collections.map(showName).join(', ')}.${collections.length > 1 ? ' A later collection wins.' : ''}`;
 }

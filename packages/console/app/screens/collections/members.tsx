@@ -6,19 +6,19 @@ import { ChangeMember, type Deed } from './member-dialog.tsx';
 
 /** Lists the direct members of a collection, or all minions if no collection is given. */
 export function Members({ collection }: { collection: string | undefined }) {
-  const [deed, setDeed] = useState<Deed>();
+  const [action, setAction] = useState<Deed>();
   const isCovered = mayOnMinions('estate:read');
-  const mayChange = mayOnMinions('minion:write') && mayOnCollection('minion:write', collection);
+  const canChange = mayOnMinions('minion:write') && mayOnCollection('minion:write', collection);
   return (
     <section>
       <header class="members">
         <h3>{collection ? 'Direct members' : 'Minions'}</h3>
-        {collection && mayChange && (
+        {collection && canChange && (
           <>
-            <Button label="Add a minion" onClick={() => setDeed('add')}>
+            <Button label="Add a minion" onClick={() => setAction('add')}>
               Add…
             </Button>
-            <Button label="Remove a minion" onClick={() => setDeed('remove')}>
+            <Button label="Remove a minion" onClick={() => setAction('remove')}>
               Remove…
             </Button>
           </>
@@ -30,8 +30,8 @@ export function Members({ collection }: { collection: string | undefined }) {
       ) : (
         <p class="none">Your role does not cover minions, so they are not listed.</p>
       )}
-      {collection && deed && (
-        <ChangeMember collection={collection} deed={deed} onClose={() => setDeed(undefined)} />
+      {collection && action && (
+        <ChangeMember collection={collection} deed={action} onClose={() => setAction(undefined)} />
       )}
     </section>
   );

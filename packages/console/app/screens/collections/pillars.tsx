@@ -17,15 +17,18 @@ export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
   // The API lists pillars by pid, so sorting by name requires reading every page.
   const loaded = useLoad(
     async (signal) => {
-      const all = await readPages((cursor) =>
+      const pillars = await readPages((cursor) =>
         call('GET /pillars/for-target', { query: { ...target, cursor, limit: PAGE_ROWS }, signal }),
       );
-      return all.sort((a, b) => (a.name < b.name ? -1 : 1));
+      return pillars.sort((a, b) => (a.name < b.name ? -1 : 1));
     },
     [pillarenv],
   );
   const { plain = [], policies } = useMemo(
-    () => Object.groupBy(loaded.data ?? [], (one) => (definitionOf(one.name, one) ? 'policies' : 'plain')),
+    () =>
+      Object.groupBy(loaded.data ?? [], (pillar) =>
+        definitionOf(pillar.name, pillar) ? 'policies' : 'plain',
+      ),
     [loaded.data],
   );
   // No name prefix matches the empty name, so this tests for a role that covers all names.

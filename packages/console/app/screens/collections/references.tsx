@@ -12,12 +12,12 @@ import { readMinion } from '../minions/memberships.tsx';
 import { branchOf, type Tree } from './tree.ts';
 
 /** The sample is small because each minion requires a merge. */
-const SAMPLE = 10;
-const PATHS_SHOWN = 5;
+const SAMPLE_SIZE = 10;
+const MAX_PATHS_SHOWN = 5;
 
 type PreviewRequest = NonNullable<Request<'POST /explain/preview'>['body']>;
 /** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
-type Trial = {
+type DryRunResult = {
   total: number;
   tried: number;
   broken: { minion: string; paths: string[] }[];
@@ -32,22 +32,22 @@ export async function tryRule(
   collection: string,
   { joining, leaving }: RulePreview,
   signal: AbortSignal,
-): Promise<Trial> {
-  const suppose = async (key: string): Promise<PreviewRequest> => {
+): Promise<DryRunResult> {
+  const buildRequest = async (key: string): Promise<PreviewRequest> => {
     const [master = '', ...rest] = key.split('/');
     const {
       id,
       collections,
       rule_collections = [],
     } = await readMinion({ master, id: rest.join('/') }, signal);
-    const others = rule_collections.filter((one) => one !== collection);
+    const others = rule_collections.filter((collectionId) => collectionId !== collection);
     // Rule-based memberships come first, sorted by ID.
     const byRule = joining.minions.includes(key) ? [...others, collection].sort() : others;
     return { master, minion_id: id, collections: [...new Set([...byRule, ...collections])] };
   };
-  const sample = await Promise.all(interleave([joining.minions, leaving.minions]).map(suppose));
+  const sample = await Promise.all(interleave([joining.minions, leaving.minions]).map(buildRequest));
   // These warnings would be about adding each minion by hand. The rule's preview has its own.
-  return { ...(await tryAll(sample, joining.count + leaving.count, signal)), warnings: [] };
+  return { ...(await previewSample(sample, joining.count + leaving.count, signal)), warnings: [] };
 }
 
 /**
@@ -59,51 +59,64 @@ export async function tryMove(
   id: string,
   parent: string | null,
   signal: AbortSignal,
-): Promise<Trial> {
+): Promise<DryRunResult> {
   const { collections: counts } = await call('GET /counts', { signal });
-  const below = counts.filter((one) => one.minions > 0 && branchOf(tree, one.id).includes(id));
+  const subtree = counts.filter((count) => count.minions > 0 && branchOf(tree, count.id).includes(id));
   // Start with the smallest collections, because one without children is certain to have direct members.
-  const read = below
+  const requests = subtree
     .toSorted((a, b) => a.minions - b.minions)
-    .slice(0, SAMPLE)
-    .map((one) => call('GET /minions', { query: { collection: one.id, limit: String(SAMPLE) }, signal }));
-  const members = (await Promise.all(read)).map(({ items }) => items);
+    .slice(0, SAMPLE_SIZE)
+    .map((count) =>
+      call('GET /minions', { query: { collection: count.id, limit: String(SAMPLE_SIZE) }, signal }),
+    );
+  const members = (await Promise.all(requests)).map(({ items }) => items);
   const moved = { collection_id: id, parent_id: parent };
-  const sample = interleave(members, keyOf).map((one) => ({ master: one.master, minion_id: one.id, moved }));
-  return await tryAll(sample, below.find((one) => one.id === id)?.minions ?? 0, signal);
+  const sample = interleave(members, getMinionKey).map((minion) => ({
+    master: minion.master,
+    minion_id: minion.id,
+    moved,
+  }));
+  return await previewSample(sample, subtree.find((count) => count.id === id)?.minions ?? 0, signal);
 }
 
-function keyOf({ master, id }: Pick<Minion, 'master' | 'id'>): string {
+function getMinionKey({ master, id }: Pick<Minion, 'master' | 'id'>): string {
   return `${master}/${id}`;
 }
 
 /** Draws a sample without duplicates, alternating between the lists so that a long one cannot fill it. */
-function interleave<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => string = String): T[] {
-  const all = Array.from({ length: SAMPLE }, (_, at) =>
-    lists.flatMap((list) => list.slice(at, at + 1)),
+function interleave<T>(lists: readonly (readonly T[])[], getKey: (item: T) => string = String): T[] {
+  const interleaved = Array.from({ length: SAMPLE_SIZE }, (_, index) =>
+    lists.flatMap((list) => list.slice(index, index + 1)),
   ).flat();
-  return [...new Map(all.map((item) => [keyOfItem(item), item])).values()].slice(0, SAMPLE);
+  return [...new Map(interleaved.map((item) => [getKey(item), item])).values()].slice(0, SAMPLE_SIZE);
 }
 
 /**
  * Skips minions whose preview fails.
  * @throws ApiError if every preview fails
  */
-async function tryAll(sample: readonly PreviewRequest[], total: number, signal: AbortSignal): Promise<Trial> {
+async function previewSample(
+  sample: readonly PreviewRequest[],
+  total: number,
+  signal: AbortSignal,
+): Promise<DryRunResult> {
   const outcomes = await Promise.allSettled(
     sample.map((body) => call('POST /explain/preview', { body, signal })),
   );
-  const merges = outcomes.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+  const merges = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
   if (merges.length === 0 && outcomes[0]?.status === 'rejected') throw outcomes[0].reason;
   const broken = merges
-    .map(({ master, minion_id: id, keys }) => ({ minion: keyOf({ master, id }), paths: findBroken(keys) }))
+    .map(({ master, minion_id: id, keys }) => ({
+      minion: getMinionKey({ master, id }),
+      paths: findBroken(keys),
+    }))
     .filter(({ paths }) => paths.length > 0);
-  const warnings = [...new Set(merges.flatMap((one) => one.warnings ?? []))];
+  const warnings = [...new Set(merges.flatMap((merge) => merge.warnings ?? []))];
   return { total, tried: merges.length, broken, warnings };
 }
 
 /** Warns about minions that would get no pillar, and says how many were checked. */
-export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loaded<Trial> }) {
+export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loaded<DryRunResult> }) {
   if (!seesEstate())
     return (
       <p class="faint">Your role does not let you check whether this breaks a reference for its minions.</p>
@@ -112,15 +125,15 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
   if (error) return <p class="alarm">Could not check references: {error.message}.</p>;
   if (data === undefined) return null;
   const { total, tried, broken, warnings } = data;
-  const paths = [...new Set(broken.flatMap((one) => one.paths))];
+  const paths = [...new Set(broken.flatMap((failure) => failure.paths))];
   return (
     <>
       {broken.length > 0 && (
         <p class="alarm" role="alert">
           <b>{formatCount(broken.length, 'minion')} would get no pillar:</b>{' '}
           {broken.map(({ minion }) => showName(minion)).join(', ')}. Broken references:{' '}
-          {paths.slice(0, PATHS_SHOWN).map(showName).join(', ')}
-          {paths.length > PATHS_SHOWN && ` and ${paths.length - PATHS_SHOWN} more`}.
+          {paths.slice(0, MAX_PATHS_SHOWN).map(showName).join(', ')}
+          {paths.length > MAX_PATHS_SHOWN && ` and ${paths.length - MAX_PATHS_SHOWN} more`}.
         </p>
       )}
       {warnings.map((warning) => (

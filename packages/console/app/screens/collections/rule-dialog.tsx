@@ -16,27 +16,27 @@ import { ReferenceCheck, tryRule } from './references.tsx';
 import { RuleGroup } from './rule-form.tsx';
 import { describeRule, readDraft, toDraft, usesInventory } from './rules.ts';
 
-const NAMED = 12;
+const MAX_MINIONS_SHOWN = 12;
 
 /** Edits a collection's membership rule. The rule can be saved once its matching minions are shown. */
 export function EditRule({ collection, onClose }: { collection: Collection; onClose: () => void }) {
   const { id } = collection;
   const stored = collection.rule as CollectionRule | undefined;
   const [draft, setDraft] = useState(() => toDraft(stored));
-  const read = useMemo(() => readDraft(draft), [draft]);
-  const { rule, fault } = read;
-  const rested = useDebounced(read);
+  const parsed = useMemo(() => readDraft(draft), [draft]);
+  const { rule, fault } = parsed;
+  const debounced = useDebounced(parsed);
   const preview = useLoad(
     (signal) => {
-      if (rested.fault !== undefined) return undefined;
-      const body = { rule: rested.rule ?? null };
+      if (debounced.fault !== undefined) return undefined;
+      const body = { rule: debounced.rule ?? null };
       return call('POST /collections/:id/rule/preview', { params: { id }, body, signal });
     },
-    [rested],
+    [debounced],
   );
-  const isCurrent = rested === read && !preview.isStale;
+  const isCurrent = debounced === parsed && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
-  const trial = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
+  const dryRun = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
   const isHeld = useIsHeld('any');
   const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
@@ -47,7 +47,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
     onClose();
   };
   const title = `Membership rule for ${showName(id)}`;
-  const clear = stored && draft.parts.length > 0 && (
+  const clearButton = stored && draft.parts.length > 0 && (
     <Button onClick={() => setDraft({ ...draft, parts: [] })}>Remove all conditions</Button>
   );
   return (
@@ -56,9 +56,9 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
         title={title}
         action={stored && draft.parts.length === 0 ? 'Remove the rule' : 'Save'}
         isHeld={isHeld}
-        onConfirm={isChanged && matches && !trial.isStale ? save : undefined}
+        onConfirm={isChanged && matches && !dryRun.isStale ? save : undefined}
         onCancel={onClose}
-        otherButton={clear}
+        otherButton={clearButton}
       >
         <p class="faint">
           {stored ? `Now: ${describeRule(stored)}` : 'Every minion that satisfies the rule is a member.'}
@@ -82,7 +82,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
             preview.data && <Matches {...preview.data} />
           )}
         </div>
-        {matches && <ReferenceCheck trial={trial} />}
+        {matches && <ReferenceCheck trial={dryRun} />}
       </Confirm>
     </Modal>
   );
@@ -91,25 +91,25 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
 function Matches({ matching, joining, leaving }: RulePreview) {
   return (
     <>
-      <Some words="The rule matches" {...matching} />
-      {joining.count > 0 && <Some class="is" words="Saving adds" {...joining} />}
-      {leaving.count > 0 && <Some class="was" words="Saving removes" {...leaving} />}
+      <MinionSummary words="The rule matches" {...matching} />
+      {joining.count > 0 && <MinionSummary class="is" words="Saving adds" {...joining} />}
+      {leaving.count > 0 && <MinionSummary class="was" words="Saving removes" {...leaving} />}
       {joining.count + leaving.count === 0 && <p>No minion would join or leave.</p>}
     </>
   );
 }
 
-type SomeProps = RulePreview['matching'] & { words: string; class?: string };
+type MinionSummaryProps = RulePreview['matching'] & { words: string; class?: string };
 
-function Some({ words, count, minions, ...rest }: SomeProps) {
+function MinionSummary({ words, count, minions, ...rest }: MinionSummaryProps) {
   return (
     <p {...rest}>
       <b>
         {words} {formatCount(count, 'minion')}
         {count > 0 ? ': ' : '.'}
       </b>
-      {minions.slice(0, NAMED).map(showName).join(', ')}
-      {count > NAMED && ` and ${formatNumber(count - NAMED)} more`}
+      {minions.slice(0, MAX_MINIONS_SHOWN).map(showName).join(', ')}
+      {count > MAX_MINIONS_SHOWN && ` and ${formatNumber(count - MAX_MINIONS_SHOWN)} more`}
     </p>
   );
 }

@@ -27,19 +27,19 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
   const { join, parts } = draft;
   const list = useRef<HTMLUListElement>(null);
   const setParts = (next: readonly RuleDraft[]) => {
-    const isGrown = next.length > parts.length;
+    const isAdded = next.length > parts.length;
     const form = list.current?.closest('form');
     onChange({ join, parts: next });
     if (next.length === parts.length) return;
     // Focus a newly added part. After a removal, keep the focus in the group, or in the form if the group is gone.
     requestAnimationFrame(() => {
-      const place = isGrown ? list.current?.lastElementChild : (list.current?.parentElement ?? form);
-      place?.querySelector('select')?.focus();
+      const focusContainer = isAdded ? list.current?.lastElementChild : (list.current?.parentElement ?? form);
+      focusContainer?.querySelector('select')?.focus();
     });
   };
   const replace = (index: number, part?: RuleDraft) => {
-    const isGone = part === undefined || ('join' in part && part.parts.length === 0);
-    setParts(isGone ? parts.toSpliced(index, 1) : parts.with(index, part));
+    const isRemoved = part === undefined || ('join' in part && part.parts.length === 0);
+    setParts(isRemoved ? parts.toSpliced(index, 1) : parts.with(index, part));
   };
   return (
     <fieldset class="group" aria-label={depth === 1 ? 'Rule' : 'Group'}>
@@ -93,7 +93,7 @@ function Condition({
 }) {
   const { field, path, op, text } = draft;
   const change = (fields: Partial<ConditionDraft>) => onChange({ field, path, op, text, ...fields });
-  const typing = (name: 'path' | 'text') => ({
+  const getInputProps = (name: 'path' | 'text') => ({
     autocomplete: 'off',
     autocapitalize: 'off' as const,
     spellcheck: false,
@@ -113,11 +113,13 @@ function Condition({
           <option key={name}>{name}</option>
         ))}
       </select>
-      {field === 'properties' && <input aria-label="Property" placeholder="rack.row" {...typing('path')} />}
+      {field === 'properties' && (
+        <input aria-label="Property" placeholder="rack.row" {...getInputProps('path')} />
+      )}
       <select aria-label="Test" value={op} onChange={({ currentTarget }) => setOp(currentTarget.value as Op)}>
-        {Object.entries(OPS).map(([name, words]) => (
+        {Object.entries(OPS).map(([name, label]) => (
           <option key={name} value={name}>
-            {words}
+            {label}
           </option>
         ))}
       </select>
@@ -126,14 +128,14 @@ function Condition({
           aria-label="Values"
           placeholder="One per line"
           rows={Math.min(MAX_LINES, text.split('\n').length + 1)}
-          {...typing('text')}
+          {...getInputProps('text')}
         />
       ) : (
         takesValue(op) && (
           <input
             aria-label={takesPattern(op) ? 'Pattern' : 'Value'}
             placeholder={FIELDS[field]}
-            {...typing('text')}
+            {...getInputProps('text')}
           />
         )
       )}

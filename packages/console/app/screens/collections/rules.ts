@@ -49,49 +49,49 @@ export const NEW_CONDITION: ConditionDraft = { field: 'minion_id', path: '', op:
 /** Describes a rule, for example as `os.name is Debian and (hostname matches db-* or roles is database)`. */
 export function describeRule(rule: CollectionRule, isInner = false): string {
   if ('field' in rule) {
-    const write = isComparison(rule.op) ? String : writeValue;
-    const values = valuesOf(rule).map((value) => showName(write(value)));
+    const format = isComparison(rule.op) ? String : formatRuleValue;
+    const values = listValues(rule).map((value) => showName(format(value)));
     return `${escapeInvisible(rule.field)} ${OPS[rule.op]} ${values.join(', ')}`.trimEnd();
   }
   if ('not' in rule) return `not (${describeRule(rule.not)})`;
-  const [parts, word] = 'all' in rule ? [rule.all, ' and '] : [rule.any, ' or '];
-  const text = parts.map((part) => describeRule(part, true)).join(word);
-  return isInner && parts.length > 1 ? `(${text})` : text;
+  const [subrules, separator] = 'all' in rule ? [rule.all, ' and '] : [rule.any, ' or '];
+  const text = subrules.map((part) => describeRule(part, true)).join(separator);
+  return isInner && subrules.length > 1 ? `(${text})` : text;
 }
 
 /** The form always has a top-level group, even for one condition or none. */
 export function toDraft(rule: CollectionRule | undefined): GroupDraft {
-  const draft = rule === undefined ? NEW_CONDITION : draftOf(rule);
+  const draft = rule === undefined ? NEW_CONDITION : toDraftNode(rule);
   return 'join' in draft ? draft : { join: 'all', parts: [draft] };
 }
 
-function draftOf(rule: CollectionRule): RuleDraft {
-  if ('all' in rule) return { join: 'all', parts: rule.all.map(draftOf) };
-  if ('any' in rule) return { join: 'any', parts: rule.any.map(draftOf) };
+function toDraftNode(rule: CollectionRule): RuleDraft {
+  if ('all' in rule) return { join: 'all', parts: rule.all.map(toDraftNode) };
+  if ('any' in rule) return { join: 'any', parts: rule.any.map(toDraftNode) };
   if ('not' in rule)
-    return { join: 'none', parts: ('any' in rule.not ? rule.not.any : [rule.not]).map(draftOf) };
+    return { join: 'none', parts: ('any' in rule.not ? rule.not.any : [rule.not]).map(toDraftNode) };
   const [, path] = /^properties\.(.*)$/su.exec(rule.field) ?? [];
   const field = path === undefined ? (rule.field as Field) : 'properties';
-  const text = valuesOf(rule).map(isTyped({ field, op: rule.op }) ? writeValue : String);
+  const text = listValues(rule).map(isTyped({ field, op: rule.op }) ? formatRuleValue : String);
   return { field, path: path ?? '', op: rule.op, text: text.join('\n'), stored: rule };
 }
 
 /** Returns the draft's rule, or its first validation error. A draft without conditions has neither. */
 export function readDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: string } {
-  const conditions = conditionsIn(draft);
+  const conditions = listConditions(draft);
   if (conditions.length > MAX_CONDITIONS)
     return { fault: `A rule can have at most ${MAX_CONDITIONS} conditions.` };
-  const fault = conditions.map(findFault).find((one) => one !== undefined);
-  if (fault !== undefined) return { fault };
+  const problem = conditions.map(findProblem).find((candidate) => candidate !== undefined);
+  if (problem !== undefined) return { fault: problem };
   if (conditions.length === 0) return {};
-  const rule = ruleOf(draft);
-  return depthOf(rule) > MAX_DEPTH ? { fault: `A rule can have at most ${MAX_DEPTH} levels.` } : { rule };
+  const rule = toRule(draft);
+  return getDepth(rule) > MAX_DEPTH ? { fault: `A rule can have at most ${MAX_DEPTH} levels.` } : { rule };
 }
 
-function depthOf(rule: CollectionRule): number {
+function getDepth(rule: CollectionRule): number {
   if ('field' in rule) return 1;
-  if ('not' in rule) return 1 + depthOf(rule.not);
-  return 1 + Math.max(...('all' in rule ? rule.all : rule.any).map(depthOf));
+  if ('not' in rule) return 1 + getDepth(rule.not);
+  return 1 + Math.max(...('all' in rule ? rule.all : rule.any).map(getDepth));
 }
 
 function isComparison(op: Op): boolean {
@@ -108,18 +108,18 @@ export function takesValue(op: Op): boolean {
 
 /** Whether a rule relies on what minions report about themselves. */
 export function usesInventory(draft: GroupDraft): boolean {
-  return conditionsIn(draft).some(({ field }) => field !== 'minion_id' && field !== 'master');
+  return listConditions(draft).some(({ field }) => field !== 'minion_id' && field !== 'master');
 }
 
-function conditionsIn(draft: RuleDraft): ConditionDraft[] {
-  return 'join' in draft ? draft.parts.flatMap(conditionsIn) : [draft];
+function listConditions(draft: RuleDraft): ConditionDraft[] {
+  return 'join' in draft ? draft.parts.flatMap(listConditions) : [draft];
 }
 
-function findFault({ field, path, op, text, stored }: ConditionDraft): string | undefined {
+function findProblem({ field, path, op, text, stored }: ConditionDraft): string | undefined {
   if (stored !== undefined) return undefined;
   if (field === 'properties' && !/^[^.]{1,128}(?:\.[^.]{1,128}){0,7}$/u.test(path.trim()))
     return 'Name the property, such as rack.row. Its path can have at most eight parts.';
-  const count = linesOf(text).length;
+  const count = splitLines(text).length;
   if (takesValue(op) && count === 0)
     return `Enter ${takesPattern(op) ? 'a pattern' : 'a value'} for ${field}.`;
   if (isComparison(op) && !/^(?:-\d+|\d+(?:\.\d+)*)$/u.test(text.trim()))
@@ -129,23 +129,23 @@ function findFault({ field, path, op, text, stored }: ConditionDraft): string | 
 }
 
 /** A group with a single part collapses to that part. */
-function ruleOf(draft: RuleDraft): CollectionRule {
-  if (!('join' in draft)) return draft.stored ?? conditionOf(draft);
-  const parts = draft.parts.map(ruleOf);
-  const group = draft.join === 'all' ? { all: parts } : { any: parts };
-  const rule = parts.length === 1 ? (parts[0] as CollectionRule) : group;
+function toRule(draft: RuleDraft): CollectionRule {
+  if (!('join' in draft)) return draft.stored ?? toCondition(draft);
+  const subrules = draft.parts.map(toRule);
+  const group = draft.join === 'all' ? { all: subrules } : { any: subrules };
+  const rule = subrules.length === 1 ? (subrules[0] as CollectionRule) : group;
   return draft.join === 'none' ? { not: rule } : rule;
 }
 
-function conditionOf(draft: ConditionDraft): RuleCondition {
+function toCondition(draft: ConditionDraft): RuleCondition {
   const { op, text } = draft;
   const field = draft.field === 'properties' ? `properties.${draft.path.trim()}` : draft.field;
-  const read = (line: string) => (isTyped(draft) ? readValue(line) : line);
+  const parseLine = (line: string) => (isTyped(draft) ? parseRuleValue(line) : line);
   if (takesPattern(op)) return { field, op, pattern: text.trim() };
-  if (op === 'in') return { field, op, values: linesOf(text).map(read) };
+  if (op === 'in') return { field, op, values: splitLines(text).map(parseLine) };
   if (op === 'exists' || op === 'absent') return { field, op };
-  if (!isComparison(op)) return { field, op, value: read(text.trim()) };
-  return { field, op, value: text.includes('.') ? text.trim() : readValue(text.trim()) };
+  if (!isComparison(op)) return { field, op, value: parseLine(text.trim()) };
+  return { field, op, value: text.includes('.') ? text.trim() : parseRuleValue(text.trim()) };
 }
 
 /** Only a property can be a number or a boolean. An OS version such as `13` is a string. */
@@ -153,26 +153,26 @@ function isTyped({ field, op }: Pick<ConditionDraft, 'field' | 'op'>): boolean {
   return field === 'properties' && !takesPattern(op) && !isComparison(op);
 }
 
-function linesOf(text: string): string[] {
+function splitLines(text: string): string[] {
   return text
     .split('\n')
     .map((line) => line.trim())
     .filter(Boolean);
 }
 
-function valuesOf(condition: RuleCondition): readonly RuleValue[] {
+function listValues(condition: RuleCondition): readonly RuleValue[] {
   if ('values' in condition) return condition.values;
   if ('pattern' in condition) return [condition.pattern];
   return 'value' in condition ? [condition.value] : [];
 }
 
 /** Parses a number, boolean or quoted string as JSON, and takes anything else literally. */
-function readValue(text: string): RuleValue {
+function parseRuleValue(text: string): RuleValue {
   const value = tryJson(text)?.value;
   return value === undefined || typeof value === 'object' ? text : value;
 }
 
-function writeValue(value: RuleValue): string {
-  const isPlain = typeof value === 'string' && /^[^,]+$/u.test(value) && readValue(value) === value;
+function formatRuleValue(value: RuleValue): string {
+  const isPlain = typeof value === 'string' && /^[^,]+$/u.test(value) && parseRuleValue(value) === value;
   return isPlain ? value : orderedText(value);
 }

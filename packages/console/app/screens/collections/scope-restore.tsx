@@ -19,11 +19,13 @@ const GROUPS = [
 
 /** Restores all pillars of a scope to a point in time, after showing which ones would change. */
 export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClose: () => void }) {
-  const [at, setAt] = useState<string>();
+  const [restoreTime, setRestoreTime] = useState<string>();
   const { data, error, isStale } = useLoad(
     (signal) =>
-      at ? call('POST /scopes/restore', { body: { pillarenv, at, dry_run: true }, signal }) : undefined,
-    [at],
+      restoreTime
+        ? call('POST /scopes/restore', { body: { pillarenv, at: restoreTime, dry_run: true }, signal })
+        : undefined,
+    [restoreTime],
   );
   const plan = isStale ? undefined : data;
   const count = plan ? plan.create.length + plan.update.length + plan.delete.length : 0;
@@ -50,12 +52,12 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
         <input
           type="datetime-local"
           max={toLocalInput(Date.now())}
-          onChange={({ currentTarget }) => setAt(fromLocalInput(currentTarget.value))}
+          onChange={({ currentTarget }) => setRestoreTime(fromLocalInput(currentTarget.value))}
         />
       </label>
-      {GROUPS.filter(([group]) => plan?.[group].length).map(([group, words]) => (
+      {GROUPS.filter(([group]) => plan?.[group].length).map(([group, label]) => (
         <p key={group}>
-          <b>{words}:</b>{' '}
+          <b>{label}:</b>{' '}
           <span class="mono">{plan?.[group].map(({ name }) => showName(name)).join(', ')}</span>
         </p>
       ))}

@@ -11,32 +11,35 @@ export type Finding = { text: string; problem?: HealthProblem; view?: ViewId; re
 
 /** Lists the problems and then the warnings. One whose check has no page of its own leads to the view of its part. */
 export function listFindings({ problems, warnings = [], findings, parts }: HealthReport): Finding[] {
-  const describe = (text: string, problem?: HealthProblem): Finding => {
-    const source = findings?.find((one) => one.text === text);
+  const toFinding = (text: string, problem?: HealthProblem): Finding => {
+    const source = findings?.find((finding) => finding.text === text);
     // During an upgrade, an older pillar-api names only the parts of problems, and a newer one may have more parts.
-    const part = source?.part ?? parts?.find((one) => one.problems.includes(text))?.name;
+    const part = source?.part ?? parts?.find((candidate) => candidate.problems.includes(text))?.name;
     const view: ViewId | undefined = PARTS[part as PartName]?.view;
-    const own = problem?.proposal
+    const specificRemedy = problem?.proposal
       ? { label: 'Review and acknowledge it', link: linkTo(['proposals', problem.proposal]) }
-      : source && remedyOfCheck(source.check, source.about);
-    return { text, problem, view, remedy: own ?? (view && remedyIn(view)) };
+      : source && findCheckRemedy(source.check, source.about);
+    return { text, problem, view, remedy: specificRemedy ?? (view && remedyIn(view)) };
   };
-  return [...problems.map((one) => describe(one.title, one)), ...warnings.map((one) => describe(one))];
+  return [
+    ...problems.map((problem) => toFinding(problem.title, problem)),
+    ...warnings.map((warning) => toFinding(warning)),
+  ];
 }
 
 export function remedyIn(view: ViewId, item?: string): Remedy {
   return { label: `Open ${item ?? VIEWS[view].tab}`, link: linkToView(view, item) };
 }
 
-function remedyOfCheck(check: string, about: string): Remedy | undefined {
+function findCheckRemedy(check: string, subject: string): Remedy | undefined {
   switch (check) {
     case 'dead_letters':
     case 'filling_subscriber':
     case 'inbox':
     case 'webhook':
-      return remedyIn('events', about);
+      return remedyIn('events', subject);
     case 'waiting': {
-      const [flow, service] = about.split(' ');
+      const [flow, service] = subject.split(' ');
       return flow === 'inbox' ? remedyIn('events', service) : undefined;
     }
     case 'failed_minions':

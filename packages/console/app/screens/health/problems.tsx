@@ -19,7 +19,7 @@ type ProblemsProps = {
 };
 
 /** These replace advice that names a command for something that the console can do. */
-const DETAILS = new Map([
+const DETAIL_OVERRIDES = new Map([
   ['dead_letters', 'Every attempt to deliver these events failed. Redeliver or discard them.'],
   ['emergency', 'It was saved without approval, so someone else has to review it.'],
 ]);
@@ -47,9 +47,9 @@ export function Problems({ findings, children }: ProblemsProps) {
 
 /** Links to a finding's page, unless that is already open. A finding without one leads to Health or the diagram. */
 export function RemedyLink({ remedy }: { remedy: Remedy | undefined }) {
-  const here = linkTo(address.value.path);
-  const { label, link } = remedy ?? remedyIn(here === linkToView('health') ? 'diagram' : 'health');
-  if (link === here) return null;
+  const currentLink = linkTo(address.value.path);
+  const { label, link } = remedy ?? remedyIn(currentLink === linkToView('health') ? 'diagram' : 'health');
+  if (link === currentLink) return null;
   return (
     <a class="remedy" href={link}>
       {label}
@@ -68,25 +68,25 @@ function ProblemItem({
   unknown,
   remedy,
 }: HealthProblem & { remedy?: Remedy }) {
-  const [isAsking, setAsking] = useState(false);
+  const [isConfirming, setConfirming] = useState(false);
   const action = useAction();
-  const isOfGeneration = kind === 'generation' || run?.event.startsWith('policy-generation-');
+  const isGenerationProblem = kind === 'generation' || run?.event.startsWith('policy-generation-');
   return (
     <li class={urgency}>
       <Icon name={urgency === 'now' ? 'failed' : 'soon'} />
       <div>
         <h2>{title}</h2>
-        <p>{DETAILS.get(check) ?? detail}</p>
+        <p>{DETAIL_OVERRIDES.get(check) ?? detail}</p>
         {unknown && <p>Until then, these checks are unknown: {unknown.join(', ')}.</p>}
       </div>
-      {isOfGeneration && mayEverywhere('pillar:write') && (
+      {isGenerationProblem && mayEverywhere('pillar:write') && (
         <Button onClick={() => action.run(() => startGeneration(true))}>Generate all policies again</Button>
       )}
-      {!isOfGeneration && run && mayEverywhere('hook:run') && (
-        <Button onClick={() => setAsking(true)}>Run the hooks again</Button>
+      {!isGenerationProblem && run && mayEverywhere('hook:run') && (
+        <Button onClick={() => setConfirming(true)}>Run the hooks again</Button>
       )}
       <RemedyLink remedy={remedy} />
-      {isAsking && run && <RunHooks key={run.subject} {...run} onClose={() => setAsking(false)} />}
+      {isConfirming && run && <RunHooks key={run.subject} {...run} onClose={() => setConfirming(false)} />}
       <ActionError error={action.error} />
     </li>
   );

@@ -16,17 +16,19 @@ export function RunHooks({
   onClose: () => void;
 }) {
   const { data, error } = useLoad(() => prepareRun(event, subject), [event, subject]);
-  const [typed, setTyped] = useState<Record<string, string>>({});
+  const [overrides, setOverrides] = useState<Record<string, string>>({});
   if (data === undefined) return <ActionError error={error} />;
-  const parameters = { ...data.parameters, ...typed };
+  const parameters = { ...data.parameters, ...overrides };
   const run = async () => {
     const { status, results, fault } = await call('POST /hooks/:event/run', {
       params: { event },
       body: { parameters },
     });
-    const last = results.at(-1);
+    const lastResult = results.at(-1);
     if (status === 'error')
-      throw new Error(fault ?? `${last?.hook} failed again, ${last?.reason} ${last?.message}`);
+      throw new Error(
+        fault ?? `${lastResult?.hook} failed again, ${lastResult?.reason} ${lastResult?.message}`,
+      );
     onClose();
     announce(`The hooks of ${event} ran.`);
   };
@@ -45,7 +47,7 @@ export function RunHooks({
             <input
               type="text"
               value={parameters[name] ?? ''}
-              onInput={({ currentTarget }) => setTyped({ ...typed, [name]: currentTarget.value })}
+              onInput={({ currentTarget }) => setOverrides({ ...overrides, [name]: currentTarget.value })}
             />
           </label>
         ))}
@@ -56,23 +58,25 @@ export function RunHooks({
 
 async function prepareRun(event: string, subject: string) {
   const { hooks = [], parameters: variables = [] } =
-    (await call('GET /hooks')).items.find((one) => one.event === event) ?? {};
-  const known = {
+    (await call('GET /hooks')).items.find((hookEvent) => hookEvent.event === event) ?? {};
+  const defaults = {
     COLONNADE_EVENT_ID: 'by-hand',
     COLONNADE_EVENT_TIME: new Date().toISOString(),
     COLONNADE_EVENT_CLOCK: '',
-    ...(await describeMinion(subject)),
+    ...(await readMinionVariables(subject)),
   };
-  const fitting = Object.entries(known).filter(([name]) => variables.some((one) => one.name === name));
-  return { hooks: hooks.map(({ name }) => name), variables, parameters: Object.fromEntries(fitting) };
+  const applicable = Object.entries(defaults).filter(([name]) =>
+    variables.some((variable) => variable.name === name),
+  );
+  return { hooks: hooks.map(({ name }) => name), variables, parameters: Object.fromEntries(applicable) };
 }
 
-async function describeMinion(subject: string): Promise<Record<string, string>> {
+async function readMinionVariables(subject: string): Promise<Record<string, string>> {
   const [, master, id] = /\/masters\/([^/]+)\/minions\/([^/]+)/u.exec(subject) ?? [];
   if (master === undefined || id === undefined) return {};
   const inventory = await call('GET /masters/:master/minions/:id/inventory', {
     params: { master, id },
-  }).catch((thrown) => (hasStatus(thrown, 404) ? undefined : Promise.reject(thrown)));
+  }).catch((error) => (hasStatus(error, 404) ? undefined : Promise.reject(error)));
   const { hostname, agent_type, os, ips, roles } = inventory?.facts ?? {};
   return {
     RUDDER_NODE_ID: id,

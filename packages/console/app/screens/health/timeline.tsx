@@ -6,38 +6,41 @@ import { DAY_MS, formatClock, formatCount, formatExact, formatWhen, HOUR_MS } fr
 import { Icon } from '../../parts/icon.tsx';
 
 /** The position of the current time on the timeline, in percent. */
-const NOW = 60;
-const AHEAD_MS = 90 * DAY_MS;
-const EVERY_MS = 30_000;
+const NOW_PERCENT = 60;
+const LOOKAHEAD_MS = 90 * DAY_MS;
+const POLL_INTERVAL_MS = 30_000;
 
 type Mark = { at: string; text: string; hasFailed?: boolean };
 
 /** Shows the last day and the next 90 days, with a lane for each kind of event. */
 export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'GET /keys'>[] | undefined }) {
-  const question = [report.problems.length];
-  const generations = useLoad((signal) => call('GET /generations', { signal }), question, EVERY_MS).data
+  const queryKey = [report.problems.length];
+  const generations = useLoad((signal) => call('GET /generations', { signal }), queryKey, POLL_INTERVAL_MS)
+    .data?.items;
+  const runs = useLoad((signal) => call('GET /hooks/runs', { signal }), queryKey, POLL_INTERVAL_MS).data
     ?.items;
-  const runs = useLoad((signal) => call('GET /hooks/runs', { signal }), question, EVERY_MS).data?.items;
-  const endsOf = (kind: string) =>
-    report.ends.filter((end) => end.kind === kind).map(({ at, name }) => ({ at, text: `${kind} ${name}` }));
+  const listExpiryMarks = (kind: string) =>
+    report.ends
+      .filter((expiry) => expiry.kind === kind)
+      .map(({ at, name }) => ({ at, text: `${kind} ${name}` }));
   const hourMs = new Date().setMinutes(0, 0, 0);
   return (
-    <div class="time" style={{ '--now': `${NOW}%` }}>
+    <div class="time" style={{ '--now': `${NOW_PERCENT}%` }}>
       <div class="lane axis">
         <span />
         <div class="track">
           {[22, 16, 10, 4]
             .map((hours) => hourMs - hours * HOUR_MS)
             .map((ms) => (
-              <time key={ms} style={placeOf(ms)}>
+              <time key={ms} style={getPositionStyle(ms)}>
                 {formatClock(ms)}
               </time>
             ))}
-          <time class="is" style={placeOf(Date.now())}>
+          <time class="is" style={getPositionStyle(Date.now())}>
             now
           </time>
           {[30, 60].map((days) => (
-            <time key={days} style={placeOf(Date.now() + days * DAY_MS)}>
+            <time key={days} style={getPositionStyle(Date.now() + days * DAY_MS)}>
               {days} days
             </time>
           ))}
@@ -52,15 +55,15 @@ export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'G
         title="Generations"
         noun="run"
         link={linkTo(['activity'], { show: 'generations' })}
-        marks={generations?.map((one) => ({
-          at: one.id,
+        marks={generations?.map((generation) => ({
+          at: generation.id,
           text:
-            one.failed_count > 0
-              ? `failed for ${formatCount(one.failed_count, 'minion')}`
-              : one.status === 'failed'
+            generation.failed_count > 0
+              ? `failed for ${formatCount(generation.failed_count, 'minion')}`
+              : generation.status === 'failed'
                 ? 'failed'
-                : `${formatCount(one.updated_count, 'minion')} updated`,
-          hasFailed: one.status === 'failed' || one.failed_count > 0,
+                : `${formatCount(generation.updated_count, 'minion')} updated`,
+          hasFailed: generation.status === 'failed' || generation.failed_count > 0,
         }))}
       />
       <Lane
@@ -69,15 +72,15 @@ export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'G
         link={linkTo(['activity'], { show: 'hooks' })}
         marks={runs
           ?.filter(({ results }) => results.length > 0)
-          .map((one) => ({ at: one.begun_at, text: one.event, hasFailed: one.status === 'error' }))}
+          .map((run) => ({ at: run.begun_at, text: run.event, hasFailed: run.status === 'error' }))}
       />
       <Lane
         title="Encryption keys"
         noun="version"
-        marks={keys?.map((one) => ({ at: one.active_from, text: `${one.name}, version ${one.version}` }))}
+        marks={keys?.map((key) => ({ at: key.active_from, text: `${key.name}, version ${key.version}` }))}
       />
-      <Lane title="Certificates" noun="expiry" marks={endsOf('certificate')} />
-      <Lane title="API tokens" noun="expiry" marks={endsOf('token')} />
+      <Lane title="Certificates" noun="expiry" marks={listExpiryMarks('certificate')} />
+      <Lane title="API tokens" noun="expiry" marks={listExpiryMarks('token')} />
     </div>
   );
 }
@@ -101,10 +104,10 @@ function Lane({
     : marks
       ? 'Nothing to show'
       : 'Unknown';
-  const inSight = sorted.filter(
-    ({ at }) => Date.parse(at) > Date.now() - DAY_MS && Date.parse(at) < Date.now() + AHEAD_MS,
+  const visibleMarks = sorted.filter(
+    ({ at }) => Date.parse(at) > Date.now() - DAY_MS && Date.parse(at) < Date.now() + LOOKAHEAD_MS,
   );
-  const named = inSight.findLast(({ hasFailed }) => hasFailed) ?? nearest;
+  const labeledMark = visibleMarks.findLast(({ hasFailed }) => hasFailed) ?? nearest;
   return (
     <div class="lane">
       <b>
@@ -112,14 +115,14 @@ function Lane({
         <small>{summary}</small>
       </b>
       <div class="track" aria-hidden="true">
-        {inSight.map((mark) => (
+        {visibleMarks.map((mark) => (
           <i
             class={mark.hasFailed ? 'moment bad' : 'moment'}
-            style={placeOf(Date.parse(mark.at))}
+            style={getPositionStyle(Date.parse(mark.at))}
             title={`${mark.text}, ${formatExact(mark.at)}`}
           >
             {mark.hasFailed && <Icon name="failed" />}
-            {mark === named && <span>{mark.text}</span>}
+            {mark === labeledMark && <span>{mark.text}</span>}
           </i>
         ))}
       </div>
@@ -127,7 +130,9 @@ function Lane({
   );
 }
 
-function placeOf(ms: number) {
+function getPositionStyle(ms: number) {
   const fromNowMs = ms - Date.now();
-  return { left: `${NOW + fromNowMs * (fromNowMs < 0 ? NOW / DAY_MS : (100 - NOW) / AHEAD_MS)}%` };
+  return {
+    left: `${NOW_PERCENT + fromNowMs * (fromNowMs < 0 ? NOW_PERCENT / DAY_MS : (100 - NOW_PERCENT) / LOOKAHEAD_MS)}%`,
+  };
 }

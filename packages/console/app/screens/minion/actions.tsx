@@ -11,39 +11,39 @@ import { canRestore, PutBack, type Reversal } from '../../parts/put-back.tsx';
 import type { Drafts } from './drafts.tsx';
 import type { KeyRow } from './rows.ts';
 
-const LABEL_CHARS = 22;
+const MAX_LABEL_CHARS = 22;
 
 /** The "Put back" and "Change" buttons, for users with write access. */
 export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Version[]; drafts: Drafts }) {
-  const [begun, setBegun] = useState<Reversal>();
+  const [activeRestore, setActiveRestore] = useState<Reversal>();
   const isPast = address.value.query.at !== undefined;
-  const reversal = isPast ? reverseToPast(row, versions) : reverseLastChange(row, versions);
+  const restoreRequest = isPast ? planRestoreToPast(row, versions) : planUndo(row, versions);
   const [winner] = row.layers;
-  const mayChange = winner && !isPast && mayOn('pillar:write', { ...winner, name: row.name });
-  const pid = mayChange ? winner.pid : undefined;
-  const putBack = () => {
+  const canChange = winner && !isPast && mayOn('pillar:write', { ...winner, name: row.name });
+  const pid = canChange ? winner.pid : undefined;
+  const startRestore = () => {
     setQuery({ key: row.name });
-    setBegun(reversal);
+    setActiveRestore(restoreRequest);
   };
-  const change = (changed: string) => {
+  const startChange = (targetPid: string) => {
     setQuery({ key: row.name });
-    openEditor({ task: { kind: 'change', pid: changed }, minion: drafts.minion });
+    openEditor({ task: { kind: 'change', pid: targetPid }, minion: drafts.minion });
   };
   const close = (isSaved?: boolean) => {
-    setBegun(undefined);
+    setActiveRestore(undefined);
     if (isSaved) setQuery({ at: undefined });
     focusOn('.why');
   };
-  if (begun !== undefined) return <PutBack reversal={begun} onClose={close} />;
+  if (activeRestore !== undefined) return <PutBack reversal={activeRestore} onClose={close} />;
   if (!may('pillar:write')) return null;
   return (
     <div class="row actions">
-      {reversal && mayOn('pillar:write', reversal.seen) && (
-        <Button class="main" onClick={putBack}>
-          {labelOf(reversal)}
+      {restoreRequest && mayOn('pillar:write', restoreRequest.seen) && (
+        <Button class="main" onClick={startRestore}>
+          {formatRestoreLabel(restoreRequest)}
         </Button>
       )}
-      {pid && <Button onClick={() => change(pid)}>Change</Button>}
+      {pid && <Button onClick={() => startChange(pid)}>Change</Button>}
     </div>
   );
 }
@@ -52,27 +52,29 @@ export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Vers
  * Works out how to undo a pillar's last change: by restoring the previous version, or by removing a new pillar that
  * overrides another.
  */
-function reverseLastChange({ change, layers, isMerged }: KeyRow, versions: Version[]): Reversal | undefined {
+function planUndo({ change, layers, isMerged }: KeyRow, versions: Version[]): Reversal | undefined {
   const index = versions.findIndex(({ clock }) => clock === layers[0]?.version);
-  const [seen, wanted] = change ? [change, change.previous] : [versions[index], versions[index + 1]];
+  const [current, desired] = change ? [change, change.previous] : [versions[index], versions[index + 1]];
   const pid = (change ?? layers[0])?.pid;
-  if (!pid || seen === undefined || seen.op === 'move') return undefined;
+  if (!pid || current === undefined || current.op === 'move') return undefined;
   const inherited = isMerged ? undefined : layers.find((layer) => layer.pid !== pid);
-  if (seen.op === 'create' || wanted?.op === 'delete')
-    return change && inherited && { pid, seen, wanted: undefined, inherited };
-  return wanted && canRestore(seen, wanted) ? { pid, seen, wanted, inherited } : undefined;
-}
-
-function reverseToPast({ layers: [winner], tone }: KeyRow, versions: Version[]): Reversal | undefined {
-  const [seen] = versions;
-  const wanted = versions.find(({ clock }) => clock === winner?.version);
-  return tone && winner?.pid && seen && wanted && canRestore(seen, wanted)
-    ? { pid: winner.pid, seen, wanted }
+  if (current.op === 'create' || desired?.op === 'delete')
+    return change && inherited && { pid, seen: current, wanted: undefined, inherited };
+  return desired && canRestore(current, desired)
+    ? { pid, seen: current, wanted: desired, inherited }
     : undefined;
 }
 
-function labelOf({ wanted, inherited }: Reversal): string {
+function planRestoreToPast({ layers: [winner], tone }: KeyRow, versions: Version[]): Reversal | undefined {
+  const [current] = versions;
+  const desired = versions.find(({ clock }) => clock === winner?.version);
+  return tone && winner?.pid && current && desired && canRestore(current, desired)
+    ? { pid: winner.pid, seen: current, wanted: desired }
+    : undefined;
+}
+
+function formatRestoreLabel({ wanted, inherited }: Reversal): string {
   const holder = wanted ?? inherited ?? {};
   const text = showBriefly(holder);
-  return `Put back ${holder.is_secret || text.length > LABEL_CHARS ? `the ${wanted ? 'earlier' : 'inherited'} value` : text}`;
+  return `Put back ${holder.is_secret || text.length > MAX_LABEL_CHARS ? `the ${wanted ? 'earlier' : 'inherited'} value` : text}`;
 }

@@ -1,11 +1,11 @@
 // On a narrow screen, the selected pillar covers the table unless the URL has `front=list`.
 import { address, go, linkTo, setQuery } from '../../lib/address.ts';
 
-const narrow = matchMedia('(max-width: 900px)');
+const narrowScreen = matchMedia('(max-width: 900px)');
 
 /** Selects a pillar and keeps the table visible. */
 export function choose(name: string): void {
-  setQuery({ key: name, front: narrow.matches ? 'list' : undefined });
+  setQuery({ key: name, front: narrowScreen.matches ? 'list' : undefined });
 }
 
 /** Selects a pillar and shows it. On a narrow screen, Back then returns to the table. */

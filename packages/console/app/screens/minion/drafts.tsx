@@ -21,19 +21,19 @@ export type Drafts = { minion: MinionId; all: readonly Change[] };
 
 export function useDrafts(minion: MinionId): Drafts {
   // Typing in another draft must not reload the preview.
-  const shown = useComputed(() =>
-    orderedText(previewsOf(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value])),
+  const previewKey = useComputed(() =>
+    orderedText(listPreviewedChanges(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value])),
   );
-  return useMemo(() => ({ minion, all: previewsOf(minion) }), [shown.value]);
+  return useMemo(() => ({ minion, all: listPreviewedChanges(minion) }), [previewKey.value]);
 }
 
-function previewsOf({ master, minion_id }: MinionId): Change[] {
+function listPreviewedChanges({ master, minion_id }: MinionId): Change[] {
   return allDrafts().flatMap(({ preview }) =>
     preview?.minion.master === master && preview.minion.minion_id === minion_id ? [preview.change] : [],
   );
 }
 
-function drop({ pillar }: Change): void {
+function discardChange({ pillar }: Change): void {
   dropDraft({ kind: 'change', pid: pillar.pid });
 }
 
@@ -55,11 +55,11 @@ export function Tray({ drafts }: { drafts: Drafts }) {
             setProposed((earlier) => [...earlier, { id, change }]);
           }),
         )
-        .catch((thrown) => {
+        .catch((error) => {
           const conflict = `someone else changed ${pillar.name} in the meantime. Select it and click Change to see both values`;
-          throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;
+          throw hasStatus(error, 412) ? new ApiError(412, conflict) : error;
         });
-      drop(change);
+      discardChange(change);
     };
     try {
       await writeEach(drafts.all.map((change) => () => saveOne(change)));
@@ -80,7 +80,7 @@ export function Tray({ drafts }: { drafts: Drafts }) {
         <Button class="main" disabled={reason === undefined} onClick={() => run(saveAll)}>
           Save all
         </Button>
-        <Button onClick={() => drafts.all.forEach(drop)}>Discard</Button>
+        <Button onClick={() => drafts.all.forEach(discardChange)}>Discard</Button>
       </div>
       <ActionError error={error} />
       {proposed.map(({ id, change }) => (

@@ -7,28 +7,28 @@ import { formatCount, formatExact } from '../../lib/format.ts';
 
 type Generation = Explained['generation'];
 
-const ASK_AGAIN_MS = 3000;
+const POLL_INTERVAL_MS = 3000;
 
 /**
  * Returns the minion's generation and the pillars waiting for the next one. Generations are not in the change stream,
  * so this polls while any pillars are waiting.
  */
-export function useGeneration(now: Explained | undefined) {
-  const [later, setLater] = useState<{ of: Explained; generation: Generation }>();
-  const generation = (later?.of === now ? later : now)?.generation;
+export function useGeneration(current: Explained | undefined) {
+  const [polled, setPolled] = useState<{ of: Explained; generation: Generation }>();
+  const generation = (polled?.of === current ? polled : current)?.generation;
   const waiting = useMemo(
     () => new Set(generation && 'waiting' in generation ? generation.waiting : []),
     [generation],
   );
-  const isOpen = waiting.size > 0 || (generation !== undefined && 'error' in generation);
+  const isPending = waiting.size > 0 || (generation !== undefined && 'error' in generation);
   useLoad(
     async (signal) => {
-      if (now === undefined || !isOpen) return;
-      const query = { master: now.master, minion_id: now.minion_id, values: 'omit' } as const;
-      setLater({ of: now, generation: (await call('GET /explain', { query, signal })).generation });
+      if (current === undefined || !isPending) return;
+      const query = { master: current.master, minion_id: current.minion_id, values: 'omit' } as const;
+      setPolled({ of: current, generation: (await call('GET /explain', { query, signal })).generation });
     },
-    [isOpen],
-    isOpen ? ASK_AGAIN_MS : undefined,
+    [isPending],
+    isPending ? POLL_INTERVAL_MS : undefined,
   );
   return { generation, waiting };
 }

@@ -14,5 +14,6 @@ export function indexLatest(changes: readonly Change[]): (change: Change, name: 
       byName.set(name, group);
     }
   }
-  return (change, name) => !byName.get(name)?.some((one) => one !== change && one.clock >= change.clock);
+  return (change, name) =>
+    !byName.get(name)?.some((other) => other !== change && other.clock >= change.clock);
 }

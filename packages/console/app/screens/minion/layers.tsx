@@ -10,7 +10,7 @@ import { takesNewPillars } from '../../parts/new-pillar.tsx';
 import type { Drafts } from './drafts.tsx';
 import { type KeyRow, roleOf } from './rows.ts';
 
-const ROLE_WORDS = {
+const ROLE_LABELS = {
   won: 'in force',
   merged: 'merged',
   over: 'overridden',
@@ -31,11 +31,11 @@ export function Layers({ row, scopes, drafts }: LayersProps) {
   return (
     <ol class={`strata ${row.tone ?? ''}`}>
       {scopes.toReversed().map((scope) => {
-        const task = taskOf(row, scope, scopes);
+        const task = findEditorTask(row, scope, scopes);
         const verb = task?.kind === 'change' ? 'Change' : 'Set here';
         return (
           <li key={scope}>
-            <Stratum row={row} scope={scope} />
+            <LayerLine row={row} scope={scope} />
             {task && (
               <Button
                 class="link"
@@ -52,7 +52,7 @@ export function Layers({ row, scopes, drafts }: LayersProps) {
   );
 }
 
-function Stratum({ row, scope }: { row: KeyRow; scope: string }) {
+function LayerLine({ row, scope }: { row: KeyRow; scope: string }) {
   const role = roleOf(row, scope);
   const layer = row.layers.find(({ pillarenv }) => pillarenv === scope);
   const { name, short } = describeScope(scope);
@@ -68,13 +68,13 @@ function Stratum({ row, scope }: { row: KeyRow; scope: string }) {
       ) : (
         <span>not set</span>
       )}
-      <em>{ROLE_WORDS[role]}</em>
+      <em>{ROLE_LABELS[role]}</em>
     </a>
   );
 }
 
 /** Returns the editor task that the user may start on a layer, if any. */
-function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefined {
+function findEditorTask(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefined {
   const { name } = row;
   const isPast = address.value.query.at !== undefined;
   if (isPast || isGeneratedName(name) || !mayOn('pillar:write', { pillarenv, name })) return undefined;
@@ -85,32 +85,32 @@ function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefi
     kind: 'create',
     pillarenv,
     name,
-    ...inheritedFrom(row, scopes.slice(0, scopes.indexOf(pillarenv))),
+    ...getInheritedValue(row, scopes.slice(0, scopes.indexOf(pillarenv))),
   };
 }
 
 /**
  * Returns what the lower scopes contribute: their merged value if it is known, or else the most specific one's value.
  */
-function inheritedFrom(
+function getInheritedValue(
   { layers, shown, isMerged }: KeyRow,
-  lower: string[],
+  lowerScopes: string[],
 ): Pick<CreateTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow' | 'hiddenBelow'> {
-  const below = layers.filter(({ pillarenv }) => lower.includes(pillarenv));
-  const [nearest] = below;
+  const lowerLayers = layers.filter(({ pillarenv }) => lowerScopes.includes(pillarenv));
+  const [nearest] = lowerLayers;
   const hasSecretFields = layers.some(({ outline }) => sealedIn(outline ?? null).length > 0);
-  const hidden = (isMerged ? below : below.slice(0, 1)).some((layer) => layer.hidden);
+  const hidden = (isMerged ? lowerLayers : lowerLayers.slice(0, 1)).some((layer) => layer.hidden);
   if (isWholeSecret(nearest ?? layers[0] ?? {})) return { inherits: 'secret', hidden };
-  const isAllBelow = isMerged && below.length === layers.length && !shown?.is_secret;
+  const isAllBelow = isMerged && lowerLayers.length === layers.length && !shown?.is_secret;
   const value = isAllBelow && shown?.value !== undefined ? shown.value : nearest?.value;
   return {
     start: nearest?.outline ?? (value === undefined ? undefined : outlineOf(value)),
     inherits: hasSecretFields || layers.some(isWholeSecret) ? 'secret fields' : undefined,
     hidden,
-    secretsBelow: below
+    secretsBelow: lowerLayers
       .slice(1)
       .filter((layer) => isWholeSecret(layer) || mayGiveSecret(layer.outline ?? null))
       .map(({ pillarenv }) => pillarenv),
-    hiddenBelow: hidden ? [] : below.filter((layer) => layer.hidden).map(({ pillarenv }) => pillarenv),
+    hiddenBelow: hidden ? [] : lowerLayers.filter((layer) => layer.hidden).map(({ pillarenv }) => pillarenv),
   };
 }

@@ -42,7 +42,7 @@ export function Minion({ master, id }: { master: string; id: string }) {
   return (
     <div class="page">
       <Title master={master} id={id} now={now} rows={rows.data} policies={policies?.order.length} />
-      <Broken rows={rows.data ?? []} />
+      <BrokenReferences rows={rows.data ?? []} />
       <StateLine master={master} id={id} />
       {generation && <GenerationLine generation={generation} />}
       <Rail changes={changes} span={span} isPreview={drafts.all.length > 0} />
@@ -63,16 +63,16 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
   const { rows, now, span, notice } = minion;
   const { key, q = '', show, front } = address.value.query;
   const visible = useMemo(() => {
-    const view = VIEWS.find((one) => one.id === show);
+    const view = VIEWS.find((candidate) => candidate.id === show);
     return (
       rows.data?.filter(
         (row) => view?.has(row) !== false && row.name.toLowerCase().includes(q.trim().toLowerCase()),
       ) ?? []
     );
   }, [rows.data, q, show]);
-  const isLacking = key !== undefined && rows.data?.every(({ name }) => name !== key);
-  const selected = isLacking ? missingRow(key) : (visible.find(({ name }) => name === key) ?? visible[0]);
-  const scopes = useMemo(() => foldScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
+  const isMissing = key !== undefined && rows.data?.every(({ name }) => name !== key);
+  const selected = isMissing ? missingRow(key) : (visible.find(({ name }) => name === key) ?? visible[0]);
+  const scopes = useMemo(() => omitEmptyScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
   return (
     <>
       <KeyTable
@@ -97,10 +97,10 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
   );
 }
 
-const BROKEN_SHOWN = 5;
+const MAX_BROKEN_SHOWN = 5;
 
 /** A single broken reference in a delivered pillar makes the whole merge fail. */
-function Broken({ rows }: { rows: readonly KeyRow[] }) {
+function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
   const broken = rows.flatMap(({ name, shown }) =>
     shown?.hidden
       ? []
@@ -113,14 +113,14 @@ function Broken({ rows }: { rows: readonly KeyRow[] }) {
     <p class="alarm" role="alert">
       <b>With these values, the minion gets no pillar.</b>{' '}
       {broken.every(({ marker }) => isStop(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
-      {broken.slice(0, BROKEN_SHOWN).map(({ name, path }) => (
+      {broken.slice(0, MAX_BROKEN_SHOWN).map(({ name, path }) => (
         <>
           <a class="mono" href={linkTo(address.value.path, { ...address.value.query, key: name })}>
             {showName(path === '' ? name : `${name}:${path}`)}
           </a>{' '}
         </>
       ))}
-      {broken.length > BROKEN_SHOWN && `and ${broken.length - BROKEN_SHOWN} more`}
+      {broken.length > MAX_BROKEN_SHOWN && `and ${broken.length - MAX_BROKEN_SHOWN} more`}
     </p>
   );
 }
@@ -132,7 +132,7 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
   const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
   // Count pillars that the minion doesn't have only in the waiting view, because a deletion can be waiting for a
   // generation.
-  const countOf = ({ id, has }: (typeof VIEWS)[number]) =>
+  const countRows = ({ id, has }: (typeof VIEWS)[number]) =>
     rows?.filter((row) => has(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (
     <div class="title">
@@ -156,7 +156,7 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
           isOff={policies !== undefined && address.value.query.show === 'policies'}
         />
         {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (
-          <Chip key={view.label} id={view.id} label={view.label} count={countOf(view)} />
+          <Chip key={view.label} id={view.id} label={view.label} count={countRows(view)} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
         <Memberships master={master} id={id} />
@@ -169,8 +169,8 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
 }
 
 /** With more than eight scopes, the empty ones get no column. */
-function foldScopes(scopes: string[], rows: readonly KeyRow[]): string[] {
+function omitEmptyScopes(scopes: string[], rows: readonly KeyRow[]): string[] {
   if (scopes.length <= 8) return scopes;
-  const used = new Set(rows.flatMap(({ layers }) => layers.map(({ pillarenv }) => pillarenv)));
-  return scopes.filter((scope) => used.has(scope));
+  const usedScopes = new Set(rows.flatMap(({ layers }) => layers.map(({ pillarenv }) => pillarenv)));
+  return scopes.filter((scope) => usedScopes.has(scope));
 }

@@ -27,6 +27,6 @@ export function describeChange(
     return `${isMerged || !isLatest ? `in ${layer}, ` : ''}was a different generated value`;
   if (isMerged || !isLatest)
     return before ? `in ${layer}, ${contrast(change, 'was', before)}` : `new in ${layer}`;
-  const got = before ?? layers[1];
-  return got === undefined ? 'new' : contrast(shown ?? {}, 'was', got);
+  const previousValue = before ?? layers[1];
+  return previousValue === undefined ? 'new' : contrast(shown ?? {}, 'was', previousValue);
 }

@@ -1,7 +1,7 @@
 import type { ExplainedPolicies } from '@colonnade/contracts';
 import { address, linkTo } from '../../lib/address.ts';
 
-type Use = ExplainedPolicies['order'][number]['directives'][number];
+type DirectiveUse = ExplainedPolicies['order'][number]['directives'][number];
 
 /** Lists a minion's policies in the order in which they run. Each name links to the pillar that defines it. */
 export function Policies({ order, ignored }: ExplainedPolicies) {
@@ -43,7 +43,7 @@ function Directive({
   priority,
   reason,
   runs,
-}: Use & { reason?: string; runs?: boolean }) {
+}: DirectiveUse & { reason?: string; runs?: boolean }) {
   return (
     <p class={runs ? 'use won' : 'use faint'}>
       {/* The priority is missing only if the minion does not have the directive. */}

@@ -9,19 +9,19 @@ import { SPANS } from './use-minion.ts';
 
 const SLIDER_STEPS = 720;
 
-type RailProps = { changes: readonly Change[]; span: (typeof SPANS)[number]; isPreview: boolean };
+type MinionTimelineProps = { changes: readonly Change[]; span: (typeof SPANS)[number]; isPreview: boolean };
 
 /** A minion's timeline, with a mark for each change and a slider to go back in time. */
-export function Rail({ changes, span, isPreview }: RailProps) {
+export function Rail({ changes, span, isPreview }: MinionTimelineProps) {
   const { at } = address.value.query;
-  const present = isPreview ? 'As it would be' : 'As it is now';
+  const presentLabel = isPreview ? 'As it would be' : 'As it is now';
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at);
   /** The moment just before each change, newest first. */
   const stops = changes.map((change) => Date.parse(change.at) - 1);
-  const earlier = stops.find((stop) => stop < atMs);
-  const back = () => earlier !== undefined && showTime(earlier);
-  const forward = () => showTime(stops.findLast((stop) => stop > atMs));
-  useShortcuts(({ key }) => (key === '[' && back()) || (key === ']' && forward()));
+  const previousStop = stops.find((stop) => stop < atMs);
+  const goBack = () => previousStop !== undefined && showTime(previousStop);
+  const goForward = () => showTime(stops.findLast((stop) => stop > atMs));
+  useShortcuts(({ key }) => (key === '[' && goBack()) || (key === ']' && goForward()));
   return (
     <div class={at === undefined ? 'rail' : 'rail then'}>
       <select
@@ -35,16 +35,21 @@ export function Rail({ changes, span, isPreview }: RailProps) {
           </option>
         ))}
       </select>
-      <Button class="bare" label="Before the previous change" disabled={earlier === undefined} onClick={back}>
+      <Button
+        class="bare"
+        label="Before the previous change"
+        disabled={previousStop === undefined}
+        onClick={goBack}
+      >
         <Icon name="previous" />
       </Button>
       <Track stops={[...new Set(stops)]} spanMs={span.ms} atMs={atMs} />
-      <Button class="bare" label="After the next change" disabled={at === undefined} onClick={forward}>
+      <Button class="bare" label="After the next change" disabled={at === undefined} onClick={goForward}>
         <Icon name="next" />
       </Button>
       <div class="told">
         <p role="status">
-          {at === undefined ? present : `As it was ${formatExact(at)}`}
+          {at === undefined ? presentLabel : `As it was ${formatExact(at)}`}
           {at !== undefined && <small>Tasks show their current state</small>}
         </p>
         {at !== undefined && <Button onClick={showTime}>Back to now</Button>}
@@ -54,33 +59,35 @@ export function Rail({ changes, span, isPreview }: RailProps) {
 }
 
 function Track({ stops, spanMs, atMs }: { stops: number[]; spanMs: number; atMs: number }) {
-  const [dragged, setDragged] = useState<number>();
+  const [draggedStep, setDraggedStep] = useState<number>();
   const startMs = Date.now() - spanMs;
-  const shareOf = (ms: number) => Math.max(0, Math.min(1, (ms - startMs) / spanMs));
-  const place = (ms: number) => ({ left: `${100 * shareOf(ms)}%` });
-  const timeOf = (step: number) => startMs + (spanMs * step) / SLIDER_STEPS;
+  const toFraction = (ms: number) => Math.max(0, Math.min(1, (ms - startMs) / spanMs));
+  const getPositionStyle = (ms: number) => ({ left: `${100 * toFraction(ms)}%` });
+  const stepToTime = (step: number) => startMs + (spanMs * step) / SLIDER_STEPS;
   const format = spanMs > DAY_MS ? formatDay : formatClock;
   return (
     <div class="track">
-      {labelTimes(startMs, spanMs).map((ms) => (
-        <time key={ms} style={place(ms)}>
+      {computeLabelTimes(startMs, spanMs).map((ms) => (
+        <time key={ms} style={getPositionStyle(ms)}>
           {format(ms)}
         </time>
       ))}
       {stops.map((ms) => (
-        <i key={ms} class="tick" style={place(ms)} />
+        <i key={ms} class="tick" style={getPositionStyle(ms)} />
       ))}
-      {dragged !== undefined && <b style={place(timeOf(dragged))}>{format(timeOf(dragged))}</b>}
+      {draggedStep !== undefined && (
+        <b style={getPositionStyle(stepToTime(draggedStep))}>{format(stepToTime(draggedStep))}</b>
+      )}
       <input
         type="range"
         aria-label="Time"
         aria-valuetext={Number.isFinite(atMs) ? formatExact(atMs) : 'now'}
         max={SLIDER_STEPS}
-        value={dragged ?? Math.round(SLIDER_STEPS * shareOf(atMs))}
-        onInput={({ currentTarget }) => setDragged(currentTarget.valueAsNumber)}
+        value={draggedStep ?? Math.round(SLIDER_STEPS * toFraction(atMs))}
+        onInput={({ currentTarget }) => setDraggedStep(currentTarget.valueAsNumber)}
         onChange={({ currentTarget: { valueAsNumber: step } }) => {
-          setDragged(undefined);
-          showTime(step === SLIDER_STEPS ? undefined : timeOf(step));
+          setDraggedStep(undefined);
+          showTime(step === SLIDER_STEPS ? undefined : stepToTime(step));
         }}
       />
     </div>
@@ -88,7 +95,7 @@ function Track({ stops, spanMs, atMs }: { stops: number[]; spanMs: number; atMs:
 }
 
 /** Returns about six round times, in the browser's time zone, for labeling the timeline. */
-function labelTimes(startMs: number, spanMs: number): number[] {
+function computeLabelTimes(startMs: number, spanMs: number): number[] {
   const unitMs = spanMs > DAY_MS ? DAY_MS : HOUR_MS / 6;
   const stepMs = Math.floor(spanMs / 6 / unitMs) * unitMs;
   const midnightMs = new Date(startMs).setHours(0, 0, 0, 0);

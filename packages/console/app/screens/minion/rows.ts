@@ -34,18 +34,21 @@ export type KeyRow = {
 };
 
 /** Builds rows for the current pillars. Recently changed ones come first, newest on top. */
-export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
-  const rows = rowsByName(now);
+export function rowsOfNow(current: Pillars, changes: readonly Change[]): KeyRow[] {
+  const rows = indexRowsByName(current);
   const changed = new Map<string, KeyRow>();
-  const rankOf = (place: { pillarenv: string } | undefined) => now.scopes.indexOf(place?.pillarenv ?? '');
-  const known = changes.filter(({ clock, name }) => clock <= now.clock && !isGeneratedName(name));
-  const isLatest = indexLatest(known);
-  for (const change of known) {
+  const getRank = (location: { pillarenv: string } | undefined) =>
+    current.scopes.indexOf(location?.pillarenv ?? '');
+  const relevantChanges = changes.filter(
+    ({ clock, name }) => clock <= current.clock && !isGeneratedName(name),
+  );
+  const isLatest = indexLatest(relevantChanges);
+  for (const change of relevantChanges) {
     // A rename or move also removes the pillar from its old location.
-    for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
-      const row = rows.get(place.name) ?? missingRow(place.name);
-      const lowest = row.isMerged ? 0 : Math.max(0, rankOf(row.layers[0]));
-      if (changed.has(row.name) || rankOf(place) < lowest) continue;
+    for (const location of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
+      const row = rows.get(location.name) ?? missingRow(location.name);
+      const minRank = row.isMerged ? 0 : Math.max(0, getRank(row.layers[0]));
+      if (changed.has(row.name) || getRank(location) < minRank) continue;
       const layer = describeScope(change.pillarenv).short;
       const note = describeChange(row, change, layer, isLatest(change, row.name));
       changed.set(row.name, { ...row, change, tone: 'fresh', note });
@@ -65,26 +68,28 @@ export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRo
 }
 
 /** Builds rows for a past time or a preview. Those that differ from the current state come first. */
-export function rowsComparedWithNow(other: Pillars, now: Pillars, tone: 'past' | 'draft'): KeyRow[] {
-  const [theirs, ours] = [rowsByName(other), rowsByName(now)];
-  const rows = [...new Set([...theirs.keys(), ...ours.keys()])].map((name): KeyRow => {
-    const [row, present] = [theirs.get(name) ?? missingRow(name), ours.get(name)];
-    if (present?.shown === undefined) return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
-    const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, present.shown.value);
+export function rowsComparedWithNow(other: Pillars, current: Pillars, tone: 'past' | 'draft'): KeyRow[] {
+  const [otherRows, currentRows] = [indexRowsByName(other), indexRowsByName(current)];
+  const rows = [...new Set([...otherRows.keys(), ...currentRows.keys()])].map((name): KeyRow => {
+    const [row, currentRow] = [otherRows.get(name) ?? missingRow(name), currentRows.get(name)];
+    if (currentRow?.shown === undefined)
+      return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
+    const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, currentRow.shown.value);
     // A reference changes when its target does, even though its own version stays the same.
-    const resolvesAlike = isSame(resolvedOf(row), resolvedOf(present));
-    if (isPlainAndSame || (resolvesAlike && versionOf(row) === versionOf(present))) return row;
+    const hasSameResolvedValues = isSame(getResolvedValues(row), getResolvedValues(currentRow));
+    if (isPlainAndSame || (hasSameResolvedValues && getVersionKey(row) === getVersionKey(currentRow)))
+      return row;
     const isDraft = tone === 'draft' && row.shown !== undefined;
     const note = isDraft
-      ? showChange(present.shown, row.shown ?? {})
-      : contrast(row.shown ?? {}, 'is now', present.shown);
+      ? showChange(currentRow.shown, row.shown ?? {})
+      : contrast(row.shown ?? {}, 'is now', currentRow.shown);
     return { ...row, tone, note };
   });
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
 }
 
 /** Rules, directives and techniques come last. */
-function rowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
+function indexRowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
   const rows = keys.map(
     ({ name, value, is_secret, purged, winner, overrode, merge, paths, fields, hidden }) => ({
       name,
@@ -92,7 +97,7 @@ function rowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
         ? {
             fields,
             hidden,
-            is_secret: fields.some((one) => one.is_secret),
+            is_secret: fields.some((field) => field.is_secret),
             outline: merge ? undefined : winner.outline,
           }
         : { value: hasValues ? value : undefined, is_secret, purged, hidden },
@@ -115,11 +120,11 @@ export function missingRow(name: string): KeyRow {
   return { name, shown: undefined, layers: [] };
 }
 
-function resolvedOf({ shown }: KeyRow): Value {
+function getResolvedValues({ shown }: KeyRow): Value {
   return shown?.fields?.map(({ value }) => value) ?? null;
 }
 
-function versionOf({ layers, isMerged }: KeyRow): string {
+function getVersionKey({ layers, isMerged }: KeyRow): string {
   return layers
     .slice(0, isMerged ? undefined : 1)
     .map(({ pid, version }) => `${pid} ${version}`)

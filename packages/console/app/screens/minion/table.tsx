@@ -23,7 +23,7 @@ type TableProps = {
   notice: string | null | undefined;
 };
 
-const DEFINITIONS = 'Policy definitions';
+const DEFINITIONS_HEADING = 'Policy definitions';
 
 const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
 
@@ -91,7 +91,7 @@ function NoKeys() {
 
 /** Groups the rows: changed pillars first, then the other pillars, then rules, directives and techniques. */
 function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
-  const [marked, others] = (
+  const [changedHeading, unchangedHeading] = (
     {
       none: ['', 'Pillars'],
       fresh: [`Changed in ${span}`, 'As before'],
@@ -99,7 +99,9 @@ function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
       draft: ['Would change', 'Would not change'],
     } as const
   )[rows[0]?.tone ?? 'none'];
-  const groups = Map.groupBy(rows, (row) => (row.tone ? marked : isDefinition(row) ? DEFINITIONS : others));
+  const groups = Map.groupBy(rows, (row) =>
+    row.tone ? changedHeading : isDefinition(row) ? DEFINITIONS_HEADING : unchangedHeading,
+  );
   if (groups.size === 1 && groups.has('Pillars')) return rows;
   return [...groups].flatMap(([heading, group]) => [{ heading, count: group.length }, ...group]);
 }
@@ -156,17 +158,17 @@ function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
  */
 function Marks({ roles }: { roles: string }) {
   return useMemo(() => {
-    const all = roles.split(',');
+    const roleList = roles.split(',');
     const isLayer = (role: string) => role !== 'unset' && role !== 'gone';
-    const first = all.findIndex(isLayer);
-    const spanned = all.findLastIndex(isLayer) - first + 1;
+    const first = roleList.findIndex(isLayer);
+    const spanned = roleList.findLastIndex(isLayer) - first + 1;
     return (
       <>
-        {all.map((_, index) => (
+        {roleList.map((_, index) => (
           <u style={{ gridColumn: `${index + 1}` }} />
         ))}
         {spanned > 1 && <s style={{ gridColumn: `${first + 1} / span ${spanned}`, '--spanned': spanned }} />}
-        {all.map(
+        {roleList.map(
           (role, index) => role !== 'unset' && <i class={role} style={{ gridColumn: `${index + 1}` }} />,
         )}
       </>

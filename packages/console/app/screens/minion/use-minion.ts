@@ -10,9 +10,9 @@ import { useGeneration } from './generation.tsx';
 import { type KeyRow, markWaiting, type Pillars, rowsComparedWithNow, rowsOfNow } from './rows.ts';
 
 /** With more pillars than this, names are shown before the values have loaded. */
-const MANY_KEYS = 1000;
-const CHANGES_SHOWN = '200';
-const PREVIEW_TRIES = 3;
+const NAMES_FIRST_THRESHOLD = 1000;
+const MAX_CHANGES_SHOWN = '200';
+const MAX_PREVIEW_ATTEMPTS = 3;
 
 export const SPANS = [
   { id: '', label: '12 hours', ms: 12 * HOUR_MS },
@@ -23,53 +23,61 @@ export const SPANS = [
 
 type MinionQuery = { master: string; minion_id: string; at?: string };
 /** `base` is the state that a preview starts from. It may be newer than what the screen has loaded. */
-type Compared = Pillars & { base?: Pillars };
+type ComparedPillars = Pillars & { base?: Pillars };
 
 /** Loads a minion's pillars as they are now, at the time given in the URL, or with unsaved changes applied. */
 export function useMinion(master: string, id: string, drafts: readonly Change[]) {
   const { at, span: spanId } = address.value.query;
-  const span = SPANS.find((one) => one.id === spanId) ?? SPANS[0];
-  const asked = { master, minion_id: id };
-  const [outline, setOutline] = useState<Pillars>();
-  const present = useLoad(
+  const span = SPANS.find((candidate) => candidate.id === spanId) ?? SPANS[0];
+  const minionQuery = { master, minion_id: id };
+  const [namesOnly, setNamesOnly] = useState<Pillars>();
+  const currentLoad = useLoad(
     async (signal) => {
-      if (outline === undefined)
-        setOutline({
-          ...(await call('GET /explain', { query: { ...asked, values: 'omit' }, signal })),
+      if (namesOnly === undefined)
+        setNamesOnly({
+          ...(await call('GET /explain', { query: { ...minionQuery, values: 'omit' }, signal })),
           hasValues: false,
         });
-      const [now, history] = await Promise.all([
-        explain(asked, [], signal),
-        readChanges(asked, span.ms, signal),
+      const [current, history] = await Promise.all([
+        fetchPillars(minionQuery, [], signal),
+        readChanges(minionQuery, span.ms, signal),
       ]);
-      return { now, ...history };
+      return { now: current, ...history };
     },
     [span],
   );
   const isNow = at === undefined && drafts.length === 0;
-  const other = useLoad(
-    (signal): Promise<Compared> | undefined => {
+  const comparison = useLoad(
+    (signal): Promise<ComparedPillars> | undefined => {
       if (isNow) return undefined;
-      return at ? explain({ ...asked, at }, [], signal) : preview(asked, drafts, signal);
+      return at
+        ? fetchPillars({ ...minionQuery, at }, [], signal)
+        : fetchPreview(minionQuery, drafts, signal);
     },
     [at, drafts],
   );
-  const { now, changes = [], gap } = present.data ?? {};
-  const { generation, waiting } = useGeneration(now ?? outline);
+  const { now, changes = [], gap } = currentLoad.data ?? {};
+  const { generation, waiting } = useGeneration(now ?? namesOnly);
   const data = useMemo(() => {
     if (now === undefined)
-      return isNow && outline && outline.keys.length > MANY_KEYS ? rowsOfNow(outline, []) : undefined;
+      return isNow && namesOnly && namesOnly.keys.length > NAMES_FIRST_THRESHOLD
+        ? rowsOfNow(namesOnly, [])
+        : undefined;
     if (isNow) return markWaiting(rowsOfNow(now, changes), waiting);
     return (
-      other.data &&
-      rowsComparedWithNow(other.data, other.data.base ?? now, other.data.at === undefined ? 'draft' : 'past')
+      comparison.data &&
+      rowsComparedWithNow(
+        comparison.data,
+        comparison.data.base ?? now,
+        comparison.data.at === undefined ? 'draft' : 'past',
+      )
     );
-  }, [now, outline, other.data, isNow, waiting]);
-  const rows: Loaded<KeyRow[]> = { ...(isNow || present.error ? present : other), data };
+  }, [now, namesOnly, comparison.data, isNow, waiting]);
+  const rows: Loaded<KeyRow[]> = { ...(isNow || currentLoad.error ? currentLoad : comparison), data };
   const notice =
     now?.hasValues === false ? 'The values are too large to list. Select a pillar to see its value.' : gap;
-  const policies = (isNow ? now : other.data)?.policies;
-  return { rows, now: now ?? outline, changes, span, notice, policies, generation };
+  const policies = (isNow ? now : comparison.data)?.policies;
+  return { rows, now: now ?? namesOnly, changes, span, notice, policies, generation };
 }
 
 /**
@@ -77,7 +85,7 @@ export function useMinion(master: string, id: string, drafts: readonly Change[])
  * error.
  */
 function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, signal: AbortSignal) {
-  const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: CHANGES_SHOWN };
+  const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: MAX_CHANGES_SHOWN };
   return call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
     ({ items, next_cursor }) => ({
       changes: items,
@@ -91,32 +99,41 @@ function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, sig
  * Loads the pillars with and without the unsaved changes, retrying to get both at the same clock. On a busy estate the
  * clocks may still differ.
  */
-async function preview(
-  asked: MinionQuery,
+async function fetchPreview(
+  minionQuery: MinionQuery,
   drafts: readonly Change[],
   signal: AbortSignal,
-): Promise<Compared> {
-  for (let tries = 1; ; tries++) {
-    const [changed, base] = await Promise.all([explain(asked, drafts, signal), explain(asked, [], signal)]);
-    if (changed.clock === base.clock || tries === PREVIEW_TRIES) return { ...changed, base };
+): Promise<ComparedPillars> {
+  for (let attempt = 1; ; attempt++) {
+    const [changed, base] = await Promise.all([
+      fetchPillars(minionQuery, drafts, signal),
+      fetchPillars(minionQuery, [], signal),
+    ]);
+    if (changed.clock === base.clock || attempt === MAX_PREVIEW_ATTEMPTS) return { ...changed, base };
   }
 }
 
 /** Loads the minion's pillars. If the values don't fit in one response, loads just the names. */
-async function explain(asked: MinionQuery, drafts: readonly Change[], signal: AbortSignal): Promise<Pillars> {
+async function fetchPillars(
+  minionQuery: MinionQuery,
+  drafts: readonly Change[],
+  signal: AbortSignal,
+): Promise<Pillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,
     ...targetOf(pillar.pillarenv),
     name: pillar.name,
     ...(asOutline ? { outline: value, ...asOutline } : { value }),
   }));
-  const ask = async (values: 'show' | 'omit') => {
-    const query = { ...asked, values, layers: 'show' } as const;
-    const answer =
+  const request = async (values: 'show' | 'omit') => {
+    const query = { ...minionQuery, values, layers: 'show' } as const;
+    const response =
       changes.length === 0
         ? call('GET /explain', { query, signal })
         : call('POST /explain/preview', { body: { ...query, changes }, signal });
-    return { ...(await answer), hasValues: values === 'show' };
+    return { ...(await response), hasValues: values === 'show' };
   };
-  return await ask('show').catch((thrown) => (hasStatus(thrown, 422) ? ask('omit') : Promise.reject(thrown)));
+  return await request('show').catch((error) =>
+    hasStatus(error, 422) ? request('omit') : Promise.reject(error),
+  );
 }

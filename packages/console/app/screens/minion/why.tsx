@@ -15,17 +15,23 @@ import type { Drafts } from './drafts.tsx';
 import { Layers } from './layers.tsx';
 import type { KeyRow } from './rows.ts';
 
-const VERSIONS_SHOWN = 6;
+const MAX_VERSIONS_SHOWN = 6;
 const VERBS: Partial<Record<Version['op'], string>> = {
   delete: 'Deleted from',
   move: 'Moved or renamed in',
   restore: 'Put back for',
 };
 
-type WhyProps = { row: KeyRow; scopes: string[]; drafts: Drafts; isOpen: boolean; onClose: () => void };
+type ExplainPanelProps = {
+  row: KeyRow;
+  scopes: string[];
+  drafts: Drafts;
+  isOpen: boolean;
+  onClose: () => void;
+};
 
 /** Explains a pillar's value: who set it, its layers and its history. */
-export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
+export function Why({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps) {
   const cause = row.change ?? row.layers[0];
   const pid = cause?.pid;
   const loaded = useLoad((signal) => (pid ? readVersions(pid, undefined, signal) : undefined), [pid]);
@@ -85,16 +91,17 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
       </p>
     );
   }
-  const [only, ...others] = shown.fields ?? [];
-  const isSecret = shown.is_secret && others.length === 0 && only?.marker === undefined && !only?.path;
+  const [firstField, ...others] = shown.fields ?? [];
+  const isSecret =
+    shown.is_secret && others.length === 0 && firstField?.marker === undefined && !firstField?.path;
   const isOmitted = shown.value === undefined && shown.fields === undefined;
   if (row.isMerged && (isSecret || isOmitted))
     return <p class="faint">Open a layer to see its part of the value.</p>;
   // Only the current value of a secret can be revealed.
   if (isSecret && winner.pid && tone !== 'past')
     return <Secret key={winner.version} pid={winner.pid} place={{ pillarenv: winner.pillarenv, name }} />;
-  const placeOf = (pid: string) => {
-    const layer = layers.find((one) => one.pid === pid);
+  const findPillar = (pid: string) => {
+    const layer = layers.find((candidate) => candidate.pid === pid);
     return layer && { pillarenv: layer.pillarenv, name };
   };
   const stored = isOmitted ? versions.find(({ clock }) => clock === winner.version) : undefined;
@@ -104,7 +111,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
       origins={paths ?? [{ path: [], from: [winner.pillarenv] }]}
       tone={tone}
       minion={`${master}/${id}`}
-      placeOf={at === undefined ? placeOf : undefined}
+      placeOf={at === undefined ? findPillar : undefined}
       linkTarget={(target) => (
         <>
           <a class="mono" href={linkTo(['minions', master, id], { at, key: target.name })}>
@@ -121,7 +128,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
 function History({ versions, shown }: { versions: Version[]; shown: number | undefined }) {
   return (
     <ol class="history">
-      {versions.slice(0, VERSIONS_SHOWN).map((version, index) => (
+      {versions.slice(0, MAX_VERSIONS_SHOWN).map((version, index) => (
         <li key={version.clock} class={version.clock === shown ? 'shown' : undefined}>
           <Time at={version.at} />
           <b title={version.by}>{version.by}</b>

@@ -13,8 +13,8 @@ type Props = { ids: readonly string[]; onChange: (ids: string[]) => void };
 export function CollectionOrder({ ids, onChange }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [text, setText] = useState('');
-  const { data: all, error } = useLoad(readCollections, []);
-  const options = useMemo(() => all && findAddable(all, ids, text), [all, ids, text]);
+  const { data: collections, error } = useLoad(readCollections, []);
+  const options = useMemo(() => collections && findAddable(collections, ids, text), [collections, ids, text]);
   const add = ({ id }: Collection) => {
     setText('');
     onChange([...ids, id]);
@@ -27,8 +27,8 @@ export function CollectionOrder({ ids, onChange }: Props) {
     if (to < 0 || to >= ids.length) return;
     onChange(ids.toSpliced(from, 1).toSpliced(to, 0, ids[from] as string));
     // A row loses the focus when it is moved in the DOM.
-    const pressed = document.activeElement as HTMLElement;
-    requestAnimationFrame(() => pressed.focus());
+    const pressedButton = document.activeElement as HTMLElement;
+    requestAnimationFrame(() => pressedButton.focus());
   };
   return (
     <div class="order" ref={box}>
@@ -70,11 +70,15 @@ export function CollectionOrder({ ids, onChange }: Props) {
 }
 
 /** An exact ID match comes first. */
-function findAddable(all: readonly Collection[], present: readonly string[], text: string): Collection[] {
-  const wanted = text.trim().toLowerCase();
-  const isExact = ({ id }: Collection) => Number(id.toLowerCase() === wanted);
-  return all
-    .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(wanted))
-    .filter(({ id }) => !present.includes(id) && mayOnCollection('minion:write', id))
+function findAddable(
+  collections: readonly Collection[],
+  assignedIds: readonly string[],
+  text: string,
+): Collection[] {
+  const searchTerm = text.trim().toLowerCase();
+  const isExact = ({ id }: Collection) => Number(id.toLowerCase() === searchTerm);
+  return collections
+    .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(searchTerm))
+    .filter(({ id }) => !assignedIds.includes(id) && mayOnCollection('minion:write', id))
     .sort((a, b) => isExact(b) - isExact(a));
 }

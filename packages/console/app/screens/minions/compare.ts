@@ -14,67 +14,70 @@ export function comparePillars(
   after: readonly Pillar[],
   hasValues: boolean,
 ): Record<'gained' | 'lost' | 'changed', PillarChange[]> {
-  const [old, fresh] = [deliveredOf(before), deliveredOf(after)];
-  const sides = [byName(before), byName(after)] as const;
-  const movesAny =
+  const [oldPillars, newPillars] = [indexDelivered(before), indexDelivered(after)];
+  const sides = [indexByName(before), indexByName(after)] as const;
+  const hasOriginChanges =
     before.length !== after.length ||
-    after.some((one) => originsOf(one) !== originsOf(sides[0].get(one.name)));
+    after.some((pillar) => getOriginKey(pillar) !== getOriginKey(sides[0].get(pillar.name)));
   /**
    * Without values, the targets of references are unknown, so any pillar with an outline may change when another pillar
    * does.
    */
-  const isAlike = (ours: Pillar, theirs: Pillar) => {
+  const isUnchanged = (oldPillar: Pillar, newPillar: Pillar) => {
     if (!hasValues)
-      return originsOf(ours) === originsOf(theirs) && !(movesAny && theirs.hidden !== undefined);
-    return isSame(traitsOf(ours, sides[0]), traitsOf(theirs, sides[1]));
+      return (
+        getOriginKey(oldPillar) === getOriginKey(newPillar) &&
+        !(hasOriginChanges && newPillar.hidden !== undefined)
+      );
+    return isSame(toComparable(oldPillar, sides[0]), toComparable(newPillar, sides[1]));
   };
-  const all = [...new Set([...old.keys(), ...fresh.keys()])].map((name) => ({
+  const pairs = [...new Set([...oldPillars.keys(), ...newPillars.keys()])].map((name) => ({
     name,
-    before: old.get(name),
-    after: fresh.get(name),
+    before: oldPillars.get(name),
+    after: newPillars.get(name),
   }));
   return {
-    gained: all.filter(({ before }) => before === undefined),
-    lost: all.filter(({ after }) => after === undefined),
-    changed: all.filter(({ before, after }) => before && after && !isAlike(before, after)),
+    gained: pairs.filter(({ before }) => before === undefined),
+    lost: pairs.filter(({ after }) => after === undefined),
+    changed: pairs.filter(({ before, after }) => before && after && !isUnchanged(before, after)),
   };
 }
 
 /** Returns the paths of the references that cannot be resolved. A single one makes the whole merge fail. */
 export function findBroken(pillars: readonly Pillar[]): string[] {
-  return [...deliveredOf(pillars).values()].flatMap(({ name, fields = [] }) =>
+  return [...indexDelivered(pillars).values()].flatMap(({ name, fields = [] }) =>
     fields.filter(({ fault }) => fault !== undefined).map(({ path }) => (path ? `${name}:${path}` : name)),
   );
 }
 
-function deliveredOf(pillars: readonly Pillar[]): Map<string, Pillar> {
-  return byName(pillars.filter(({ hidden }) => !hidden));
+function indexDelivered(pillars: readonly Pillar[]): Map<string, Pillar> {
+  return indexByName(pillars.filter(({ hidden }) => !hidden));
 }
 
-function byName(pillars: readonly Pillar[]): Map<string, Pillar> {
+function indexByName(pillars: readonly Pillar[]): Map<string, Pillar> {
   return new Map(pillars.map((pillar) => [pillar.name, pillar]));
 }
 
 /** Returns the comparable parts of a pillar. Secrets are masked, so they are compared by origin instead. */
-function traitsOf(pillar: Pillar, all: ReadonlyMap<string, Pillar>): Value {
+function toComparable(pillar: Pillar, pillars: ReadonlyMap<string, Pillar>): Value {
   if (pillar.fields === undefined)
-    return pillar.is_secret ? ['secret', originsOf(pillar) ?? ''] : ['plain', pillar.value];
+    return pillar.is_secret ? ['secret', getOriginKey(pillar) ?? ''] : ['plain', pillar.value];
   return pillar.fields.map((field) => [
     field.path,
     field.value,
-    field.is_secret ? sourcesOf(field, all) : [],
+    field.is_secret ? listSecretSources(field, pillars) : [],
   ]);
 }
 
 /** Returns the scopes of a secret field and of all the secret fields that its references lead to. */
-function sourcesOf(first: ExplainedField, all: ReadonlyMap<string, Pillar>): Value {
-  const reached = new Set([first]);
+function listSecretSources(startField: ExplainedField, pillars: ReadonlyMap<string, Pillar>): Value {
+  const reached = new Set([startField]);
   for (const { refers_to: targets = [] } of reached) {
     for (const { name, path } of targets) {
-      const isNamed = (field: ExplainedField) =>
-        overlap(path, [writeReference(name), field.path].filter(Boolean).join(':'));
-      for (const field of all.get(name)?.fields ?? [])
-        if (field.is_secret && isNamed(field)) reached.add(field);
+      const isReferenced = (field: ExplainedField) =>
+        pathsOverlap(path, [writeReference(name), field.path].filter(Boolean).join(':'));
+      for (const field of pillars.get(name)?.fields ?? [])
+        if (field.is_secret && isReferenced(field)) reached.add(field);
     }
   }
   return [...reached].map(({ from, refers_to: targets = [] }) => [
@@ -84,10 +87,10 @@ function sourcesOf(first: ExplainedField, all: ReadonlyMap<string, Pillar>): Val
 }
 
 /** Whether either path is equal to or below the other. */
-function overlap(a: string, b: string): boolean {
+function pathsOverlap(a: string, b: string): boolean {
   return `${a}:`.startsWith(`${b}:`) || `${b}:`.startsWith(`${a}:`);
 }
 
-function originsOf(pillar: Pillar | undefined): string | undefined {
+function getOriginKey(pillar: Pillar | undefined): string | undefined {
   return pillar && [pillar.winner, ...(pillar.merge ? pillar.overrode : [])].map(({ pid }) => pid).join();
 }

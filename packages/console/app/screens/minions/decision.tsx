@@ -36,7 +36,7 @@ export function Decision({ inventory, onClose }: Props) {
 function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void }) {
   const { master, minion_id: id } = inventory;
   const [collections, setCollections] = useState<string[]>([]);
-  const outlook = useOutlook({ master, id, collections, isNew: true });
+  const preview = useOutlook({ master, id, collections, isNew: true });
   const accept = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
     announce(`${showName(id)} was accepted.`);
@@ -46,13 +46,13 @@ function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void
     <Confirm
       title={`Accept ${showName(id)}`}
       action="Accept"
-      onConfirm={outlook.isSettled ? accept : undefined}
+      onConfirm={preview.isSettled ? accept : undefined}
       onCancel={onClose}
       otherButton={<Button onClick={onRefuse}>Refuse…</Button>}
     >
       <Facts {...inventory} />
       <CollectionOrder ids={collections} onChange={setCollections} />
-      <OutlookList outlook={outlook} />
+      <OutlookList outlook={preview} />
     </Confirm>
   );
 }

@@ -56,7 +56,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   const [draft, setDraft] = useState<Draft>({ from: opened.collections, wanted: opened.collections });
   const collections = rebase(draft, minion.collections);
   const isChanged = collections.join() !== minion.collections.join();
-  const outlook = useOutlook(isChanged ? { master, id, collections } : undefined);
+  const preview = useOutlook(isChanged ? { master, id, collections } : undefined);
   const isHeld = useIsHeld([...collections, ...minion.collections, ...(minion.rule_collections ?? [])]);
   const save = async (reason: string) => {
     await saveAndAnnounce(minion, collections, reason, `The collections of ${showName(id)} were saved.`);
@@ -70,14 +70,14 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
         title={title}
         action="Save"
         isHeld={isHeld}
-        onConfirm={isChanged && outlook.isSettled ? save : undefined}
+        onConfirm={isChanged && preview.isSettled ? save : undefined}
         onCancel={onClose}
       >
         <CollectionOrder
           ids={collections}
-          onChange={(wanted) => setDraft({ from: minion.collections, wanted })}
+          onChange={(desired) => setDraft({ from: minion.collections, wanted: desired })}
         />
-        {isChanged && <OutlookList outlook={outlook} />}
+        {isChanged && <OutlookList outlook={preview} />}
         {!isChanged && byRule && <p class="faint">By rule, it is in {byRule}.</p>}
       </Confirm>
     </Modal>
@@ -85,7 +85,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
 }
 
 /** Updates the draft with the memberships that others have added or removed since it was started. */
-function rebase({ from, wanted }: Draft, present: readonly string[]): string[] {
-  const kept = wanted.filter((id) => present.includes(id) || !from.includes(id));
-  return [...new Set([...kept, ...present.filter((id) => !from.includes(id))])];
+function rebase({ from, wanted }: Draft, current: readonly string[]): string[] {
+  const keptIds = wanted.filter((id) => current.includes(id) || !from.includes(id));
+  return [...new Set([...keptIds, ...current.filter((id) => !from.includes(id))])];
 }

@@ -42,7 +42,7 @@ export function MinionList({ collection }: { collection?: string }) {
           onPhone={collection ? 'oneLine' : 'twoLines'}
           rows={minions}
           more={loaded.more}
-          onOpen={(one) => go(linkTo(['minions', one.master, one.id]))}
+          onOpen={(minion) => go(linkTo(['minions', minion.master, minion.id]))}
         >
           {(minion) => <MinionLine minion={minion} collection={collection} />}
         </List>

@@ -9,8 +9,8 @@ import { Button } from '../../parts/controls.tsx';
 import { comparePillars, findBroken, type Pillar, type PillarChange } from './compare.ts';
 
 /** Kept small so that one long group does not push the others out of view. */
-const ROWS_SHOWN = 8;
-const BROKEN_SHOWN = 5;
+const MAX_ROWS_SHOWN = 8;
+const MAX_BROKEN_SHOWN = 5;
 const GROUPS = [
   ['lost', 'Loses'],
   ['changed', 'Gets a different value for'],
@@ -19,7 +19,7 @@ const GROUPS = [
 
 /** A minion and the explicit memberships that it would have. `isNew` means that it is not registered yet. */
 type MembershipChange = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
-type Found = ReturnType<typeof comparePillars> & {
+type PreviewResult = ReturnType<typeof comparePillars> & {
   broken: string[];
   byRule: string[];
   warnings: string[];
@@ -27,32 +27,32 @@ type Found = ReturnType<typeof comparePillars> & {
 };
 
 /** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
-export type MembershipPreview = Loaded<Found> & { isSettled: boolean };
+export type MembershipPreview = Loaded<PreviewResult> & { isSettled: boolean };
 
 /** Previews what a minion would gain and lose with different memberships. */
-export function useOutlook(supposed: MembershipChange | undefined): MembershipPreview {
+export function useOutlook(change: MembershipChange | undefined): MembershipPreview {
   const loaded = useLoad(
     (signal) => {
-      if (supposed === undefined || !seesEstate()) return undefined;
+      if (change === undefined || !seesEstate()) return undefined;
       // The values may not fit in one response.
-      return loadPreview(supposed, 'show', signal).catch((thrown) =>
-        hasStatus(thrown, 422) ? loadPreview(supposed, 'omit', signal) : Promise.reject(thrown),
+      return loadPreview(change, 'show', signal).catch((error) =>
+        hasStatus(error, 422) ? loadPreview(change, 'omit', signal) : Promise.reject(error),
       );
     },
-    [JSON.stringify(supposed)],
+    [JSON.stringify(change)],
   );
   return { ...loaded, isSettled: !loaded.isStale };
 }
 
 async function loadPreview(
-  supposed: MembershipChange,
+  change: MembershipChange,
   values: 'show' | 'omit',
   signal: AbortSignal,
-): Promise<Found> {
-  const query = { master: supposed.master, minion_id: supposed.id, values };
-  const body = { ...query, collections: [...supposed.collections], with_rules: true };
+): Promise<PreviewResult> {
+  const query = { master: change.master, minion_id: change.id, values };
+  const body = { ...query, collections: [...change.collections], with_rules: true };
   const [before, after] = await Promise.all([
-    supposed.isNew ? { keys: [] } : call('GET /explain', { query, signal }),
+    change.isNew ? { keys: [] } : call('GET /explain', { query, signal }),
     call('POST /explain/preview', { body, signal }),
   ]);
   const hasValues = values === 'show';
@@ -79,16 +79,16 @@ export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Me
       {broken.length > 0 && (
         <p class="alarm" role="alert">
           <b>The minion would get no pillar.</b> Broken references:{' '}
-          {broken.slice(0, BROKEN_SHOWN).map(showName).join(', ')}
-          {broken.length > BROKEN_SHOWN && ` and ${broken.length - BROKEN_SHOWN} more`}.
+          {broken.slice(0, MAX_BROKEN_SHOWN).map(showName).join(', ')}
+          {broken.length > MAX_BROKEN_SHOWN && ` and ${broken.length - MAX_BROKEN_SHOWN} more`}.
         </p>
       )}
       {warnings.map((warning) => (
         <p key={warning}>Warning: {warning}</p>
       ))}
       {groups.length === 0 && <p>None of this minion's pillars would change.</p>}
-      {groups.map(([group, words]) => (
-        <Group key={group} words={words} changes={data[group]} hasValues={hasValues} />
+      {groups.map(([group, label]) => (
+        <Group key={group} words={label} changes={data[group]} hasValues={hasValues} />
       ))}
     </section>
   );
@@ -103,26 +103,26 @@ function Group({
   changes: PillarChange[];
   hasValues: boolean;
 }) {
-  const [isWhole, setWhole] = useState(false);
+  const [isExpanded, setExpanded] = useState(false);
   const title = `${words} ${formatCount(changes.length, 'pillar')}`;
-  const show = (pillar: Pillar) =>
+  const formatPillar = (pillar: Pillar) =>
     hasValues ? showBriefly(pillar) : `from ${showName(describeScope(pillar.winner.pillarenv).name)}`;
   return (
     <>
       <h4>{title}</h4>
       <ul class="mono" aria-label={title}>
-        {(isWhole ? changes : changes.slice(0, ROWS_SHOWN)).map(({ name, before, after }) => (
+        {(isExpanded ? changes : changes.slice(0, MAX_ROWS_SHOWN)).map(({ name, before, after }) => (
           <li key={name}>
             <b>{showName(name)}</b>
-            {before && <span class="was">{show(before)}</span>}
+            {before && <span class="was">{formatPillar(before)}</span>}
             {before && after && <i>→</i>}
-            {after && <span class="is">{show(after)}</span>}
+            {after && <span class="is">{formatPillar(after)}</span>}
           </li>
         ))}
       </ul>
-      {changes.length > ROWS_SHOWN && (
-        <Button class="link" onClick={() => setWhole(!isWhole)}>
-          {isWhole ? 'Show fewer' : `Show ${formatNumber(changes.length - ROWS_SHOWN)} more`}
+      {changes.length > MAX_ROWS_SHOWN && (
+        <Button class="link" onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? 'Show fewer' : `Show ${formatNumber(changes.length - MAX_ROWS_SHOWN)} more`}
         </Button>
       )}
     </>

@@ -35,21 +35,22 @@ export function PendingList({ pending }: { pending: Pending }) {
     [pending.data, q],
   );
   // After a conflict, the list has the newer inventory.
-  const present = chosen && (pending.data?.find((one) => isSameMinion(one, chosen)) ?? chosen);
+  const currentInventory =
+    chosen && (pending.data?.find((inventory) => isSameMinion(inventory, chosen)) ?? chosen);
   return (
     <>
       {rows?.length === 0 && pending.more === undefined ? (
         <NonePending isFiltered={Boolean(q || master)} />
       ) : (
         <Await loaded={{ ...pending, data: rows }} what="the pending minions">
-          {(all) => (
-            <List isPrimary label="Pending minions" rows={all} more={pending.more} onOpen={setChosen}>
+          {(inventories) => (
+            <List isPrimary label="Pending minions" rows={inventories} more={pending.more} onOpen={setChosen}>
               {(inventory) => <PendingLine {...inventory} />}
             </List>
           )}
         </Await>
       )}
-      {present && <Decision inventory={present} onClose={() => setChosen(undefined)} />}
+      {currentInventory && <Decision inventory={currentInventory} onClose={() => setChosen(undefined)} />}
     </>
   );
 }

@@ -14,36 +14,38 @@ const TITLE = 'Register a minion';
 
 /** Registers a minion before its first request. A user who may not list `masters` types the master's ID instead. */
 export function Register({ masters, onClose }: { masters?: readonly string[]; onClose: () => void }) {
-  const [typed, setTyped] = useState('');
+  const [idInput, setIdInput] = useState('');
   const [master, setMaster] = useState(address.value.query.master ?? masters?.[0] ?? '');
   const [collections, setCollections] = useState<string[]>([]);
-  const id = typed.trim();
-  const rested = useDebounced(id);
-  const outlook = useOutlook(rested && master ? { master, id: rested, collections, isNew: true } : undefined);
+  const id = idInput.trim();
+  const debouncedId = useDebounced(id);
+  const preview = useOutlook(
+    debouncedId && master ? { master, id: debouncedId, collections, isNew: true } : undefined,
+  );
   const save = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
     announce(`${showName(id)} was registered on ${master}.`);
     onClose();
   };
-  const isReady = id !== '' && master !== '' && id === rested && outlook.isSettled;
+  const isReady = id !== '' && master !== '' && id === debouncedId && preview.isSettled;
   return (
     <Modal label={TITLE} onClose={onClose}>
       <Confirm title={TITLE} action="Register" onConfirm={isReady ? save : undefined} onCancel={onClose}>
         <div class="beside">
-          <TextField label="Minion ID" value={typed} onChange={setTyped} hint="The ID that Salt uses." />
+          <TextField label="Minion ID" value={idInput} onChange={setIdInput} hint="The ID that Salt uses." />
           {masters ? (
             <Choice
               label="Master"
               value={master}
               onChange={setMaster}
-              options={masters.map((one) => [one, one])}
+              options={masters.map((masterId) => [masterId, masterId])}
             />
           ) : (
             <TextField label="Master" value={master} onChange={setMaster} />
           )}
         </div>
         <CollectionOrder ids={collections} onChange={setCollections} />
-        {rested && <OutlookList outlook={outlook} />}
+        {debouncedId && <OutlookList outlook={preview} />}
       </Confirm>
     </Modal>
   );

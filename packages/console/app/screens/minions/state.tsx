@@ -5,7 +5,7 @@ import { useLoad } from '../../api/load.ts';
 import { address, linkTo, setQuery } from '../../lib/address.ts';
 import { formatAgo, formatExact } from '../../lib/format.ts';
 
-const EVERY_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 
 const STATES: Record<MinionStateName, { label: string; says: string }> = {
   current: { label: 'Current', says: 'It has its current pillar.' },
@@ -19,15 +19,20 @@ const STATES: Record<MinionStateName, { label: string; says: string }> = {
 export function StateChoice() {
   return (
     <>
-      <Choice name="state" label="State" all="All states" choices={STATES} />
-      <Choice name="host" label="Host" all="All hosts" choices={HOST_FILTERS} />
+      <FilterSelect name="state" label="State" all="All states" choices={STATES} />
+      <FilterSelect name="host" label="Host" all="All hosts" choices={HOST_FILTERS} />
     </>
   );
 }
 
-type ChoiceProps = { name: string; label: string; all: string; choices: Record<string, { label: string }> };
+type FilterSelectProps = {
+  name: string;
+  label: string;
+  all: string;
+  choices: Record<string, { label: string }>;
+};
 
-function Choice({ name, label, all, choices }: ChoiceProps) {
+function FilterSelect({ name, label, all, choices }: FilterSelectProps) {
   return (
     <select
       aria-label={label}
@@ -57,15 +62,16 @@ export function StateCell(minion: Minion) {
   const {
     state = 'unknown',
     error,
-    last_request_at: at,
-    key_gone_since: gone,
-    key_changed_at: changed,
+    last_request_at: lastRequestAt,
+    key_gone_since: goneSince,
+    key_changed_at: changedAt,
   } = minion;
-  const note = error?.message ?? (at === undefined ? 'no request yet' : `asked ${formatAgo(at)}`);
+  const note =
+    error?.message ?? (lastRequestAt === undefined ? 'no request yet' : `asked ${formatAgo(lastRequestAt)}`);
   return (
     <span class={`minion-state is-${state}`} title={note}>
       <em>{STATES[state]?.label ?? state}</em>
-      {gone ? ' (gone)' : changed && ' (re-keyed)'} <small>{note}</small>
+      {goneSince ? ' (gone)' : changedAt && ' (re-keyed)'} <small>{note}</small>
     </span>
   );
 }
@@ -75,24 +81,25 @@ export function StateLine({ master, id }: { master: string; id: string }) {
   const { data: minion } = useLoad(
     (signal) => call('GET /masters/:master/minions/:id', { params: { master, id }, signal }),
     [master, id],
-    EVERY_MS,
+    POLL_INTERVAL_MS,
   );
   if (minion?.state === undefined) return null;
-  const { state, error, last_request_at: at, last_pillarenv: pillarenv } = minion;
-  const { rejected_by_generation: rejecting, lacks_generation: lacking } = minion;
-  const generation = rejecting ?? lacking;
+  const { state, error, last_request_at: lastRequestAt, last_pillarenv: pillarenv } = minion;
+  const { rejected_by_generation: rejectingGeneration, lacks_generation: missingGeneration } = minion;
+  const generation = rejectingGeneration ?? missingGeneration;
   return (
-    <section class={`generation ${error || rejecting ? 'failed' : ''}`} aria-label="State">
+    <section class={`generation ${error || rejectingGeneration ? 'failed' : ''}`} aria-label="State">
       <b>
-        {at === undefined && state === 'unknown'
+        {lastRequestAt === undefined && state === 'unknown'
           ? 'It has not asked for its pillar yet.'
           : STATES[state]?.says}
       </b>{' '}
       {error && `Cause: ${error.message.replace(/\.$/u, '')}. `}
-      {at && `Last request: ${formatExact(at)}${pillarenv ? `, for ${pillarenv}` : ''}. `}
+      {lastRequestAt &&
+        `Last request: ${formatExact(lastRequestAt)}${pillarenv ? `, for ${pillarenv}` : ''}. `}
       {generation && (
         <a href={linkTo(['activity'], { show: 'generations' })}>
-          {rejecting ? 'Rejected' : 'Changed'} on {formatExact(generation)}
+          {rejectingGeneration ? 'Rejected' : 'Changed'} on {formatExact(generation)}
         </a>
       )}
       <KeyNotes {...minion} />
@@ -100,23 +107,27 @@ export function StateLine({ master, id }: { master: string; id: string }) {
   );
 }
 
-function KeyNotes({ key_gone_since: gone, key_changed_at: changed, master_silent_since: silent }: Minion) {
+function KeyNotes({
+  key_gone_since: goneSince,
+  key_changed_at: changedAt,
+  master_silent_since: silentSince,
+}: Minion) {
   return (
     <>
-      {gone && (
+      {goneSince && (
         <div>
-          <b>Its Salt key has been gone since {formatExact(gone)}.</b> If the host is retired, remove it with{' '}
-          <code>colonnade minion delete</code>.
+          <b>Its Salt key has been gone since {formatExact(goneSince)}.</b> If the host is retired, remove it
+          with <code>colonnade minion delete</code>.
         </div>
       )}
-      {changed && !gone && (
+      {changedAt && !goneSince && (
         <div>
-          <b>Its Salt key changed on {formatExact(changed)}.</b> Its secrets stay the same until you rotate
+          <b>Its Salt key changed on {formatExact(changedAt)}.</b> Its secrets stay the same until you rotate
           them.
         </div>
       )}
-      {silent && (
-        <div>Its master has been silent since {formatExact(silent)}, so this may be out of date.</div>
+      {silentSince && (
+        <div>Its master has been silent since {formatExact(silentSince)}, so this may be out of date.</div>
       )}
     </>
   );

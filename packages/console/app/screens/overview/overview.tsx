@@ -16,31 +16,31 @@ import { listFindings } from '../health/findings.ts';
 import { Card, ROWS_SHOWN } from './card.tsx';
 import { FirstStep } from './first-step.tsx';
 
-const EVERY_MS = 60_000;
-const AHEAD_DAYS = 30;
+const POLL_INTERVAL_MS = 60_000;
+const LOOKAHEAD_DAYS = 30;
 
 type PendingAction = { text: string; link: string; note: string };
 
 /** The first screen: items waiting for the user, current problems, upcoming expirations and recent changes. */
 export function Overview({ health }: { health: Loaded<HealthReport> }) {
-  const turns = useLoad(readTurns, [], EVERY_MS);
+  const actions = useLoad(readPendingActions, [], POLL_INTERVAL_MS);
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
   const problems = seesEstate()
     ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) }
     : undefined;
-  const ends = useExpirations(health);
-  const others = turns.data?.others ?? 0;
-  const own = ownCollections();
+  const expirations = useExpirations(health);
+  const otherCount = actions.data?.others ?? 0;
+  const roleCollections = ownCollections();
   return (
     <div class="page flowing">
       <div class="title">
         <h1>Overview</h1>
         <p class="facts">
           <span>{formatDate(Date.now())}</span>
-          {own.length > 0 && (
+          {roleCollections.length > 0 && (
             <span>
-              Your {plural(own.length, 'collection')}: <CollectionLinks ids={own} />
+              Your {plural(roleCollections.length, 'collection')}: <CollectionLinks ids={roleCollections} />
             </span>
           )}
         </p>
@@ -50,8 +50,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
         <Card
           title="Waiting for you"
           link={linkTo(['proposals'])}
-          loaded={{ ...turns, data: turns.data?.own }}
-          empty={`Nothing is waiting for you.${others > 0 ? ` Other people have ${formatCount(others, 'proposal')} to act on.` : ''}`}
+          loaded={{ ...actions, data: actions.data?.own }}
+          empty={`Nothing is waiting for you.${otherCount > 0 ? ` Other people have ${formatCount(otherCount, 'proposal')} to act on.` : ''}`}
         >
           {({ text, link, note }) => (
             <li key={link}>
@@ -59,7 +59,12 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
             </li>
           )}
         </Card>
-        <Card title="Health" link={linkTo(['health'])} loaded={problems} empty={describeCalm(health.data)}>
+        <Card
+          title="Health"
+          link={linkTo(['health'])}
+          loaded={problems}
+          empty={describeNoProblems(health.data)}
+        >
           {({ text, problem, remedy }) => (
             <li>
               <a href={remedy?.link ?? linkTo(['health'])}>{text}</a>{' '}
@@ -70,11 +75,11 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
         <Card
           title="Expires"
           link={linkTo(['health'])}
-          loaded={ends}
+          loaded={expirations}
           empty={
             mayEverywhere('token:read')
-              ? `No certificates or tokens expire in the next ${AHEAD_DAYS} days.`
-              : `No certificates expire in the next ${AHEAD_DAYS} days. Your role does not cover other users' tokens.`
+              ? `No certificates or tokens expire in the next ${LOOKAHEAD_DAYS} days.`
+              : `No certificates expire in the next ${LOOKAHEAD_DAYS} days. Your role does not cover other users' tokens.`
           }
         >
           {({ text, at }) => (
@@ -103,25 +108,28 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
 }
 
 /** The absence of problems proves little until a minion has been served. */
-function describeCalm(report: HealthReport | undefined): string {
+function describeNoProblems(report: HealthReport | undefined): string {
   const warnings = report?.warnings ? `, with ${formatCount(report.warnings.length, 'warning')}` : '';
   if (report?.minions?.last_served_at) return `Everything is working${warnings}.`;
   return 'No minion has received a pillar yet. Once a Salt master is connected, refresh a minion’s pillar.';
 }
 
-async function readTurns(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {
-  const [proposals, pending] = await Promise.all([readProposalTurns(signal), readPending(signal)]);
-  const turns = proposals
+async function readPendingActions(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {
+  const [proposals, pending] = await Promise.all([
+    readProposalTurns(signal),
+    readPendingMinionActions(signal),
+  ]);
+  const actions = proposals
     .filter(({ turn }) => turn !== undefined)
     .map(({ proposal, turn }) => ({
       text: `${turn}: ${proposal.reason}`,
       link: linkTo(['proposals', proposal.id]),
       note: proposal.author,
     }));
-  return { own: [...pending, ...turns], others: proposals.length - turns.length };
+  return { own: [...pending, ...actions], others: proposals.length - actions.length };
 }
 
-async function readPending(signal: AbortSignal): Promise<PendingAction[]> {
+async function readPendingMinionActions(signal: AbortSignal): Promise<PendingAction[]> {
   if (!mayEverywhere('minion:write')) return [];
   const { items, next_cursor } = await call('GET /inventories', { query: { state: 'pending' }, signal });
   if (items.length === 0) return [];
@@ -139,15 +147,17 @@ async function readChanges(signal: AbortSignal): Promise<Entry[]> {
     }, ROWS_SHOWN + 1);
   if (!mayEverywhere('audit:read')) return await read('pillars');
   // Only an audit log in a JSON file can be searched.
-  return await read('change').catch((thrown) =>
-    hasStatus(thrown, 409) ? read('pillars') : Promise.reject(thrown),
+  return await read('change').catch((error) =>
+    hasStatus(error, 409) ? read('pillars') : Promise.reject(error),
   );
 }
 
 /** The health report identifies tokens by ID, so this looks up each token's user if the viewer may list tokens. */
 function useExpirations(health: Loaded<HealthReport>) {
-  const near = health.data?.ends.filter(({ at }) => Date.parse(at) < Date.now() + AHEAD_DAYS * DAY_MS);
-  const hasTokens = mayEverywhere('token:read') && near?.some(({ kind }) => kind === 'token');
+  const upcoming = health.data?.ends.filter(
+    ({ at }) => Date.parse(at) < Date.now() + LOOKAHEAD_DAYS * DAY_MS,
+  );
+  const hasTokens = mayEverywhere('token:read') && upcoming?.some(({ kind }) => kind === 'token');
   const tokens = useLoad(
     (signal) =>
       hasTokens
@@ -155,7 +165,7 @@ function useExpirations(health: Loaded<HealthReport>) {
         : undefined,
     [hasTokens],
   );
-  const data = near?.map(({ kind, name, at }) => {
+  const data = upcoming?.map(({ kind, name, at }) => {
     const holder = kind === 'token' && tokens.data?.find(({ id }) => id === name)?.sub;
     return { at, text: holder ? `The token for ${holder}` : `The ${kind} ${name}` };
   });

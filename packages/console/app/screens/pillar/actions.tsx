@@ -26,14 +26,14 @@ type ActionsProps = {
 /** The actions that the user may take on the pillar being shown. */
 export function Actions({ pid, now, shown, before, children }: ActionsProps) {
   const [task, setTask] = useState<Task>();
-  const wanted = shown === now ? before : shown;
+  const desired = shown === now ? before : shown;
   const close = (isSaved?: boolean) => {
     setTask(undefined);
     if (isSaved) setQuery({ version: undefined });
     focusOn('.version');
   };
   if (task === 'Change') return <Editor pid={pid} onClose={close} />;
-  if (task === 'restore') return <PutBack reversal={{ pid, seen: now, wanted }} onClose={close} />;
+  if (task === 'restore') return <PutBack reversal={{ pid, seen: now, wanted: desired }} onClose={close} />;
   if (task !== undefined) {
     const Form = FORMS[task];
     return <Form pillar={{ ...now, pid }} onClose={close} />;
@@ -43,12 +43,16 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
       {children}
       {mayOn('pillar:write', now) && (
         <div class="row">
-          {(shown === now ? tasksOf(now) : []).map((one) => (
-            <Button key={one} class={one === 'Change' ? 'main' : undefined} onClick={() => setTask(one)}>
-              {one}
+          {(shown === now ? listAvailableTasks(now) : []).map((action) => (
+            <Button
+              key={action}
+              class={action === 'Change' ? 'main' : undefined}
+              onClick={() => setTask(action)}
+            >
+              {action}
             </Button>
           ))}
-          {wanted && canRestore(now, wanted) && (now.op !== 'move' || shown !== now) && (
+          {desired && canRestore(now, desired) && (now.op !== 'move' || shown !== now) && (
             <Button onClick={() => setTask('restore')}>
               {shown !== now
                 ? 'Put back this version'
@@ -63,20 +67,20 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
   );
 }
 
-function tasksOf(pillar: Version): Task[] {
+function listAvailableTasks(pillar: Version): Task[] {
   if (pillar.op === 'delete') return [];
   // Moving or renaming a secret could expose it to people who could not read it before.
   const hasSecret =
     pillar.outline === undefined
       ? pillar.is_secret
       : markersIn(pillar.outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
-  const mayRelocate = !hasSecret || mayOn('secret:reveal', pillar);
-  const isOfTask = pillar.tgt_type === 'task' || pillar.tgt_type === 'task_tpl';
+  const canRelocate = !hasSecret || mayOn('secret:reveal', pillar);
+  const belongsToTask = pillar.tgt_type === 'task' || pillar.tgt_type === 'task_tpl';
   const isSealable =
     !pillar.is_secret && pillar.name !== 'colonnade_merge' && definitionOf(pillar.name, pillar) === undefined;
   return [
     'Change',
-    ...(mayRelocate && !isOfTask ? (['Rename', 'Move'] as const) : []),
+    ...(canRelocate && !belongsToTask ? (['Rename', 'Move'] as const) : []),
     ...(isSealable ? (['Seal'] as const) : []),
     'Delete',
   ];

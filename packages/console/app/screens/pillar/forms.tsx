@@ -13,21 +13,25 @@ import { useScopeChoice } from '../../parts/scope-choice.tsx';
 import { announce } from '../../parts/toast.tsx';
 
 type FormProps = { pillar: Version & { pid: string }; onClose: () => void };
-type Place = Pick<Version, 'pillarenv' | 'name'>;
+type Destination = Pick<Version, 'pillarenv' | 'name'>;
 
 export function Rename({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const [name, setName] = useState(pillar.name);
-  const place = { pillarenv: pillar.pillarenv, name };
+  const destination = { pillarenv: pillar.pillarenv, name };
   const isNew = name !== '' && name !== pillar.name;
-  const doubt = warnAboutName(name);
-  const isCovered = mayOn('pillar:write', place);
-  const done = `${showName(pillar.name)} was renamed to ${showName(name)}.`;
+  const warning = warnAboutName(name);
+  const isCovered = mayOn('pillar:write', destination);
+  const successMessage = `${showName(pillar.name)} was renamed to ${showName(name)}.`;
   return (
     <Confirm
       title={`Rename ${showName(pillar.name)}`}
       action="Rename"
-      onConfirm={isNew && isCovered ? (reason) => put(pillar, place, reason, done).then(onClose) : undefined}
+      onConfirm={
+        isNew && isCovered
+          ? (reason) => relocateWithUndo(pillar, destination, reason, successMessage).then(onClose)
+          : undefined
+      }
       onCancel={onClose}
     >
       <label class="reason">
@@ -41,9 +45,9 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
           onInput={({ currentTarget }) => setName(currentTarget.value)}
         />
       </label>
-      {doubt && <p class="alarm">Warning: {doubt}.</p>}
+      {warning && <p class="alarm">Warning: {warning}.</p>}
       {isNew && !isCovered && <p class="alarm">Your role does not cover this name.</p>}
-      <Consequence pid={pillar.pid} text="Their states must read the new name." />
+      <ImpactSummary pid={pillar.pid} text="Their states must read the new name." />
     </Confirm>
   );
 }
@@ -51,25 +55,30 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
 export function Move({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const { pillarenv, field } = useScopeChoice('Move it to');
-  const place = pillarenv && pillarenv !== pillar.pillarenv ? { pillarenv, name: pillar.name } : undefined;
-  const isCovered = place !== undefined && mayOn('pillar:write', place);
-  const done = `${showName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
+  const destination =
+    pillarenv && pillarenv !== pillar.pillarenv ? { pillarenv, name: pillar.name } : undefined;
+  const isCovered = destination !== undefined && mayOn('pillar:write', destination);
+  const successMessage = `${showName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
   return (
     <Confirm
       title={`Move ${showName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
       action="Move"
-      onConfirm={isCovered ? (reason) => put(pillar, place, reason, done).then(onClose) : undefined}
+      onConfirm={
+        isCovered
+          ? (reason) => relocateWithUndo(pillar, destination, reason, successMessage).then(onClose)
+          : undefined
+      }
       onCancel={onClose}
     >
       {field}
-      {place && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
-      {place && (
+      {destination && !isCovered && <p class="alarm">Your role does not cover this scope.</p>}
+      {destination && (
         <p class={pillar.is_secret ? 'alarm' : undefined} role="status">
-          {describeReach(place.pillarenv)} will get this {pillar.is_secret ? 'secret' : 'value'}, unless a
-          later scope overrides it.
+          {describeReach(destination.pillarenv)} will get this {pillar.is_secret ? 'secret' : 'value'}, unless
+          a later scope overrides it.
         </p>
       )}
-      <Consequence
+      <ImpactSummary
         pid={pillar.pid}
         text={pillarenv === 'base' ? '' : 'Those outside the new scope lose it.'}
       />
@@ -83,9 +92,14 @@ function describeReach(pillarenv: string): string {
   return pillarenv === 'base' ? 'All minions' : `All minions in ${name}`;
 }
 
-async function put(pillar: FormProps['pillar'], place: Place, reason: string, done: string): Promise<void> {
-  const moved = await relocate(pillar, place, reason);
-  announce(done, () => relocate(moved, pillar));
+async function relocateWithUndo(
+  pillar: FormProps['pillar'],
+  destination: Destination,
+  reason: string,
+  successMessage: string,
+): Promise<void> {
+  const moved = await relocate(pillar, destination, reason);
+  announce(successMessage, () => relocate(moved, pillar));
 }
 
 export function Seal({ pillar: opened, onClose }: FormProps) {
@@ -126,16 +140,16 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
       onConfirm={save}
       onCancel={onClose}
     >
-      <Consequence pid={pillar.pid} text="They will get the value from a broader scope, if there is one." />
+      <ImpactSummary pid={pillar.pid} text="They will get the value from a broader scope, if there is one." />
       <p>Its history is kept, so you can restore it.</p>
     </Confirm>
   );
 }
 
-const REFERRERS_SHOWN = 10;
+const MAX_REFERRERS_SHOWN = 10;
 
 /** Shows how many minions get the pillar, how they would be affected, and which pillars refer to its name. */
-function Consequence({ pid, text }: { pid: string; text: string }) {
+function ImpactSummary({ pid, text }: { pid: string; text: string }) {
   const { data } = useImpact(pid);
   if (data === undefined) return null;
   const { reached, overridden, used_by: referrers = [] } = data;
@@ -149,14 +163,14 @@ function Consequence({ pid, text }: { pid: string; text: string }) {
       {referrers.length > 0 && (
         <p class="alarm">
           These pillars refer to its name:{' '}
-          {referrers.slice(0, REFERRERS_SHOWN).map((one) => (
+          {referrers.slice(0, MAX_REFERRERS_SHOWN).map((referrer) => (
             <>
-              <a href={linkTo(['pillars', one.pid])}>
-                {showName(one.name)} in {describeScope(one.pillarenv).short}
+              <a href={linkTo(['pillars', referrer.pid])}>
+                {showName(referrer.name)} in {describeScope(referrer.pillarenv).short}
               </a>{' '}
             </>
           ))}
-          {referrers.length > REFERRERS_SHOWN && 'and more'}
+          {referrers.length > MAX_REFERRERS_SHOWN && 'and more'}
         </p>
       )}
     </>

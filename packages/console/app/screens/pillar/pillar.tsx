@@ -19,7 +19,7 @@ import { WholeValue } from '../../parts/whole-value.tsx';
 import { Actions } from './actions.tsx';
 import { Reach } from './reach.tsx';
 
-const DEEDS = {
+const OPERATION_LABELS = {
   create: 'created it',
   update: 'changed it',
   delete: 'deleted it',
@@ -31,38 +31,45 @@ const DEEDS = {
 export function Pillar({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
   const { data: versions = [], more } = loaded;
-  const [now] = versions;
+  const [current] = versions;
   const { version } = address.value.query;
-  const found = versions.findIndex(({ clock }) => String(clock) === version);
+  const requestedIndex = versions.findIndex(({ clock }) => String(clock) === version);
   // A link may point to a version on a later page, and the diff also needs the version before that.
   useEffect(() => {
-    if (version !== undefined && (found === -1 || found === versions.length - 1)) more?.();
+    if (version !== undefined && (requestedIndex === -1 || requestedIndex === versions.length - 1)) more?.();
   }, [loaded.data, version]);
-  const index = Math.max(0, found);
-  const shown = versions[index];
+  const index = Math.max(0, requestedIndex);
+  const selected = versions[index];
   return (
     <div class="page pillar">
       <div class="title">
-        <h1 class="mono">{showName(now?.name ?? 'Pillar')}</h1>
-        {now && (
+        <h1 class="mono">{showName(current?.name ?? 'Pillar')}</h1>
+        {current && (
           <p class="facts">
             <span>
-              {now.op === 'delete' ? 'deleted from' : 'set for'} <ScopeLink pillarenv={now.pillarenv} />
+              {current.op === 'delete' ? 'deleted from' : 'set for'}{' '}
+              <ScopeLink pillarenv={current.pillarenv} />
             </span>
-            <span>a {definitionOf(now.name, now)?.kind ?? kindOf(now)}</span>
-            <a href={linkTo(['activity'], { name: now.name })}>its activity</a>
+            <span>a {definitionOf(current.name, current)?.kind ?? describeKind(current)}</span>
+            <a href={linkTo(['activity'], { name: current.name })}>its activity</a>
           </p>
         )}
-        {now && <Safeguards key={now.pillarenv} pillarenv={now.pillarenv} name={now.name} />}
+        {current && <Safeguards key={current.pillarenv} pillarenv={current.pillarenv} name={current.name} />}
       </div>
       <Await loaded={loaded} what="this pillar">
         {() =>
-          now &&
-          shown && (
+          current &&
+          selected && (
             <div class="trio">
-              <Versions versions={versions} shown={shown} more={more} />
-              <VersionDetail key={index} pid={pid} now={now} shown={shown} before={versions[index + 1]} />
-              {now.op !== 'delete' && <Reach pid={pid} name={now.name} />}
+              <Versions versions={versions} shown={selected} more={more} />
+              <VersionDetail
+                key={index}
+                pid={pid}
+                now={current}
+                shown={selected}
+                before={versions[index + 1]}
+              />
+              {current.op !== 'delete' && <Reach pid={pid} name={current.name} />}
             </div>
           )
         }
@@ -114,7 +121,7 @@ function VersionDetail({
   return (
     <section class="version" tabIndex={-1}>
       <h2>
-        {shown.by} {DEEDS[shown.op]}
+        {shown.by} {OPERATION_LABELS[shown.op]}
         {shown.emergency && <InEmergency proposal={shown.emergency} />}{' '}
         <small>
           {formatExact(shown.at)}, {formatAgo(shown.at)}
@@ -147,7 +154,7 @@ function VersionDetail({
   );
 }
 
-function kindOf(version: Version): string {
+function describeKind(version: Version): string {
   if (version.outline === undefined) return version.is_secret ? 'secret' : 'plain value';
   return version.hidden ? 'hidden value' : 'value with markers';
 }

@@ -17,9 +17,11 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
   );
   // After a deletion, this 404 may arrive before the versions that show the deletion.
   if (hasStatus(loaded.error, 404)) return null;
-  const linkOf = (one: { master: string; minion_id: string }) =>
-    linkTo(['minions', one.master, one.minion_id], { key: name });
-  const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
+  const linkToMinion = (minion: { master: string; minion_id: string }) =>
+    linkTo(['minions', minion.master, minion.minion_id], { key: name });
+  const winners = new Map(
+    impact?.overrides.map((override) => [linkToMinion(override), describeScope(override.pillarenv).short]),
+  );
   /**
    * The API lists only the first few overridden minions. If there are more, the status of the unlisted minions is
    * unknown.
@@ -55,13 +57,13 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
               label="Minions"
               rows={minions}
               more={loaded.more}
-              onOpen={(one) => seesEstate() && go(linkOf(one))}
+              onOpen={(minion) => seesEstate() && go(linkToMinion(minion))}
             >
-              {(one) => (
+              {(minion) => (
                 <div class="member">
-                  <i class={winners.has(linkOf(one)) ? '' : otherMark} />
-                  <span>{one.minion_id}</span>
-                  <em>{winners.get(linkOf(one))}</em>
+                  <i class={winners.has(linkToMinion(minion)) ? '' : otherMark} />
+                  <span>{minion.minion_id}</span>
+                  <em>{winners.get(linkToMinion(minion))}</em>
                 </div>
               )}
             </List>

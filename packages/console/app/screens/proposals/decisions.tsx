@@ -26,91 +26,92 @@ type Props = { proposal: ProposalView; plan?: ProposalPlan; isStale?: boolean };
 /** The actions that the user may take on a waiting proposal. */
 export function Decisions({ proposal, plan, isStale }: Props) {
   const { id, state, author } = proposal;
-  const [asked, setAsked] = useState<Step>();
+  const [pendingStep, setPendingStep] = useState<Step>();
   const { run, error, isBusy } = useAction();
-  const acknowledges = useLoad(() => (state === 'overridden' ? mayAcknowledge(proposal) : undefined), [id]);
+  const acknowledgeCheck = useLoad(
+    () => (state === 'overridden' ? mayAcknowledge(proposal) : undefined),
+    [id],
+  );
   const [isOnlyApproved, setOnlyApproved] = useState(false);
   // A confirmation is only good for the plan that was on the screen when it was opened.
-  useLayoutEffect(() => setAsked(undefined), [plan?.digest]);
-  const decide = (done: string, send: () => Promise<unknown>) =>
+  useLayoutEffect(() => setPendingStep(undefined), [plan?.digest]);
+  const decide = (pastTense: string, send: () => Promise<unknown>) =>
     run(async () => {
-      setAsked(undefined);
+      setPendingStep(undefined);
       setOnlyApproved(false);
       focusOn('.decisions');
-      await send().catch((thrown) => {
+      await send().catch((error) => {
         // A refusal usually means that the plan or the proposal has changed.
         refresh();
-        throw thrown;
+        throw error;
       });
-      announce(`You ${done} it.`);
+      announce(`You ${pastTense} it.`);
       // This component disappears once the proposal has ended.
-      if (done !== 'approved') focusOn('main');
+      if (pastTense !== 'approved') focusOn('main');
     });
   const params = { id };
   const approve = () => call('POST /proposals/:id/approve', { params, body: { digest: plan?.digest ?? '' } });
   const approveAndApply = async () => {
     await approve();
-    await call('POST /proposals/:id/apply', { params }).catch((thrown) => {
+    await call('POST /proposals/:id/apply', { params }).catch((error) => {
       setOnlyApproved(true);
       // The toast stays up even if the page cannot be reloaded.
-      announce(
-        `You approved it, but ${isTransient(thrown) ? 'it may not have been' : 'it was not'} applied.`,
-      );
-      throw thrown;
+      announce(`You approved it, but ${isTransient(error) ? 'it may not have been' : 'it was not'} applied.`);
+      throw error;
     });
   };
-  const take = (step: Step, reason: string) => {
+  const runStep = (step: Step, reason: string) => {
     const { route, done } = STEPS[step];
     const send = () => call(`POST /proposals/:id/${route}`, { params, headers: withReason(reason) });
     decide(done, step === 'Approve and apply' ? approveAndApply : send);
   };
-  const isLast = plan?.may.approve && lacksOnlyOwnApproval(plan);
+  const isLastApproval = plan?.may.approve && lacksOnlyOwnApproval(plan);
   // It must be possible to close a proposal even if its plan fails.
-  const mayClose = plan?.may.close ?? (state === 'open' && (isUser(author) || isAdmin()));
-  const offered: [Step, boolean | undefined][] = [
+  const canClose = plan?.may.close ?? (state === 'open' && (isUser(author) || isAdmin()));
+  const offeredSteps: [Step, boolean | undefined][] = [
     ['Apply', plan?.may.apply],
-    ['Acknowledge', acknowledges.data],
-    [isUser(author) ? 'Withdraw' : 'Reject', mayClose],
+    ['Acknowledge', acknowledgeCheck.data],
+    [isUser(author) ? 'Withdraw' : 'Reject', canClose],
   ];
   const disabled = isBusy || isStale;
   const cancel = () => {
-    setAsked(undefined);
+    setPendingStep(undefined);
     focusOn('.decisions');
   };
   return (
-    <div class="decisions" tabIndex={-1} aria-busy={acknowledges.isStale}>
+    <div class="decisions" tabIndex={-1} aria-busy={acknowledgeCheck.isStale}>
       <ActionError
         error={error}
         lead={
           isOnlyApproved ? `Approved, but ${isTransient(error) ? 'possibly ' : ''}not applied` : undefined
         }
       />
-      {asked ? (
-        <Ask step={asked} plan={plan} onTake={take} onCancel={cancel} />
+      {pendingStep ? (
+        <ConfirmStep step={pendingStep} plan={plan} onTake={runStep} onCancel={cancel} />
       ) : (
         <div class="row">
-          {isLast && (
-            <Button class="main" disabled={disabled} onClick={() => setAsked('Approve and apply')}>
+          {isLastApproval && (
+            <Button class="main" disabled={disabled} onClick={() => setPendingStep('Approve and apply')}>
               Approve and apply
             </Button>
           )}
           {plan?.may.approve && (
             <Button
-              class={isLast ? undefined : 'main'}
+              class={isLastApproval ? undefined : 'main'}
               disabled={disabled}
               onClick={() => decide('approved', approve)}
             >
               Approve
             </Button>
           )}
-          {offered.map(
+          {offeredSteps.map(
             ([step, isOffered]) =>
               isOffered && (
                 <Button
                   key={step}
                   class={STEPS[step].route === 'close' ? undefined : 'main'}
                   disabled={disabled}
-                  onClick={() => setAsked(step)}
+                  onClick={() => setPendingStep(step)}
                 >
                   {step}
                 </Button>
@@ -134,14 +135,14 @@ function lacksOnlyOwnApproval({ needs }: ProposalPlan): boolean {
   );
 }
 
-type AskProps = {
+type ConfirmStepProps = {
   step: Step;
   plan: ProposalPlan | undefined;
   onTake: (step: Step, reason: string) => void;
   onCancel: () => void;
 };
 
-function Ask({ step, plan, onTake, onCancel }: AskProps) {
+function ConfirmStep({ step, plan, onTake, onCancel }: ConfirmStepProps) {
   const isApply = STEPS[step].route === 'apply';
   const affected = plan && !hidesEffects(plan) ? plan.effects?.affected : undefined;
   return (

@@ -11,7 +11,7 @@ import { Difference } from '../../parts/difference.tsx';
 import { Secret } from '../../parts/secret.tsx';
 import { describeInWords } from './words.ts';
 
-const DEEDS = { create: 'Create', update: 'Change', delete: 'Delete' };
+const OPERATION_LABELS = { create: 'Create', update: 'Change', delete: 'Delete' };
 const LABELS: Readonly<Record<string, string>> = {
   broken: 'Broken references',
   effects: 'Effects',
@@ -27,7 +27,7 @@ export function Review({ sections, proposal }: { sections: readonly ReviewSectio
         {id === 'effects' && <Filter label="Find a minion" />}
       </header>
       {id === 'effects' ? (
-        <FoundEffects rows={rows.filter((row) => row.kind === 'effect')} />
+        <FilteredEffects rows={rows.filter((row) => row.kind === 'effect')} />
       ) : (
         <ul>
           {rows.map((row) => (
@@ -65,7 +65,7 @@ function ChangedRecord({ change, sides }: RecordRow) {
   return (
     <>
       <p>
-        {DEEDS[op]} {path && <b class="mono">{escapeInvisible(path)}</b>}
+        {OPERATION_LABELS[op]} {path && <b class="mono">{escapeInvisible(path)}</b>}
         {path && ' in '}
         {escapeInvisible(scope)}
       </p>
@@ -78,8 +78,10 @@ function ChangedRecord({ change, sides }: RecordRow) {
 }
 
 function Values({ before, after }: Sides) {
-  const [old, fresh] = [before, after].map((outline) => (outline === undefined ? undefined : { outline }));
-  return <Difference before={old} after={fresh} />;
+  const [oldSide, newSide] = [before, after].map((outline) =>
+    outline === undefined ? undefined : { outline },
+  );
+  return <Difference before={oldSide} after={newSide} />;
 }
 
 function Effect({ path, env, who, sides, remark, isUncertain }: EffectRow & { isUncertain?: boolean }) {
@@ -111,23 +113,23 @@ export function hasNoEffects({ effects }: ProposalPlan): boolean {
 }
 
 /** The search keeps every row that may apply to a minion, even if the row does not name it. */
-function FoundEffects({ rows }: { rows: readonly EffectRow[] }) {
-  const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
+function FilteredEffects({ rows }: { rows: readonly EffectRow[] }) {
+  const searchTerm = address.value.query.q?.trim().toLowerCase() ?? '';
   const isNamed = ({ who }: EffectRow) =>
-    wanted === '' || who.minions.some((minion) => minion.toLowerCase().includes(wanted));
-  const named = rows.filter(isNamed);
-  const unknown = rows.filter((row) => !isNamed(row) && row.who.count > row.who.minions.length);
+    searchTerm === '' || who.minions.some((minion) => minion.toLowerCase().includes(searchTerm));
+  const matchingRows = rows.filter(isNamed);
+  const uncertainRows = rows.filter((row) => !isNamed(row) && row.who.count > row.who.minions.length);
   return (
     <>
       <p role="status">
-        {wanted && `Matching minions are named in ${formatCount(named.length, 'row')}. `}
-        {unknown.length > 0 &&
-          `They may also be in ${formatCount(unknown.length, 'other row')}, because a row names only its first ten minions.`}
+        {searchTerm && `Matching minions are named in ${formatCount(matchingRows.length, 'row')}. `}
+        {uncertainRows.length > 0 &&
+          `They may also be in ${formatCount(uncertainRows.length, 'other row')}, because a row names only its first ten minions.`}
       </p>
       <ul>
-        {[...named, ...unknown].map((row, index) => (
+        {[...matchingRows, ...uncertainRows].map((row, index) => (
           <li>
-            <Effect {...row} isUncertain={index >= named.length} />
+            <Effect {...row} isUncertain={index >= matchingRows.length} />
           </li>
         ))}
       </ul>
@@ -135,17 +137,17 @@ function FoundEffects({ rows }: { rows: readonly EffectRow[] }) {
   );
 }
 
-function Minions(who: EffectRow['who']) {
-  const { count, minions, new_minion } = who;
-  const covered = describeCoverage(who);
+function Minions(affected: EffectRow['who']) {
+  const { count, minions, new_minion } = affected;
+  const coverage = describeCoverage(affected);
   return (
     <p class="faint">
-      {covered === undefined ? formatCount(count, 'minion') : `For ${covered}`}
+      {coverage === undefined ? formatCount(count, 'minion') : `For ${coverage}`}
       {minions.map((minion, index) => {
         const [master = '', ...id] = minion.split('/');
         return (
           <>
-            {index > 0 ? ', ' : covered === undefined ? ': ' : '. Minions: '}
+            {index > 0 ? ', ' : coverage === undefined ? ': ' : '. Minions: '}
             <a href={linkTo(['minions', master, id.join('/')])}>{escapeInvisible(minion)}</a>
           </>
         );

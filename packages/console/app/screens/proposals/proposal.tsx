@@ -14,8 +14,8 @@ import { Decisions } from './decisions.tsx';
 import { hasNoEffects, hidesEffects, Review } from './plan.tsx';
 import { describeState } from './words.ts';
 
-const ENDINGS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
-const CLOSINGS: Readonly<Record<string, string>> = {
+const END_STATE_LABELS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
+const CLOSE_REASON_LABELS: Readonly<Record<string, string>> = {
   withdrawn: 'Withdrawn',
   rejected: 'Rejected',
   used: 'Used in an apply',
@@ -44,7 +44,13 @@ export function Proposal({ id }: { id: string }) {
         {proposal && isUndecided && <Decisions proposal={proposal} plan={plan.data} isStale={plan.isStale} />}
       </div>
       <Await loaded={loaded} what="this proposal">
-        {(one) => (one.state === 'open' ? <Open proposal={one} loaded={plan} /> : <Past proposal={one} />)}
+        {(loadedProposal) =>
+          loadedProposal.state === 'open' ? (
+            <OpenProposal proposal={loadedProposal} loaded={plan} />
+          ) : (
+            <PastProposal proposal={loadedProposal} />
+          )
+        }
       </Await>
     </div>
   );
@@ -73,10 +79,10 @@ function Facts({ proposal }: { proposal: ProposalView }) {
   );
 }
 
-function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<ProposalPlan> }) {
+function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<ProposalPlan> }) {
   const { id, changes, changes_more } = proposal;
   // A stale plan lists no changes, so fall back to the proposal's own list.
-  const sectionsOf = (plan: ProposalPlan) =>
+  const buildSections = (plan: ProposalPlan) =>
     reviewOf(plan.changes.length > 0 ? plan : { ...plan, changes, changes_more }, 'It cannot be applied');
   useRoleTree();
   return (
@@ -86,7 +92,7 @@ function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<Pro
           <>
             <div class="sheets">
               <Warnings proposal={proposal} plan={plan} />
-              <Review sections={sectionsOf(plan)} proposal={id} />
+              <Review sections={buildSections(plan)} proposal={id} />
               {hasNoEffects(plan) && !hidesEffects(plan) && (
                 <p class="faint">No minion's pillar would change.</p>
               )}
@@ -102,7 +108,7 @@ function Open({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<Pro
   );
 }
 
-function Past({ proposal }: { proposal: ProposalView }) {
+function PastProposal({ proposal }: { proposal: ProposalView }) {
   const { id, state, ended, written, approvals, changes, changes_more } = proposal;
   const sections = written ? reviewOfWritten(written) : reviewOf({ changes, changes_more });
   return (
@@ -110,7 +116,7 @@ function Past({ proposal }: { proposal: ProposalView }) {
       <div class="sheets">
         {ended && (
           <p>
-            {CLOSINGS[ended.how ?? ''] ?? ENDINGS[state]} by {escapeInvisible(ended.by)},{' '}
+            {CLOSE_REASON_LABELS[ended.how ?? ''] ?? END_STATE_LABELS[state]} by {escapeInvisible(ended.by)},{' '}
             <Time at={ended.at} />
             {ended.reason ? `: ${escapeInvisible(ended.reason)}` : '.'}
           </p>
@@ -130,17 +136,17 @@ function Past({ proposal }: { proposal: ProposalView }) {
 
 /** Warnings shown at the top of the page. They take the focus if the plan changes while it is being viewed. */
 function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPlan }) {
-  const read = useRef(plan.digest);
+  const initialDigest = useRef(plan.digest);
   const box = useRef<HTMLDivElement>(null);
-  const isOther = plan.digest !== read.current;
+  const hasPlanChanged = plan.digest !== initialDigest.current;
   const outdated = proposal.approvals.filter(({ digest }) => digest !== plan.digest);
   useLayoutEffect(() => {
-    if (isOther) box.current?.focus();
+    if (hasPlanChanged) box.current?.focus();
   }, [plan.digest]);
-  if (!isOther && outdated.length === 0) return null;
+  if (!hasPlanChanged && outdated.length === 0) return null;
   return (
     <div ref={box} class="alarm" role="alert" tabIndex={-1}>
-      {isOther && (
+      {hasPlanChanged && (
         <p>
           <b>The plan has changed</b> since you opened it. This is the current plan.
         </p>

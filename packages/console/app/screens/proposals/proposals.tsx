@@ -14,19 +14,22 @@ import { describeState, summarizeChanges } from './words.ts';
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
 export function Proposals() {
   const waiting = useLoad(readWaiting, []);
-  const all = usePages((cursor, signal) => call('GET /proposals', { query: { cursor }, signal }), []);
-  const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
+  const allProposals = usePages(
+    (cursor, signal) => call('GET /proposals', { query: { cursor }, signal }),
+    [],
+  );
+  const searchTerm = address.value.query.q?.trim().toLowerCase() ?? '';
   const rows = useMemo(() => {
-    if (waiting.data === undefined || all.data === undefined) return undefined;
+    if (waiting.data === undefined || allProposals.data === undefined) return undefined;
     const ids = new Set(waiting.data.map(({ id }) => id));
-    return [...waiting.data, ...all.data.filter(({ id }) => !ids.has(id))].filter((one) =>
-      searchText(one).includes(wanted),
+    return [...waiting.data, ...allProposals.data.filter(({ id }) => !ids.has(id))].filter((proposal) =>
+      toSearchText(proposal).includes(searchTerm),
     );
-  }, [waiting.data, all.data, wanted]);
-  const loaded = { ...(waiting.error ? waiting : all), data: rows };
+  }, [waiting.data, allProposals.data, searchTerm]);
+  const loaded = { ...(waiting.error ? waiting : allProposals), data: rows };
   const retry = () => {
     waiting.retry();
-    all.retry();
+    allProposals.retry();
   };
   return (
     <div class="page">
@@ -49,7 +52,9 @@ export function Proposals() {
           </EmptyState>
         ) : (
           <Await loaded={{ ...loaded, retry }} what="the proposals">
-            {(proposals) => <Rows proposals={proposals} more={all.more} isFiltered={wanted !== ''} />}
+            {(proposals) => (
+              <Rows proposals={proposals} more={allProposals.more} isFiltered={searchTerm !== ''} />
+            )}
           </Await>
         )}
       </div>
@@ -57,7 +62,7 @@ export function Proposals() {
   );
 }
 
-function searchText(proposal: ProposalView): string {
+function toSearchText(proposal: ProposalView): string {
   const { id, reason, author, changes } = proposal;
   const changed = changes.flatMap(({ scope, path }) => [scope, path]);
   return [id, reason, author, describeState(proposal), ...changed].join('\n').toLowerCase();
@@ -83,15 +88,15 @@ function Rows({ proposals, more, isFiltered }: RowsProps) {
       more={more}
       onOpen={({ id }) => go(linkTo(['proposals', id]))}
     >
-      {(one) => (
-        <div class={one.waiting ? 'offer waiting' : 'offer'}>
-          <b>{escapeInvisible(one.reason)}</b>
-          <span class={one.waiting ? (one.state === 'open' ? 'is' : 'urgent') : undefined}>
-            {describeState(one)}
+      {(proposal) => (
+        <div class={proposal.waiting ? 'offer waiting' : 'offer'}>
+          <b>{escapeInvisible(proposal.reason)}</b>
+          <span class={proposal.waiting ? (proposal.state === 'open' ? 'is' : 'urgent') : undefined}>
+            {describeState(proposal)}
           </span>
-          <span>{escapeInvisible(summarizeChanges(one))}</span>
+          <span>{escapeInvisible(summarizeChanges(proposal))}</span>
           <span>
-            {escapeInvisible(one.author)}, <Time at={one.created_at} />
+            {escapeInvisible(proposal.author)}, <Time at={proposal.created_at} />
           </span>
         </div>
       )}

@@ -12,11 +12,11 @@ import { ActionError, Await } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 import { attributeOf, EventDialog, EventName } from './event.tsx';
 
-type Letter = Item<'GET /services/:id/dead-letters'>;
-type Choice = Letter | 'all';
+type DeadLetter = Item<'GET /services/:id/dead-letters'>;
+type LetterSelection = DeadLetter | 'all';
 type Props = { service: string; count: number };
 
-const PAGE = '20';
+const LETTER_PAGE_SIZE = '20';
 
 /** The events that a subscriber never acknowledged. */
 export function DeadLetters({ service, count }: Props) {
@@ -35,17 +35,21 @@ export function DeadLetters({ service, count }: Props) {
 function Letters({ service: id, count }: Props) {
   const letters = usePages(
     (cursor, signal) =>
-      call('GET /services/:id/dead-letters', { params: { id }, query: { cursor, limit: PAGE }, signal }),
+      call('GET /services/:id/dead-letters', {
+        params: { id },
+        query: { cursor, limit: LETTER_PAGE_SIZE },
+        signal,
+      }),
     [id, count],
   );
   const action = useAction();
-  const [{ shown, discarded }, setDialog] = useState<{ shown?: Letter; discarded?: Choice }>({});
+  const [{ shown, discarded }, setDialog] = useState<{ shown?: DeadLetter; discarded?: LetterSelection }>({});
   const close = () => setDialog({});
-  const redeliver = (choice: Choice) => {
+  const redeliver = (choice: LetterSelection) => {
     close();
-    action.run(() => settle('replay', id, choice));
+    action.run(() => resolveDeadLetters('replay', id, choice));
   };
-  const buttons = (choice: Choice, name?: string) => (
+  const renderButtons = (choice: LetterSelection, name?: string) => (
     <div class="row verdicts">
       <Button label={name && `Redeliver ${name}`} onClick={() => redeliver(choice)}>
         Redeliver{choice === 'all' && ' all'}
@@ -56,7 +60,7 @@ function Letters({ service: id, count }: Props) {
     </div>
   );
   return (
-    <Panel title="Dead letters" count={count} tools={count > 1 && buttons('all')}>
+    <Panel title="Dead letters" count={count} tools={count > 1 && renderButtons('all')}>
       <p class="faint">
         Every attempt to deliver these events failed. Fix the subscriber, and then redeliver them.
       </p>
@@ -67,11 +71,13 @@ function Letters({ service: id, count }: Props) {
             title="Dead letters"
             rows={rows}
             columns={{
-              Event: (one) => <EventName event={one.event} onOpen={() => setDialog({ shown: one })} />,
-              Reason: (one) => <span class="urgent">{one.reason}</span>,
-              Attempts: (one) => one.attempts,
-              Failed: (one) => <Time at={one.stored_at} format={formatAgo} />,
-              Actions: (one) => buttons(one, attributeOf(one.event, 'id')),
+              Event: (letter) => (
+                <EventName event={letter.event} onOpen={() => setDialog({ shown: letter })} />
+              ),
+              Reason: (letter) => <span class="urgent">{letter.reason}</span>,
+              Attempts: (letter) => letter.attempts,
+              Failed: (letter) => <Time at={letter.stored_at} format={formatAgo} />,
+              Actions: (letter) => renderButtons(letter, attributeOf(letter.event, 'id')),
             }}
           />
         )}
@@ -81,7 +87,7 @@ function Letters({ service: id, count }: Props) {
         <EventDialog
           event={shown.event}
           facts={{ Failed: formatExact(shown.stored_at), Reason: shown.reason }}
-          buttons={buttons(shown)}
+          buttons={renderButtons(shown)}
           onClose={close}
         />
       )}
@@ -90,14 +96,22 @@ function Letters({ service: id, count }: Props) {
   );
 }
 
-function Discard({ service, choice, onClose }: { service: string; choice: Choice; onClose: () => void }) {
+function Discard({
+  service,
+  choice,
+  onClose,
+}: {
+  service: string;
+  choice: LetterSelection;
+  onClose: () => void;
+}) {
   const title = `Discard ${choice === 'all' ? 'all dead letters' : attributeOf(choice.event, 'id')}?`;
   return (
     <Modal label={title} onClose={onClose}>
       <Confirm
         title={title}
         action="Discard"
-        onConfirm={(reason) => settle('discard', service, choice, reason).then(onClose)}
+        onConfirm={(reason) => resolveDeadLetters('discard', service, choice, reason).then(onClose)}
         onCancel={onClose}
       >
         <p>
@@ -110,12 +124,19 @@ function Discard({ service, choice, onClose }: { service: string; choice: Choice
 }
 
 /** Reloads the list even after a failure, because someone else may have dealt with the letter. @throws ApiError */
-async function settle(how: 'replay' | 'discard', id: string, choice: Choice, reason = ''): Promise<void> {
+async function resolveDeadLetters(
+  action: 'replay' | 'discard',
+  id: string,
+  choice: LetterSelection,
+  reason = '',
+): Promise<void> {
   const body = choice === 'all' ? {} : { number: BigInt(choice.number) };
   const request = { params: { id }, body, headers: withReason(reason) };
-  const { count } = await call(`POST /services/:id/dead-letters/${how}`, request).finally(refresh);
-  const events = formatCount(count, 'event');
-  announce(how === 'replay' ? `Put ${events} back in the inbox of ${id}.` : `Discarded ${events}.`);
+  const { count } = await call(`POST /services/:id/dead-letters/${action}`, request).finally(refresh);
+  const eventCount = formatCount(count, 'event');
+  announce(
+    action === 'replay' ? `Put ${eventCount} back in the inbox of ${id}.` : `Discarded ${eventCount}.`,
+  );
   // The button is about to disappear with its row.
   focusOn('main');
 }

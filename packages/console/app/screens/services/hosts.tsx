@@ -24,9 +24,9 @@ export function Hosts({ service: id }: { service: string }) {
             </p>
           ) : (
             <ul class="lines">
-              {items.map((one) => (
-                <li key={one.id}>
-                  <code>{one.id}</code> <State {...describeHost(one)} />
+              {items.map((enrollment) => (
+                <li key={enrollment.id}>
+                  <code>{enrollment.id}</code> <State {...describeHost(enrollment)} />
                 </li>
               ))}
             </ul>
@@ -38,12 +38,12 @@ export function Hosts({ service: id }: { service: string }) {
 }
 
 function describeHost({
-  last_used_at: used,
-  expires_at: expires,
+  last_used_at: lastUsedAt,
+  expires_at: expiresAt,
 }: Item<'GET /services/:id/enrolments'>): Status {
-  if (used !== null) return { tone: 'working', text: `Enrolled, got a token ${formatAgo(used)}` };
-  if (expires === null) return { tone: 'unknown', text: 'No use recorded' };
-  return Date.parse(expires) < Date.now()
+  if (lastUsedAt !== null) return { tone: 'working', text: `Enrolled, got a token ${formatAgo(lastUsedAt)}` };
+  if (expiresAt === null) return { tone: 'unknown', text: 'No use recorded' };
+  return Date.parse(expiresAt) < Date.now()
     ? { tone: 'absent', text: 'Expired unused' }
     : { tone: 'idle', text: 'Not enrolled yet' };
 }

@@ -27,12 +27,12 @@ export function describeError({ inbox, fault }: Service): string | undefined {
 
 export async function readServices(
   signal: AbortSignal,
-  isWanted: (service: Service) => boolean = () => true,
+  filter: (service: Service) => boolean = () => true,
 ): Promise<Service[]> {
   const services = await readPages((cursor) =>
     call('GET /services', { query: { cursor, limit: PAGE_ROWS }, signal }),
   );
-  return await Promise.all(services.filter(isWanted).map((one) => withInbox(one, signal)));
+  return await Promise.all(services.filter(filter).map((service) => withInbox(service, signal)));
 }
 
 /** The services are still listed while the exchange is down. */
@@ -43,8 +43,8 @@ export async function withInbox(service: Service, signal: AbortSignal): Promise<
       ...service,
       inbox: await call('GET /services/:id/subscription', { params: { id: service.id }, signal }),
     };
-  } catch (thrown) {
-    if (!(thrown instanceof ApiError)) throw thrown;
-    return { ...service, fault: thrown.message };
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return { ...service, fault: error.message };
   }
 }

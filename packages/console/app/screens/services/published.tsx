@@ -10,12 +10,12 @@ import { Panel, Table } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
 import { attributeOf, EventDialog, EventName } from './event.tsx';
 
-type Refusal = Item<'GET /services/:id/refusals'>;
+type RefusedEvent = Item<'GET /services/:id/refusals'>;
 type Props = { service: string; search: string };
 
-const EVERY_MS = 10_000;
-const REFUSALS_SHOWN = 5;
-const REASONS: Partial<Record<Refusal['reason'], string>> = {
+const POLL_INTERVAL_MS = 10_000;
+const INITIAL_REFUSAL_LIMIT = 5;
+const REASON_LABELS: Partial<Record<RefusedEvent['reason'], string>> = {
   not_an_event: 'Not a valid event',
   too_large: 'Too large',
   type_refused: 'Unknown type',
@@ -37,13 +37,13 @@ export function Published({ service, isPublisher }: { service: string; isPublish
   }
   return (
     <>
-      {isPublisher && <Recent service={service} search={search} />}
-      <Refused service={service} search={search} isOptional={!isPublisher} />
+      {isPublisher && <RecentEvents service={service} search={search} />}
+      <RefusedEvents service={service} search={search} isOptional={!isPublisher} />
     </>
   );
 }
 
-function Recent({ service: id, search }: Props) {
+function RecentEvents({ service: id, search }: Props) {
   const loaded = usePages(
     (cursor, signal) =>
       call('GET /services/:id/events', {
@@ -52,49 +52,49 @@ function Recent({ service: id, search }: Props) {
         signal,
       }),
     [id, search],
-    search ? undefined : EVERY_MS,
+    search ? undefined : POLL_INTERVAL_MS,
   );
-  const [shown, setShown] = useState<Item<'GET /services/:id/events'>>();
-  const none = search ? `No stored event matches${loaded.more ? ' so far' : ''}.` : 'None are stored.';
+  const [selected, setSelected] = useState<Item<'GET /services/:id/events'>>();
+  const emptyText = search ? `No stored event matches${loaded.more ? ' so far' : ''}.` : 'None are stored.';
   return (
     <Panel title="Recent events" tools={<Filter label="Find by ID, type or subject" />}>
       <Await loaded={loaded} what="the events">
         {(rows) =>
           rows.length === 0 ? (
-            <p class="faint">{none}</p>
+            <p class="faint">{emptyText}</p>
           ) : (
             <Table
               title="Recent events"
               rows={rows}
               columns={{
-                Event: (one) => <EventName event={one.event} onOpen={() => setShown(one)} />,
-                Subject: (one) => attributeOf(one.event, 'subject'),
-                Stored: (one) => <Time at={one.stored_at} format={formatAgo} />,
+                Event: (row) => <EventName event={row.event} onOpen={() => setSelected(row)} />,
+                Subject: (row) => attributeOf(row.event, 'subject'),
+                Stored: (row) => <Time at={row.stored_at} format={formatAgo} />,
               }}
             />
           )
         }
       </Await>
       {loaded.more && <Button onClick={loaded.more}>Look further back</Button>}
-      {shown && (
+      {selected && (
         <EventDialog
-          event={shown.event}
-          facts={{ Stored: formatExact(shown.stored_at), Number: String(shown.number) }}
-          onClose={() => setShown(undefined)}
+          event={selected.event}
+          facts={{ Stored: formatExact(selected.stored_at), Number: String(selected.number) }}
+          onClose={() => setSelected(undefined)}
         />
       )}
     </Panel>
   );
 }
 
-function Refused({ service: id, search, isOptional }: Props & { isOptional: boolean }) {
+function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional: boolean }) {
   const loaded = useLoad(
     (signal) => call('GET /services/:id/refusals', { params: { id }, signal }),
     [id],
-    EVERY_MS,
+    POLL_INTERVAL_MS,
   );
-  const [shown, setShown] = useState<Refusal>();
-  const [limit, setLimit] = useState(REFUSALS_SHOWN);
+  const [selected, setSelected] = useState<RefusedEvent>();
+  const [limit, setLimit] = useState(INITIAL_REFUSAL_LIMIT);
   const rows = (loaded.data?.items ?? []).filter(({ event }) =>
     ['id', 'type', 'subject'].some((name) =>
       attributeOf(event, name).toLowerCase().includes(search.toLowerCase()),
@@ -114,30 +114,30 @@ function Refused({ service: id, search, isOptional }: Props & { isOptional: bool
               title="Refused events"
               rows={rows.slice(0, limit)}
               columns={{
-                Event: (one) => <EventName event={one.event} onOpen={() => setShown(one)} />,
+                Event: (refusal) => <EventName event={refusal.event} onOpen={() => setSelected(refusal)} />,
                 Reason,
-                When: (one) => <Time at={one.at} format={formatAgo} />,
+                When: (refusal) => <Time at={refusal.at} format={formatAgo} />,
               }}
             />
           )
         }
       </Await>
       {rows.length > limit && <Button onClick={() => setLimit(Number.POSITIVE_INFINITY)}>Show all</Button>}
-      {shown && (
+      {selected && (
         <EventDialog
-          event={shown.event}
-          facts={{ When: formatExact(shown.at), Reason: shown.detail, 'Audit-ID': shown.audit_id }}
-          onClose={() => setShown(undefined)}
+          event={selected.event}
+          facts={{ When: formatExact(selected.at), Reason: selected.detail, 'Audit-ID': selected.audit_id }}
+          onClose={() => setSelected(undefined)}
         />
       )}
     </Panel>
   );
 }
 
-function Reason({ reason, detail, number }: Refusal) {
+function Reason({ reason, detail, number }: RefusedEvent) {
   return (
     <div>
-      <b class="urgent">{REASONS[reason] ?? reason}</b>
+      <b class="urgent">{REASON_LABELS[reason] ?? reason}</b>
       <span class="below">{detail}</span>
       {number !== undefined && <code class="below">colonnade events retry-hooks {number}</code>}
     </div>

@@ -15,14 +15,14 @@ import { describeError, describeWaiting, readServices, type Service, withInbox }
 import { Published } from './published.tsx';
 import { DeadCount, LIST_EVERY_MS, Waiting } from './services.tsx';
 
-const EVERY_MS = 5000;
+const POLL_INTERVAL_MS = 5000;
 
 /** One service: what it published, what it failed to receive, its subscribers and its hosts. */
 export function ServiceDetail({ id, report }: { id: string; report: HealthReport | undefined }) {
   const loaded = useLoad(
     async (signal) => await withInbox(await call('GET /services/:id', { params: { id }, signal }), signal),
     [id],
-    EVERY_MS,
+    POLL_INTERVAL_MS,
   );
   // Dead letters have a card of their own.
   const findings = (report ? listFindings(report) : []).filter(
@@ -58,7 +58,7 @@ function Subscription(service: Service) {
       <Details
         rows={{
           Receives: subscription?.events.join(', '),
-          Webhook: originOf(subscription?.webhook),
+          Webhook: getOrigin(subscription?.webhook),
           Waiting: describeWaiting(service),
           'In delivery': inbox && formatNumber(inbox.unacknowledged),
           Delivered: inbox?.last_success_at && formatAgo(inbox.last_success_at),
@@ -71,17 +71,17 @@ function Subscription(service: Service) {
 }
 
 /** A webhook's path or query may hold a credential. */
-function originOf(url: string | undefined): string | undefined {
+function getOrigin(url: string | undefined): string | undefined {
   return url !== undefined && URL.canParse(url) ? new URL(url).origin : undefined;
 }
 
 function Subscribers({ id, types, etag }: Service) {
-  const patternsOf = ({ subscription }: Service) =>
+  const listMatchingPatterns = ({ subscription }: Service) =>
     subscription?.events.filter((pattern) =>
       types.some(({ type }) => matchesEvent(pattern, { service: id, type })),
     ) ?? [];
   const loaded = useLoad(
-    (signal) => readServices(signal, (one) => patternsOf(one).length > 0),
+    (signal) => readServices(signal, (subscriber) => listMatchingPatterns(subscriber).length > 0),
     [etag],
     LIST_EVERY_MS,
   );
@@ -98,10 +98,10 @@ function Subscribers({ id, types, etag }: Service) {
               title="Subscribers"
               rows={rows}
               columns={{
-                Service: (one) => (
+                Service: (subscriber) => (
                   <>
-                    <a href={linkToView('events', one.id)}>{one.id}</a>
-                    <small class="below mono">{patternsOf(one).join(', ')}</small>
+                    <a href={linkToView('events', subscriber.id)}>{subscriber.id}</a>
+                    <small class="below mono">{listMatchingPatterns(subscriber).join(', ')}</small>
                   </>
                 ),
                 Waiting,

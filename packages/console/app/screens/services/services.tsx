@@ -26,8 +26,8 @@ export function Services() {
             }
             columns={{
               Service: ({ id }) => <a href={linkToView('events', id)}>{id}</a>,
-              Publishes: (one) => <code>{listTypes(one)}</code>,
-              Receives: (one) => <code>{one.subscription?.events.join(', ')}</code>,
+              Publishes: (service) => <code>{listTypes(service)}</code>,
+              Receives: (service) => <code>{service.subscription?.events.join(', ')}</code>,
               Waiting,
               'Dead letters': DeadCount,
               'Last error': describeError,

@@ -8,7 +8,7 @@ import { Sheet } from '../../parts/sheet.tsx';
 import { State } from './state.tsx';
 
 const RECORDS_CHECKED = '200';
-const BACKENDS: Record<string, string> = {
+const BACKEND_LABELS: Record<string, string> = {
   file: 'Audit log',
   copy: 'Copy of the audit log',
   webhook: 'Audit webhook',
@@ -16,7 +16,7 @@ const BACKENDS: Record<string, string> = {
 
 /** The records that each audit backend has yet to take, and those that one has rejected. */
 export function AuditBackends({ report: { readers, streams } }: { report: HealthReport }) {
-  const dead = streams.find(({ name }) => name === 'AUDIT_DEAD')?.messages;
+  const deadCount = streams.find(({ name }) => name === 'AUDIT_DEAD')?.messages;
   return (
     <div class="sheets">
       <Sheet
@@ -24,16 +24,16 @@ export function AuditBackends({ report: { readers, streams } }: { report: Health
         rows={readers.filter(({ stream }) => stream === 'AUDIT')}
         empty="Unknown, because NATS's streams cannot be read."
         columns={{
-          Backend: ({ name }) => BACKENDS[name] ?? name,
-          'Records waiting': (one) => formatNumber(one.waiting),
+          Backend: ({ name }) => BACKEND_LABELS[name] ?? name,
+          'Records waiting': (reader) => formatNumber(reader.waiting),
         }}
       />
       <section class="sheet spaced">
         <h2>Records</h2>
-        {dead === 0 && <p>No backend has rejected a record.</p>}
-        {dead !== undefined && dead > 0 && (
+        {deadCount === 0 && <p>No backend has rejected a record.</p>}
+        {deadCount !== undefined && deadCount > 0 && (
           <p>
-            <b class="urgent">{formatCount(dead, 'rejected record')}.</b> To see why, run{' '}
+            <b class="urgent">{formatCount(deadCount, 'rejected record')}.</b> To see why, run{' '}
             <code>colonnade audit dead</code>.
           </p>
         )}
@@ -45,31 +45,33 @@ export function AuditBackends({ report: { readers, streams } }: { report: Health
           )}
         </p>
       </section>
-      <Chain />
+      <HashChain />
     </div>
   );
 }
 
 /** A search checks every line that it reads. Checking the whole log takes too long for a request. */
-function Chain() {
-  const mayRead = mayEverywhere('audit:read');
+function HashChain() {
+  const canRead = mayEverywhere('audit:read');
   const { data, error, isStale } = useLoad(
-    (signal) => (mayRead ? call('GET /audit', { query: { limit: RECORDS_CHECKED }, signal }) : undefined),
+    (signal) => (canRead ? call('GET /audit', { query: { limit: RECORDS_CHECKED }, signal }) : undefined),
     [],
   );
-  const [broken, intact] = [data?.unverified ?? 0, data?.items.length ?? 0];
-  const matches = broken === 0 && intact > 0;
+  const [brokenCount, intactCount] = [data?.unverified ?? 0, data?.items.length ?? 0];
+  const isVerified = brokenCount === 0 && intactCount > 0;
   return (
     <section class="sheet spaced" aria-label="Hash chain" aria-busy={isStale}>
       <h2>
-        Hash chain {broken > 0 && <State tone="failing" text="Broken" />}
-        {matches && <State tone="working" text="Latest records verified" />}
-        {!isStale && broken + intact === 0 && <State tone="unknown" />}
+        Hash chain {brokenCount > 0 && <State tone="failing" text="Broken" />}
+        {isVerified && <State tone="working" text="Latest records verified" />}
+        {!isStale && brokenCount + intactCount === 0 && <State tone="unknown" />}
       </h2>
-      {broken > 0 && <p class="urgent">{formatCount(broken, 'recent line')} failed the check.</p>}
-      {matches && <p>The latest {intact === 1 ? 'record matches' : `${intact} records match`} the chain.</p>}
+      {brokenCount > 0 && <p class="urgent">{formatCount(brokenCount, 'recent line')} failed the check.</p>}
+      {isVerified && (
+        <p>The latest {intactCount === 1 ? 'record matches' : `${intactCount} records match`} the chain.</p>
+      )}
       {error && <p>Could not check it: {error.message}.</p>}
-      {!mayRead && <p class="faint">Only admins and auditors can check it.</p>}
+      {!canRead && <p class="faint">Only admins and auditors can check it.</p>}
       <p class="faint">
         To check the whole log, run <code>colonnade audit verify</code>.
       </p>

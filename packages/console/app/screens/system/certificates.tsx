@@ -10,18 +10,18 @@ import { State } from './state.tsx';
 export function Certificates({ report }: { report: HealthReport }) {
   const { rotations } = report;
   if (rotations === undefined) return null;
-  const isDoubtful = findPart(report, 'tls-rotator').note !== undefined;
+  const isUncertain = findPart(report, 'tls-rotator').note !== undefined;
   return (
     <div class="sheets single">
       {rotations.length === 0 && (
         <p class="sheet faint">
-          {isDoubtful
+          {isUncertain
             ? 'The rotations are unknown.'
             : 'The cluster has no IngressTLS yet. Create one for each certificate that you want copied.'}
         </p>
       )}
-      {rotations.map((one) => (
-        <Rotation key={one.name} rotation={one} isDoubtful={isDoubtful} />
+      {rotations.map((rotation) => (
+        <Rotation key={rotation.name} rotation={rotation} isDoubtful={isUncertain} />
       ))}
     </div>
   );
@@ -57,11 +57,11 @@ function Rotation({ rotation, isDoubtful }: { rotation: TlsReport; isDoubtful: b
           title={`Nodes of ${name}`}
           rows={nodes}
           columns={{
-            Node: (one) => one.name,
-            Address: (one) => one.address,
-            Phase: (one) => <State {...describeNode(rotation, one)} />,
-            Message: (one) => one.message,
-            'Last finished': (one) => one.finished_at && formatAgo(one.finished_at),
+            Node: (node) => node.name,
+            Address: (node) => node.address,
+            Phase: (node) => <State {...describeNode(rotation, node)} />,
+            Message: (node) => node.message,
+            'Last finished': (node) => node.finished_at && formatAgo(node.finished_at),
           }}
         />
       )}

@@ -8,9 +8,9 @@ import { addSample, growthOf } from './traffic.ts';
 import { linkToView } from './views.ts';
 
 /** The `grid-area` on a wide screen, where the services stand on NATS, and on a narrow one, where they hang from it. */
-type Place = readonly [wide: string, narrow: string];
+type GridArea = readonly [wide: string, narrow: string];
 
-const PLACES: Record<PartName, Place> = {
+const GRID_AREAS: Record<PartName, GridArea> = {
   masters: ['1 / 6 / span 1 / span 2', '10 / 4 / span 2'],
   exchange: ['3 / 2 / span 1 / span 2', '3 / 4 / span 2'],
   store: ['3 / 4 / span 1 / span 2', '5 / 4 / span 2'],
@@ -27,7 +27,7 @@ const PLACES: Record<PartName, Place> = {
 };
 
 /** A wire moves while the counter of the part `by` grows. Without `by`, no counter measures it. */
-type Wire = { ends: readonly [PartName, PartName]; at: Place; by?: PartName };
+type Wire = { ends: readonly [PartName, PartName]; at: GridArea; by?: PartName };
 
 const WIRES: readonly Wire[] = [
   { ends: ['masters', 'redis'], at: ['2 / 6 / span 1 / span 2', '9 / 4'], by: 'pillar-merger' },
@@ -45,16 +45,16 @@ const WIRES: readonly Wire[] = [
   { ends: ['tls-rotator', 'nats'], at: ['6 / 11 / span 1 / span 2', '15 / 1 / span 2'] },
 ];
 
-const styleOf = ([wide, narrow]: Place) => ({ '--wide': wide, '--narrow': narrow });
+const toGridStyle = ([wide, narrow]: GridArea) => ({ '--wide': wide, '--narrow': narrow });
 
 /** The six services and everything that they work with. Each box links to its view. */
 export function Diagram({ report }: { report: HealthReport }) {
-  const kept = useRef<ReturnType<typeof addSample>>([]);
+  const samplesRef = useRef<ReturnType<typeof addSample>>([]);
   const samples = useMemo(() => {
-    kept.current = addSample(kept.current, report);
-    return kept.current;
+    samplesRef.current = addSample(samplesRef.current, report);
+    return samplesRef.current;
   }, [report]);
-  const looksOf = ({ ends, by }: Wire) => {
+  const getWireClass = ({ ends, by }: Wire) => {
     if (ends.some((name) => ['absent', 'down'].includes(findPart(report, name).state))) return 'cut';
     return by && growthOf(samples, by) ? 'moving' : '';
   };
@@ -65,11 +65,11 @@ export function Diagram({ report }: { report: HealthReport }) {
         {WIRES.map((wire) => (
           <i
             key={wire.ends.join()}
-            class={`wire from-${wire.ends[0]} ${looksOf(wire)}`}
-            style={styleOf(wire.at)}
+            class={`wire from-${wire.ends[0]} ${getWireClass(wire)}`}
+            style={toGridStyle(wire.at)}
           />
         ))}
-        {(Object.keys(PLACES) as PartName[]).map((name) => (
+        {(Object.keys(GRID_AREAS) as PartName[]).map((name) => (
           <Box key={name} part={findPart(report, name)} report={report} growth={growthOf(samples, name)} />
         ))}
       </div>
@@ -91,13 +91,13 @@ export function Diagram({ report }: { report: HealthReport }) {
 function Box({ part, report, growth }: { part: Part; report: HealthReport; growth: number }) {
   const { name, state, count } = part;
   const { title, role, view, unit, add } = PARTS[name];
-  const processes = report.services.filter((one) => one.name === name).length;
+  const processes = report.services.filter((service) => service.name === name).length;
   const isService = WIRES.some(({ ends }) => ends[0] === name && ends[1] === 'nats');
   return (
     <a
       class={`box box-${name} is-${state} ${isService ? 'service' : ''}`}
       href={linkToView(view)}
-      style={styleOf(PLACES[name])}
+      style={toGridStyle(GRID_AREAS[name])}
     >
       <b>
         {title} {processes > 1 && <small>× {processes}</small>}

@@ -12,7 +12,7 @@ import { readEntries } from '../activity/entries.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
 import { Card } from '../overview/card.tsx';
 
-const EVERY_MS = 3000;
+const POLL_INTERVAL_MS = 3000;
 
 /** @param all also rewrites the policies that have not changed */
 export async function startGeneration(all: boolean): Promise<void> {
@@ -23,7 +23,7 @@ export async function startGeneration(all: boolean): Promise<void> {
 
 /** The running generation, the buttons that start one, the latest ones, and the installed hooks. */
 export function Generations() {
-  const progress = useLoad((signal) => call('GET /generations/current', { signal }), [], EVERY_MS);
+  const progress = useLoad((signal) => call('GET /generations/current', { signal }), [], POLL_INTERVAL_MS);
   return (
     <Await loaded={progress} what="the generations">
       {(current) => (
@@ -32,7 +32,7 @@ export function Generations() {
             <Controls {...current} />
             <Hooks />
           </div>
-          <Latest last={current.last} />
+          <LatestRuns last={current.last} />
         </>
       )}
     </Await>
@@ -41,7 +41,7 @@ export function Generations() {
 
 function Controls({ running, is_due }: Answer<'GET /generations/current'>) {
   const action = useAction();
-  const done = running?.minions
+  const progressText = running?.minions
     ? `, ${formatNumber(running.done)} of ${formatCount(running.minions, 'minion')}`
     : '';
   return (
@@ -49,7 +49,7 @@ function Controls({ running, is_due }: Answer<'GET /generations/current'>) {
       <h2>Policies</h2>
       <p role="status">
         {running
-          ? `A generation is running: ${running.step}${done}.`
+          ? `A generation is running: ${running.step}${progressText}.`
           : is_due
             ? 'A generation is about to start.'
             : 'No generation is running.'}
@@ -82,8 +82,8 @@ function Hooks() {
           title="Hooks"
           rows={items.filter(({ hooks }) => hooks.length > 0)}
           columns={{
-            Event: (one) => one.event,
-            Hooks: (one) => one.hooks.map(({ name }) => showName(name)).join(', '),
+            Event: (folder) => folder.event,
+            Hooks: (folder) => folder.hooks.map(({ name }) => showName(name)).join(', '),
           }}
         />
       )}
@@ -91,12 +91,16 @@ function Hooks() {
   );
 }
 
-function Latest({ last }: { last: string | null }) {
-  const read = (show: string) => async (signal: AbortSignal) =>
+function LatestRuns({ last }: { last: string | null }) {
+  const createLoader = (show: string) => async (signal: AbortSignal) =>
     (await readEntries({ show }, undefined, signal)).items;
   const lists = [
-    { title: 'Latest generations', show: 'generations', loaded: useLoad(read('generations'), [last]) },
-    { title: 'Latest hook runs', show: 'hooks', loaded: useLoad(read('hooks'), [last]) },
+    {
+      title: 'Latest generations',
+      show: 'generations',
+      loaded: useLoad(createLoader('generations'), [last]),
+    },
+    { title: 'Latest hook runs', show: 'hooks', loaded: useLoad(createLoader('hooks'), [last]) },
   ];
   return (
     <div class="sheets single">

@@ -1,7 +1,7 @@
 import type { HealthReport, Part, PartName } from '@colonnade/contracts';
 import type { ViewId } from './views.ts';
 
-type Description = {
+type PartDescription = {
   title: string;
   role: string;
   view: ViewId;
@@ -11,7 +11,7 @@ type Description = {
   add?: { hint: string; how: string; command: string };
 };
 
-export const PARTS: Record<PartName, Description> = {
+export const PARTS: Record<PartName, PartDescription> = {
   masters: {
     title: 'Salt masters',
     role: 'Ask for pillars',
@@ -66,5 +66,5 @@ export const PARTS: Record<PartName, Description> = {
 
 /** During an upgrade, an older pillar-api reports no parts, so nothing is known about them. */
 export function findPart({ parts }: HealthReport, name: PartName): Part {
-  return parts?.find((one) => one.name === name) ?? { name, state: 'unknown', problems: [] };
+  return parts?.find((part) => part.name === name) ?? { name, state: 'unknown', problems: [] };
 }

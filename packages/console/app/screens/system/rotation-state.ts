@@ -17,8 +17,9 @@ const PHASES: Record<string, Status> = {
 
 /** Sums up an IngressTLS. A status that describes an earlier spec proves nothing about the current one. */
 export function describeRotation(rotation: TlsReport): Status {
-  const find = (wanted: string) => rotation.conditions.find(({ type }) => type === wanted);
-  const [ready, degraded] = [find('Ready'), find('Degraded')];
+  const findCondition = (conditionType: string) =>
+    rotation.conditions.find(({ type }) => type === conditionType);
+  const [ready, degraded] = [findCondition('Ready'), findCondition('Degraded')];
   if (degraded?.status === 'True') return { tone: 'warning', text: `Needs attention: ${degraded.reason}` };
   if (rotation.paused) return { tone: 'idle', text: 'Paused' };
   if (
@@ -45,5 +46,5 @@ export function describeNode(
 }
 
 export function listUnfinished(rotations: readonly TlsReport[] = []): TlsReport[] {
-  return rotations.filter((one) => describeRotation(one).tone === 'busy');
+  return rotations.filter((rotation) => describeRotation(rotation).tone === 'busy');
 }

@@ -20,7 +20,7 @@ export function Masters({ report }: Props) {
           <Sheet
             title="Masters"
             rows={masters}
-            columns={{ Master: (one) => one.id, Minions: (one) => formatNumber(one.minions) }}
+            columns={{ Master: (master) => master.id, Minions: (master) => formatNumber(master.minions) }}
           />
           <Sheet
             title="Minions"
@@ -48,10 +48,10 @@ export function Keys() {
             title="Encryption and signing keys"
             rows={items}
             columns={{
-              Key: (one) => one.name,
-              Version: (one) => one.version,
-              State: (one) => one.state,
-              Values: (one) => formatNumber(one.values),
+              Key: (key) => key.name,
+              Version: (key) => key.version,
+              State: (key) => key.state,
+              Values: (key) => formatNumber(key.values),
             }}
           />
         </div>
@@ -68,10 +68,10 @@ export function Streams({ report: { streams, readers } }: Props) {
         rows={streams}
         empty="Unknown."
         columns={{
-          Stream: (one) => one.name,
-          Messages: (one) => formatNumber(one.messages),
-          Used: ({ bytes, max_bytes: most }) =>
-            most > 0 ? `${Math.round((100 * bytes) / most)} %` : 'no limit',
+          Stream: (stream) => stream.name,
+          Messages: (stream) => formatNumber(stream.messages),
+          Used: ({ bytes, max_bytes: maxBytes }) =>
+            maxBytes > 0 ? `${Math.round((100 * bytes) / maxBytes)} %` : 'no limit',
         }}
       />
       <Sheet
@@ -79,9 +79,9 @@ export function Streams({ report: { streams, readers } }: Props) {
         rows={readers}
         empty="Unknown."
         columns={{
-          Stream: (one) => one.stream,
-          Reader: (one) => one.name,
-          Waiting: (one) => formatNumber(one.waiting),
+          Stream: (reader) => reader.stream,
+          Reader: (reader) => reader.name,
+          Waiting: (reader) => formatNumber(reader.waiting),
         }}
       />
     </div>
@@ -115,7 +115,7 @@ function Members({ report, kinds }: Props & { kinds: readonly string[] }) {
       title="Servers"
       rows={members}
       columns={{
-        Server: (one) => `${one.kind} ${one.address}`,
+        Server: (member) => `${member.kind} ${member.address}`,
         State: ({ fault }) =>
           fault === null ? <State tone="working" /> : <State tone="failing" text={`It ${fault}`} />,
       }}

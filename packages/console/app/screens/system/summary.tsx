@@ -12,7 +12,7 @@ export function Summary({ report, view }: { report: HealthReport; view: ViewId }
   const names = (Object.keys(PARTS) as PartName[]).filter((name) => PARTS[name].view === view);
   const parts = names.map((name) => findPart(report, name));
   const findings = listFindings(report).filter(
-    (one) => one.view === view || one.remedy?.link === linkToView(view),
+    (finding) => finding.view === view || finding.remedy?.link === linkToView(view),
   );
   return (
     <>
@@ -44,7 +44,7 @@ export function EarlyWarnings({ report: { parts = [] } }: { report: HealthReport
 
 function PartCard({ part: { name, state, note, count }, report }: { part: Part; report: HealthReport }) {
   const { title, role, unit, add } = PARTS[name];
-  const processes = report.services.filter((one) => one.name === name);
+  const processes = report.services.filter((service) => service.name === name);
   return (
     <section class="sheet spaced" aria-label={title}>
       <h2>

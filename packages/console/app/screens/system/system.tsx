@@ -43,7 +43,7 @@ export function System({ view, item, health }: SystemProps) {
         {(report) => (
           <>
             {view !== 'diagram' && <Summary report={report} view={view} />}
-            {contentOf(view, report)}
+            {renderView(view, report)}
           </>
         )}
       </Await>
@@ -63,7 +63,7 @@ function ServicePage({ id, report }: { id: string; report: HealthReport | undefi
   );
 }
 
-function contentOf(view: Exclude<ViewId, 'health' | 'tasks'>, report: HealthReport): ComponentChildren {
+function renderView(view: Exclude<ViewId, 'health' | 'tasks'>, report: HealthReport): ComponentChildren {
   switch (view) {
     case 'diagram':
       return (

@@ -45,7 +45,7 @@ export function TaskDetail({ id }: { id: string }) {
                   }}
                 />
               </Panel>
-              <Receivers {...task} />
+              <TaskTargets {...task} />
             </div>
           </div>
         )}
@@ -72,8 +72,8 @@ function Pillars({ pillarenv, live }: Task) {
             <dl class="given">
               {pillars
                 .toSorted((a, b) => a.name.localeCompare(b.name))
-                .map((one) => (
-                  <Given key={one.etag} pillar={one} />
+                .map((pillar) => (
+                  <TaskPillar key={pillar.etag} pillar={pillar} />
                 ))}
             </dl>
           )
@@ -83,7 +83,7 @@ function Pillars({ pillarenv, live }: Task) {
   );
 }
 
-function Given({ pillar }: { pillar: PillarView }) {
+function TaskPillar({ pillar }: { pillar: PillarView }) {
   const { pid, name, hidden } = pillar;
   return (
     <div>
@@ -121,7 +121,7 @@ function Pillarenv({ text }: { text: string }) {
   );
 }
 
-function Receivers({ collections, minions }: Task) {
+function TaskTargets({ collections, minions }: Task) {
   return (
     <Sheet
       title="For"
@@ -134,8 +134,8 @@ function Receivers({ collections, minions }: Task) {
         })),
       ]}
       columns={{
-        Name: (one) => <a href={linkTo(one.path)}>{showName(one.name)}</a>,
-        Kind: (one) => one.kind,
+        Name: (target) => <a href={linkTo(target.path)}>{showName(target.name)}</a>,
+        Kind: (target) => target.kind,
       }}
     />
   );

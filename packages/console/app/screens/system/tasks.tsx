@@ -22,13 +22,15 @@ const STATES: Record<Task['state'], Status> = {
 };
 
 export function Tasks() {
-  const state = (Object.keys(STATES) as Task['state'][]).find((one) => one === address.value.query.show);
+  const state = (Object.keys(STATES) as Task['state'][]).find(
+    (candidate) => candidate === address.value.query.show,
+  );
   const tasks = useLoad(
     (signal) => call('GET /tasks', { query: { state, limit: PAGE_ROWS }, signal }),
     [state],
     EVERY_MS,
   );
-  const none = (
+  const emptyMessage = (
     <>
       No tasks yet. A task gives some minions extra pillars for one job. To create one, run{' '}
       <code>colonnade task create TEMPLATE</code>.
@@ -54,15 +56,15 @@ export function Tasks() {
             <Sheet
               title={formatCount(items.length, 'task')}
               rows={items.toReversed()}
-              empty={state ? 'No task is in this state.' : none}
+              empty={state ? 'No task is in this state.' : emptyMessage}
               columns={{
-                Template: (one) => <a href={linkToView('tasks', one.id)}>{showName(one.tpl_id)}</a>,
-                ID: (one) => <code>{one.id}</code>,
-                State: (one) => <TaskState {...one} />,
+                Template: (task) => <a href={linkToView('tasks', task.id)}>{showName(task.tpl_id)}</a>,
+                ID: (task) => <code>{task.id}</code>,
+                State: (task) => <TaskState {...task} />,
                 For: describeTargets,
-                'Created by': (one) => showName(one.created_by),
-                Created: (one) => <Time at={one.created_at} />,
-                Expires: ({ live, expires_at: at }) => live && at && <Time at={at} />,
+                'Created by': (task) => showName(task.created_by),
+                Created: (task) => <Time at={task.created_at} />,
+                Expires: ({ live, expires_at: expiresAt }) => live && expiresAt && <Time at={expiresAt} />,
               }}
             />
           </div>

@@ -19,15 +19,15 @@ const TITLE = 'New token';
 /** The longest lifetime that pillar-api accepts. */
 const MAX_DAYS = 3660;
 
-type Created = Answer<'POST /tokens'>;
+type CreatedToken = Answer<'POST /tokens'>;
 
 /** Creates an API token. The token itself is kept only in this dialog. */
 export function CreateToken({ onClose }: { onClose: () => void }) {
-  const [created, setCreated] = useState<Created>();
+  const [created, setCreated] = useState<CreatedToken>();
   return (
     <Modal label={TITLE} onClose={onClose}>
       {created ? (
-        <Shown created={created} onClose={onClose} />
+        <CreatedTokenNotice created={created} onClose={onClose} />
       ) : (
         <Form onCreated={setCreated} onClose={onClose} />
       )}
@@ -35,21 +35,21 @@ export function CreateToken({ onClose }: { onClose: () => void }) {
   );
 }
 
-function Form({ onCreated, onClose }: { onCreated: (created: Created) => void; onClose: () => void }) {
+function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => void; onClose: () => void }) {
   const [sub, setSub] = useState('');
   const [roles, setRoles] = useState<Role[]>([]);
   const [scopes, setScopes] = useState<ScopeDraft[]>([]);
   const [days, setDays] = useState('30');
-  const granted = { roles, scoped_roles: scopes.map(readScope) };
+  const grantedRoles = { roles, scoped_roles: scopes.map(readScope) };
   const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopeFault);
-  const isLife = /^(?:[1-9]\d*)?$/u.test(days.trim()) && Number(days) <= MAX_DAYS;
+  const isValidLifetime = /^(?:[1-9]\d*)?$/u.test(days.trim()) && Number(days) <= MAX_DAYS;
   const create = async (reason: string) => {
     const expires_in_s = days.trim() ? BigInt((Number(days) * DAY_MS) / 1000) : undefined;
-    const body = { sub: sub.trim(), ...granted, expires_in_s };
+    const body = { sub: sub.trim(), ...grantedRoles, expires_in_s };
     onCreated(await call('POST /tokens', { body, headers: withReason(reason) }));
     refresh();
   };
-  const isReady = sub.trim() !== '' && hasRoles && isLife;
+  const isReady = sub.trim() !== '' && hasRoles && isValidLifetime;
   return (
     <Confirm title={TITLE} action="Create" onConfirm={isReady ? create : undefined} onCancel={onClose}>
       <div class="beside">
@@ -64,7 +64,7 @@ function Form({ onCreated, onClose }: { onCreated: (created: Created) => void; o
           value={days}
           onChange={setDays}
           hint={
-            isLife
+            isValidLifetime
               ? 'Leave empty for the longest lifetime allowed, which may be unlimited.'
               : `Enter a whole number from 1 to ${MAX_DAYS}.`
           }
@@ -77,7 +77,7 @@ function Form({ onCreated, onClose }: { onCreated: (created: Created) => void; o
         onChange={setRoles}
       />
       <ScopedRoles scopes={scopes} onChange={setScopes} />
-      <p role="status">{hasRoles ? `Roles: ${listRoles(granted)}.` : 'A token needs a role.'}</p>
+      <p role="status">{hasRoles ? `Roles: ${listRoles(grantedRoles)}.` : 'A token needs a role.'}</p>
     </Confirm>
   );
 }
@@ -89,7 +89,10 @@ function ScopedRoles({
   scopes: ScopeDraft[];
   onChange: (scopes: ScopeDraft[]) => void;
 }) {
-  const known = useLoad(async (signal) => new Set((await readCollections(signal)).map(({ id }) => id)), []);
+  const collectionIds = useLoad(
+    async (signal) => new Set((await readCollections(signal)).map(({ id }) => id)),
+    [],
+  );
   const add = () => {
     onChange([...scopes, NEW_SCOPE]);
     requestAnimationFrame(() => focusOn('.scoped:last-of-type select'));
@@ -103,7 +106,7 @@ function ScopedRoles({
       {scopes.map((draft, index) => (
         <ScopedRoleFields
           draft={draft}
-          known={known.data}
+          known={collectionIds.data}
           onChange={(next) => onChange(scopes.with(index, next))}
           onRemove={() => remove(index)}
         />
@@ -115,7 +118,7 @@ function ScopedRoles({
   );
 }
 
-function Shown({ created, onClose }: { created: Created; onClose: () => void }) {
+function CreatedTokenNotice({ created, onClose }: { created: CreatedToken; onClose: () => void }) {
   const { token, sub, expires_at } = created;
   useLayoutEffect(() => focusOn('dialog .copy'), []);
   return (

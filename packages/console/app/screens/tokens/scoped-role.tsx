@@ -17,7 +17,11 @@ export type ScopeDraft = {
 export const NEW_SCOPE: ScopeDraft = { role: 'editor', collections: '', prefixes: '', targets: [] };
 
 export function readScope({ role, collections, prefixes, targets }: ScopeDraft): ScopedRole {
-  const lists = { tgt_types: targets, collections: split(collections), name_prefixes: split(prefixes) };
+  const lists = {
+    tgt_types: targets,
+    collections: splitList(collections),
+    name_prefixes: splitList(prefixes),
+  };
   return { role, ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0)) };
 }
 
@@ -31,7 +35,7 @@ export function findScopeFault(draft: ScopeDraft): string | undefined {
   return undefined;
 }
 
-function split(text: string): string[] {
+function splitList(text: string): string[] {
   return text
     .split(',')
     .map((part) => part.trim())
@@ -47,7 +51,7 @@ type Props = {
 };
 
 export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
-  const unknown = split(draft.collections).filter((id) => known?.has(id) === false);
+  const unknownIds = splitList(draft.collections).filter((id) => known?.has(id) === false);
   return (
     <fieldset class="group scoped" aria-label="Role for part of the estate">
       <div class="beside">
@@ -62,8 +66,8 @@ export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
           value={draft.collections}
           onChange={(collections) => onChange({ ...draft, collections })}
           hint={
-            unknown.length > 0
-              ? `No such collection yet: ${unknown.map(showName).join(', ')}`
+            unknownIds.length > 0
+              ? `No such collection yet: ${unknownIds.map(showName).join(', ')}`
               : 'For example: web, db'
           }
         />

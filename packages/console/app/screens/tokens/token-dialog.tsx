@@ -20,15 +20,15 @@ export function isInUse({ id }: Token): boolean {
 export function TokenDialog({ token, onClose }: { token: Token; onClose: () => void }) {
   const [isDeleting, setDeleting] = useState(false);
   const name = `${token.identity ? 'sign-in' : 'token'} for ${showName(token.sub)}`;
-  const mayDelete = mayEverywhere('token:write');
+  const canDelete = mayEverywhere('token:write');
   // A token cannot delete itself, or the last admin could lock everyone out.
-  const isKept = mayDelete && isInUse(token) && token.identity === undefined;
+  const isSelfDeletion = canDelete && isInUse(token) && token.identity === undefined;
   const remove = async (reason: string) => {
     await call('DELETE /tokens/:id', { params: { id: token.id }, headers: withReason(reason) });
     announce(`The ${name} was deleted.`);
     onClose();
   };
-  const button = mayDelete && !isKept && <Button onClick={() => setDeleting(true)}>Delete…</Button>;
+  const button = canDelete && !isSelfDeletion && <Button onClick={() => setDeleting(true)}>Delete…</Button>;
   return (
     <Modal label={`The ${name}`} onClose={onClose}>
       {isDeleting ? (
@@ -40,7 +40,7 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
       ) : (
         <Notice title={`The ${name}`} onClose={onClose} otherButton={button}>
           <Facts token={token} />
-          {isKept && (
+          {isSelfDeletion && (
             <p class="alarm">
               You are using this token here, and an admin token cannot delete itself. Sign in with another
               admin token to delete it.

@@ -12,23 +12,25 @@ import { Await } from '../../parts/states.tsx';
 import { CreateToken } from './create.tsx';
 import { isInUse, type Token, TokenDialog } from './token-dialog.tsx';
 
-const SOON_MS = 14 * DAY_MS;
+const EXPIRY_WARNING_MS = 14 * DAY_MS;
 
 /** Lists API tokens and sign-ins, sorted by user. */
 export function TokenList() {
   const loaded = useLoad(async (signal) => {
-    const all = await readPages((cursor) =>
+    const tokens = await readPages((cursor) =>
       call('GET /tokens', { query: { cursor, limit: PAGE_ROWS }, signal }),
     );
-    return all.sort((a, b) => a.sub.localeCompare(b.sub) || a.created_at.localeCompare(b.created_at));
+    return tokens.sort((a, b) => a.sub.localeCompare(b.sub) || a.created_at.localeCompare(b.created_at));
   }, []);
   const [chosen, setChosen] = useState<Token>();
   const [isCreating, setCreating] = useState(false);
-  const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
+  const searchTerm = address.value.query.q?.trim().toLowerCase() ?? '';
   const rows = useMemo(
     () =>
-      loaded.data?.filter((one) => `${one.id} ${one.sub} ${listRoles(one)}`.toLowerCase().includes(wanted)),
-    [loaded.data, wanted],
+      loaded.data?.filter((token) =>
+        `${token.id} ${token.sub} ${listRoles(token)}`.toLowerCase().includes(searchTerm),
+      ),
+    [loaded.data, searchTerm],
   );
   return (
     <div class="page">
@@ -86,9 +88,9 @@ function TokenLine({ token }: { token: Token }) {
 
 function Expiry({ expires_at, identity }: Token) {
   if (expires_at === null) return <span>never expires</span>;
-  const leftMs = Date.parse(expires_at) - Date.now();
-  if (leftMs <= 0) return <span class="was">expired {formatWhen(expires_at)}</span>;
+  const remainingMs = Date.parse(expires_at) - Date.now();
+  if (remainingMs <= 0) return <span class="was">expired {formatWhen(expires_at)}</span>;
   // Sign-ins are short-lived by design, so their expiry is not flagged.
-  const isSoon = leftMs < SOON_MS && identity === undefined;
+  const isSoon = remainingMs < EXPIRY_WARNING_MS && identity === undefined;
   return <span class={isSoon ? 'urgent' : undefined}>expires {formatWhen(expires_at)}</span>;
 }

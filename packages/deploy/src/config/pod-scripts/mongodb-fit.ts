@@ -5,14 +5,14 @@ import { type Installation, imageOf } from '../../installation.ts';
  * MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. In cgroup v1, a
  * 19-digit number means that there is no limit.
  */
-const SIZE_CACHE = `hundredths=$((\${MEMORY_REQUEST_MIB:-1024} * 50 / 1024))
+const SIZE_CACHE_SCRIPT = `hundredths=$((\${MEMORY_REQUEST_MIB:-1024} * 50 / 1024))
 [ "$hundredths" -ge 25 ] || hundredths=25
 gib=$(printf %d.%02d $((hundredths / 100)) $((hundredths % 100)))
 grep -qsxE '[0-9]{1,18}' /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes ||
   set -- "$@" --wiredTigerCacheSizeGB "$gib"
 `;
 
-const WARN_OF_KERNEL = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1[0-3]))([^0-9]|$)'; then
+const KERNEL_WARNING_SCRIPT = `if uname -r | grep -qE '^(6[.]19|7[.]0[.]([0-9]|1[0-3]))([^0-9]|$)'; then
   echo "MongoDB 8 does not start on kernels 6.19 to 7.0.13 unless it recognizes the distribution's fix, and this node has $(uname -r). Use other nodes or, in a new installation, set images: {mongodb: 'mongo:7.0'} in colonnade.yaml." >&2
 fi
 `;
@@ -21,5 +21,5 @@ fi
 export function fitScript(site: Installation): string {
   const isVersion8 = /:8\b[^/]*$/u.test(String(imageOf(site, 'mongodb')));
   // An installation from before `size` existed may need its large cache, and would stall with a smaller one.
-  return `${isVersion8 ? WARN_OF_KERNEL : ''}${site.description.size ? SIZE_CACHE : ''}`;
+  return `${isVersion8 ? KERNEL_WARNING_SCRIPT : ''}${site.description.size ? SIZE_CACHE_SCRIPT : ''}`;
 }

@@ -16,38 +16,45 @@ const PASS_WITHOUT_CLI = 'command -v redis-cli >/dev/null || exit 0\n';
 /** The scripts of one Redis server, and the passwords that they use. */
 export function redisScripts(site: Installation, host: string): Files {
   const { secrets, isCluster } = site;
-  const script = (...steps: string[]): string => `. ${DIR}/functions\n${steps.join('')}`;
+  const buildScript = (...steps: string[]): string => `. ${DIR}/functions\n${steps.join('')}`;
   const common = {
     'admin-password': secrets.get('redis-admin'),
-    functions: redisFunctions(site, host) + (isCluster ? sentinelFunctions(site) : ''),
-    start: script(`echo $$ >${DIR}/pid\n`, redisStart(site, host, isCluster ? askForRole(site) : '')),
-    alive: script(PASS_WITHOUT_CLI, 'redis PING\n'),
-    ready: script(LOAD_USERS, PASS_WITHOUT_CLI, isCluster ? REQUIRE_SYNC : 'redis PING | grep -x PONG\n'),
+    functions: renderRedisFunctions(site, host) + (isCluster ? renderSentinelFunctions(site) : ''),
+    start: buildScript(
+      `echo $$ >${DIR}/pid\n`,
+      redisStart(site, host, isCluster ? buildRoleLookupScript(site) : ''),
+    ),
+    alive: buildScript(PASS_WITHOUT_CLI, 'redis PING\n'),
+    ready: buildScript(
+      LOAD_USERS_SCRIPT,
+      PASS_WITHOUT_CLI,
+      isCluster ? REQUIRE_SYNC_SCRIPT : 'redis PING | grep -x PONG\n',
+    ),
   };
   if (!isCluster) return common;
   return {
     ...common,
     'sentinel-password': secrets.get('sentinel'),
-    stop: script(PASS_WITHOUT_CLI, HAND_OVER),
+    stop: buildScript(PASS_WITHOUT_CLI, HANDOVER_SCRIPT),
   };
 }
 
 /** The scripts of one Sentinel, and the password that they use. */
 export function sentinelScripts(site: Installation): Files {
   const dir = configDir('sentinel');
-  const script = (steps: string): string => `${PASS_WITHOUT_CLI}sentinel() {
-  REDISCLI_AUTH=$(cat ${dir}/sentinel-password) timeout 5 ${cliOf(site, 'sentinel')} --user colonnade-sentinel -h 127.0.0.1 "$@"
+  const buildScript = (steps: string): string => `${PASS_WITHOUT_CLI}sentinel() {
+  REDISCLI_AUTH=$(cat ${dir}/sentinel-password) timeout 5 ${buildCliCommand(site, 'sentinel')} --user colonnade-sentinel -h 127.0.0.1 "$@"
 }
 ${steps}`;
   return {
     'sentinel-password': site.secrets.get('sentinel'),
-    alive: script('sentinel PING\n'),
+    alive: buildScript('sentinel PING\n'),
     ready:
-      script(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
+      buildScript(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
 echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
 echo "$answer" | sed -n '/^flags$/ { n; p; }' | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
 `),
-    stop: script(`# The primary may be stopping too, and a failover is lost if the Sentinel that leads it exits.
+    stop: buildScript(`# The primary may be stopping too, and a failover is lost if the Sentinel that leads it exits.
 sleep 3
 for _ in $(seq ${FAILOVER_S}); do
   sentinel SENTINEL MASTER ${BRIDGE} | grep -q failover_in_progress || exit 0
@@ -57,20 +64,22 @@ done
   };
 }
 
-const cliOf = ({ ports }: Installation, owner: 'redis' | 'sentinel', server = owner): string =>
+const buildCliCommand = ({ ports }: Installation, owner: 'redis' | 'sentinel', server = owner): string =>
   `redis-cli --tls --cacert ${configDir(owner)}/ca.crt -p ${ports[server]}`;
 
-const redisFunctions = (site: Installation, host: string): string => `me=${host}
+const renderRedisFunctions = (site: Installation, host: string): string => `me=${host}
 fail() { echo "$1"; exit 1; }
 redis() {
-  REDISCLI_AUTH=$(cat ${DIR}/admin-password) timeout 5 ${cliOf(site, 'redis')} --user colonnade-admin -h 127.0.0.1 "$@"
+  REDISCLI_AUTH=$(cat ${DIR}/admin-password) timeout 5 ${buildCliCommand(site, 'redis')} --user colonnade-admin -h 127.0.0.1 "$@"
 }
 `;
 
-const sentinelFunctions = (site: Installation): string => `sentinels='${hostsOf(site, 'sentinel').join(' ')}'
+const renderSentinelFunctions = (
+  site: Installation,
+): string => `sentinels='${hostsOf(site, 'sentinel').join(' ')}'
 now() { cut -d. -f1 /proc/uptime; }
 # Prints nothing if the Sentinel is down.
-sentinel() { timeout 2 ${cliOf(site, 'redis', 'sentinel')} -h "$@" 2>/dev/null || true; }
+sentinel() { timeout 2 ${buildCliCommand(site, 'redis', 'sentinel')} -h "$@" 2>/dev/null || true; }
 # Prints "EPOCH PRIMARY SENTINEL" for each Sentinel that answers, with the newest view first.
 views() {
   {
@@ -84,7 +93,7 @@ views() {
 primary() { views | sed 1q | cut -d' ' -f2; }
 `;
 
-const askForRole = ({ ports }: Installation): string => `rm -f ${DIR}/accepted
+const buildRoleLookupScript = ({ ports }: Installation): string => `rm -f ${DIR}/accepted
 named=$(primary)
 # A primary that died comes back empty, and the Sentinels may be replacing it already, so let them finish.
 limit=$(($(now) + ${FAILOVER_S}))
@@ -101,7 +110,7 @@ esac
 `;
 
 /** Skips a Secret that was rendered for another installation. */
-const LOAD_USERS = `# ACL LOAD would disconnect every client. The admin's password changes only with a restart, because this script uses it.
+const LOAD_USERS_SCRIPT = `# ACL LOAD would disconnect every client. The admin's password changes only with a restart, because this script uses it.
 cd ${DIR}
 if ! cmp -s ${MOUNTED_USERS} users.acl && ${HAS_OWN_SECRET}; then
   if ! command -v redis-cli >/dev/null; then
@@ -121,7 +130,7 @@ if ! cmp -s ${MOUNTED_USERS} users.acl && ${HAS_OWN_SECRET}; then
 fi
 `;
 
-const REQUIRE_SYNC = `state=$(redis ROLE | grep -xE 'master|connected') || fail 'this server is neither the primary nor in sync with it'
+const REQUIRE_SYNC_SCRIPT = `state=$(redis ROLE | grep -xE 'master|connected') || fail 'this server is neither the primary nor in sync with it'
 [ ! -e accepted ] || exit 0
 # A new pod has a new address. Until the Sentinels have found it, they can't promote it, so no other Redis may stop.
 if [ $state = master ]; then
@@ -135,7 +144,7 @@ fi
 touch accepted
 `;
 
-const HAND_OVER = `redis ROLE | grep -qx master || exit 0
+const HANDOVER_SCRIPT = `redis ROLE | grep -qx master || exit 0
 # Requests that reach the new primary wait until this server exits, so don't lose time on a Sentinel that is down.
 sentinels=$(views | cut -d' ' -f3)
 limit=$(($(now) + ${FAILOVER_S}))

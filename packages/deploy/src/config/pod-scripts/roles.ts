@@ -2,21 +2,21 @@
 import { hostsOf, type Installation } from '../../installation.ts';
 import { SCRATCH_DIR, type Service } from '../../parts.ts';
 
-const READ_NUMBER = `number=\${POD_NAME##*-}\n`;
+const READ_POD_NUMBER_SCRIPT = `number=\${POD_NAME##*-}\n`;
 
-const ROLES: Partial<Record<Service, (site: Installation) => string>> = {
-  'audit-sink': chooseLog,
-  'crypto-kms': chooseKeyFolder,
-  'hook-runner': chooseFailover,
+const ROLE_SCRIPT_BUILDERS: Partial<Record<Service, (site: Installation) => string>> = {
+  'audit-sink': buildAuditRoleScript,
+  'crypto-kms': buildKeyFolderScript,
+  'hook-runner': buildFailoverRoleScript,
 };
 
 /** The lines of `start` that follow the settings in a pod. They set `$number` for a service that has roles. */
 export function podRoleScript(site: Installation, service: Service): string {
-  const role = ROLES[service]?.(site);
-  return `export COLONNADE_WAIT_FOR_SETUP=true\n${role === undefined ? '' : READ_NUMBER + role}`;
+  const role = ROLE_SCRIPT_BUILDERS[service]?.(site);
+  return `export COLONNADE_WAIT_FOR_SETUP=true\n${role === undefined ? '' : READ_POD_NUMBER_SCRIPT + role}`;
 }
 
-function chooseLog(site: Installation): string {
+function buildAuditRoleScript(site: Installation): string {
   const { length } = hostsOf(site, 'audit-sink');
   const logs = length === 1 ? 'one audit log' : 'two audit logs';
   return `if [ "$number" -ge ${length} ]; then
@@ -31,7 +31,7 @@ fi
  * Extra pods keep their copy of the keys in memory, so they leave none behind. Kubernetes could delete their volumes
  * instead, but then scaling to zero would delete every copy.
  */
-function chooseKeyFolder({ isCluster }: Installation): string {
+function buildKeyFolderScript({ isCluster }: Installation): string {
   return `[ "$number" -lt ${isCluster ? 3 : 1} ] || [ -e "$KMS_STATE_DIR/stream-copy.json" ] || KMS_STATE_DIR=${SCRATCH_DIR}/state\n`;
 }
 
@@ -39,7 +39,7 @@ function chooseKeyFolder({ isCluster }: Installation): string {
  * The first runner shares its policies, because a standby may be added at any time. Unless colonnade.yaml asks for
  * standbys, it does so only while the stream has room.
  */
-function chooseFailover(site: Installation): string {
+function buildFailoverRoleScript(site: Installation): string {
   const role = 'export HOOKS_FAILOVER=first\n[ "$number" = 0 ] || HOOKS_FAILOVER=standby\n';
   if (hostsOf(site, 'hook-runner').length > 1) return role;
   return `${role}[ "$number" != 0 ] || export HOOKS_FAILOVER_OPTIONAL=true\n`;

@@ -34,7 +34,7 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
       'namespace',
       [manifest('v1', 'Namespace', name, { metadata: { name, labels, annotations: NEVER_PRUNE } })],
     ],
-    ...parts.map((part): [string, Manifest[]] => [part, partManifests(site, part)]),
+    ...parts.map((part): [string, Manifest[]] => [part, buildPartManifests(site, part)]),
     ...gatewayGroups(site),
     ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
     ['provision', [...provisionManifests(site), rotator]],
@@ -46,29 +46,32 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
 export function kubernetesFiles(site: Installation, namespace: string): Files {
   const groups = manifestsOf(site);
   const isSecret = ({ kind }: Manifest) => kind === 'Secret';
-  const text = (manifests: Manifest[]) => manifests.map(toYaml).join('---\n');
+  const renderManifests = (manifests: Manifest[]) => manifests.map(toYaml).join('---\n');
   const kustomize = (files: Files) => {
     const header = { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', namespace };
     return { ...files, 'kustomization.yaml': toYaml({ ...header, resources: Object.keys(files) }) };
   };
-  const open = Object.fromEntries(
-    groups.map(([name, all]) => [`${name}.yaml`, text(all.filter((one) => !isSecret(one)))]),
+  const publicFiles = Object.fromEntries(
+    groups.map(([name, manifests]) => [
+      `${name}.yaml`,
+      renderManifests(manifests.filter((manifest) => !isSecret(manifest))),
+    ]),
   );
-  const { 'provision.yaml': provision, ...others } = open;
+  const { 'provision.yaml': provision, ...others } = publicFiles;
   return {
     ...kustomize({
       ...others,
       'operator.yaml': `${provision}---\n${toYaml(provisionJob(site))}`,
-      'secrets.yaml': text(groups.flatMap(([, all]) => all.filter(isSecret))),
+      'secrets.yaml': renderManifests(groups.flatMap(([, manifests]) => manifests.filter(isSecret))),
     }),
-    ...below(GITOPS, { ...kustomize(open), 'review.txt': reviewOf(site) }),
+    ...below(GITOPS, { ...kustomize(publicFiles), 'review.txt': reviewOf(site) }),
     // This is a separate kustomization, because it needs Prometheus Operator's CRDs.
     ...(hasPackage() &&
       below(`${GITOPS}/monitoring`, kustomize({ 'alerts.yaml': toYaml(prometheusRule()) }))),
   };
 }
 
-function partManifests(site: Installation, part: Part): Manifest[] {
+function buildPartManifests(site: Installation, part: Part): Manifest[] {
   const files = Object.fromEntries(
     hostsOf(site, part).flatMap((host, pod) =>
       Object.entries(filesOf(site, { part, host })).map(([name, text]) => [`${pod}.${name}`, text]),

@@ -18,42 +18,45 @@ import { requestsOf } from './resources.ts';
 import { secret } from './secrets.ts';
 
 /** How long a load balancer may take to notice that a node has gained or lost its gateway. */
-const BALANCER_S = 15;
+const LOAD_BALANCER_DELAY_S = 15;
 
 /** The gateway's group of objects, if colonnade.yaml has an address under `outside`. */
 export function gatewayGroups(site: Installation): [string, Manifest[]][] {
-  const entrances = entrancesOf(site);
-  if (entrances.length === 0) return [];
+  const endpoints = entrancesOf(site);
+  if (endpoints.length === 0) return [];
   const selector = selectorOf(GATEWAY);
   const files = gatewayFiles(site);
   const { 'redis-password': password, ...data } = files;
   const metadata = { labels: selector.matchLabels, annotations: { 'colonnade/files': digest(files) } };
-  const template = podTemplate(site, metadata, gatewayPod(site));
-  const ingress = entrances.map(({ allow, part }) => ({
+  const template = podTemplate(site, metadata, buildGatewayPod(site));
+  const ingress = endpoints.map(({ allow, part }) => ({
     from: allow.map((cidr) => ({ ipBlock: { cidr } })),
     ports: [{ port: site.ports[part] }],
   }));
-  const all = [
+  const manifests = [
     secret(GATEWAY, password === undefined ? {} : { 'redis-password': password }),
     manifest('v1', 'ConfigMap', GATEWAY, { data }),
-    ...entrances.flatMap((entrance) => [outsideService(site, entrance), ...podServices(site, entrance)]),
+    ...endpoints.flatMap((endpoint) => [
+      buildExternalService(site, endpoint),
+      ...buildPodServices(site, endpoint),
+    ]),
     manifest('apps/v1', 'Deployment', GATEWAY, {
-      spec: { replicas: site.isCluster ? 2 : 1, selector, minReadySeconds: BALANCER_S, template },
+      spec: { replicas: site.isCluster ? 2 : 1, selector, minReadySeconds: LOAD_BALANCER_DELAY_S, template },
     }),
     manifest('policy/v1', 'PodDisruptionBudget', GATEWAY, { spec: { maxUnavailable: 1, selector } }),
     manifest('networking.k8s.io/v1', 'NetworkPolicy', GATEWAY, {
       spec: { podSelector: selector, policyTypes: ['Ingress'], ingress },
     }),
   ];
-  return [[GATEWAY, all]];
+  return [[GATEWAY, manifests]];
 }
 
-function outsideService({ ports }: Installation, entrance: Entrance): Manifest {
-  const { type, address, port, allow, annotations, part } = entrance;
-  const name = `${entrance.name}-outside`;
+function buildExternalService({ ports }: Installation, endpoint: Entrance): Manifest {
+  const { type, address, port, allow, annotations, part } = endpoint;
+  const name = `${endpoint.name}-outside`;
   // Some load balancers refuse a Service that asks for its address both in a field and in an annotation.
   const asksForAddress = isIPv4(address) && !Object.values(annotations ?? {}).includes(address);
-  const ofType = {
+  const specByType = {
     LoadBalancer: {
       type,
       loadBalancerSourceRanges: allow,
@@ -65,7 +68,7 @@ function outsideService({ ports }: Installation, entrance: Entrance): Manifest {
   return manifest('v1', 'Service', name, {
     metadata: { name, ...(annotations && { annotations }) },
     spec: {
-      ...ofType[type],
+      ...specByType[type],
       // Otherwise a node replaces the client's address with its own, and the allowed ranges mean nothing.
       externalTrafficPolicy: 'Local',
       selector: selectorOf(GATEWAY).matchLabels,
@@ -75,31 +78,36 @@ function outsideService({ ports }: Installation, entrance: Entrance): Manifest {
 }
 
 /** A name server may return a pod's previous address for half a minute, but a Service follows the pod at once. */
-function podServices(site: Installation, entrance: Entrance): Manifest[] {
-  return podsBehind(site, entrance).map((pod) =>
+function buildPodServices(site: Installation, endpoint: Entrance): Manifest[] {
+  return podsBehind(site, endpoint).map((pod) =>
     manifest('v1', 'Service', pod, {
       spec: {
         selector: { 'statefulset.kubernetes.io/pod-name': pod },
         // The gateway checks Redis itself, and a primary must stay reachable while it hands over.
-        publishNotReadyAddresses: entrance.part === 'redis',
-        ports: [{ port: site.ports[entrance.part] }],
+        publishNotReadyAddresses: endpoint.part === 'redis',
+        ports: [{ port: site.ports[endpoint.part] }],
       },
     }),
   );
 }
 
-function gatewayPod(site: Installation) {
-  const get = (path: string) => httpProbe(path, site.ports.proxy);
+function buildGatewayPod(site: Installation) {
+  const buildProbe = (path: string) => httpProbe(path, site.ports.proxy);
   const container = {
     name: GATEWAY,
     image: imageOf(site, 'proxy'),
     command: ['/bin/sh', '-e', `${GATEWAY_DIR}/start`],
     // Only a new pod must find the primary, or a failover would take every gateway out of its Service. The delay is
     // there because HAProxy counts a server as up until its first check.
-    startupProbe: { ...get('/started'), initialDelaySeconds: 4, periodSeconds: 2, failureThreshold: 300 },
-    readinessProbe: get('/'),
-    livenessProbe: { ...get('/'), failureThreshold: 6 },
-    lifecycle: { preStop: { exec: { command: ['sleep', String(BALANCER_S)] } } },
+    startupProbe: {
+      ...buildProbe('/started'),
+      initialDelaySeconds: 4,
+      periodSeconds: 2,
+      failureThreshold: 300,
+    },
+    readinessProbe: buildProbe('/'),
+    livenessProbe: { ...buildProbe('/'), failureThreshold: 6 },
+    lifecycle: { preStop: { exec: { command: ['sleep', String(LOAD_BALANCER_DELAY_S)] } } },
     resources: { requests: requestsOf(site, 'proxy') },
     securityContext,
     volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],

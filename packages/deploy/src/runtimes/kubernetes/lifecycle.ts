@@ -10,14 +10,14 @@ import { digest, type Files } from '../../text.ts';
 const DNS_TTL_S = 30;
 
 export const httpProbe = (path: string, port: number) => ({ httpGet: { path, port }, timeoutSeconds: 5 });
-const run = (part: Part, script: string) => ({
+const buildExecAction = (part: Part, script: string) => ({
   exec: { command: ['/bin/sh', '-e', `${configDir(part)}/${script}`] },
 });
 
 /** The probes and hooks of a part's container. */
 export function lifecycleOf(site: Installation, part: Part): object {
-  const { alive, ready } = checksOf(part);
-  const preStop = preStopOf(site, part);
+  const { alive, ready } = buildProbes(part);
+  const preStop = buildPreStopHook(site, part);
   return {
     startupProbe: { ...alive, periodSeconds: 5, failureThreshold: 120 },
     // A script costs far more than a request, so it runs less often.
@@ -35,26 +35,26 @@ export function restartDigestOf(part: Part, files: Files): string {
   const isLoadedLive = (name: string) => part === 'redis' && name.endsWith('.users.acl');
   // Every pod of a service reads the first set. The others are for pods from 0.5.0 that restart during an upgrade.
   const isRead = (name: string) => !isService(part) || name.startsWith('0.');
-  const read = Object.entries(files).filter(([name]) => isRead(name) && !isLoadedLive(name));
-  return digest(Object.fromEntries(read));
+  const startupFiles = Object.entries(files).filter(([name]) => isRead(name) && !isLoadedLive(name));
+  return digest(Object.fromEntries(startupFiles));
 }
 
 /** Only MongoDB gets a bare TCP probe, because the other servers would log each one as a TLS error. */
-function checksOf(part: Part): { alive: object; ready: object } {
+function buildProbes(part: Part): { alive: object; ready: object } {
   const port = DEFAULT_PORTS[part];
   if (isService(part)) return { alive: httpProbe('/healthz', port), ready: httpProbe('/readyz', port) };
   if (isNats(part)) {
     const monitor = DEFAULT_PORTS[`${part}Monitor`];
     return { alive: httpProbe('/', monitor), ready: httpProbe('/healthz', monitor) };
   }
-  const probe = (script: string) => ({ ...run(part, script), timeoutSeconds: 10 });
+  const probe = (script: string) => ({ ...buildExecAction(part, script), timeoutSeconds: 10 });
   return { alive: part === 'mongodb' ? { tcpSocket: { port } } : probe('alive'), ready: probe('ready') };
 }
 
-function preStopOf({ isCluster }: Installation, part: Part): object | undefined {
+function buildPreStopHook({ isCluster }: Installation, part: Part): object | undefined {
   // Give proxies time to notice that the pod is terminating.
   if (part === 'pillar-api') return { exec: { command: ['sleep', '5'] } };
   return isCluster && (isNats(part) || part === 'redis' || part === 'sentinel')
-    ? run(part, 'stop')
+    ? buildExecAction(part, 'stop')
     : undefined;
 }

@@ -13,14 +13,14 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   sentinel: ['redis', 'sentinel', 'pillar-merger'],
 };
 
-function ingestPorts({ description: { settings } }: Installation, part: Part): number[] {
+function listIngestPorts({ description: { settings } }: Installation, part: Part): number[] {
   const port = part === 'audit-sink' ? { ...settings.all, ...settings[part] }.INGEST_PORT : undefined;
   return port ? [Number(port)] : [];
 }
 
 /** Ports need names if a Service has more than one. */
 export function servicePorts(site: Installation, part: Part): object[] {
-  const ingest = ingestPorts(site, part).map((port) => ({ name: 'ingest', port }));
+  const ingest = listIngestPorts(site, part).map((port) => ({ name: 'ingest', port }));
   return [{ ...(ingest.length > 0 && { name: 'http' }), port: DEFAULT_PORTS[part] }, ...ingest];
 }
 
@@ -28,11 +28,11 @@ export function servicePorts(site: Installation, part: Part): object[] {
 export function networkPolicy(site: Installation, name: Workload): Manifest {
   const part = partOf(name);
   const values = ['operator', ...workloadsOf(site, CLIENTS[part] ?? [])];
-  if (entrancesOf(site).some((entrance) => entrance.part === part)) values.push(GATEWAY);
-  const inside = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
-  const outside = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
+  if (entrancesOf(site).some((endpoint) => endpoint.part === part)) values.push(GATEWAY);
+  const internalPeers = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
+  const externalPeers = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {
-    from: part === 'nats' || part === 'mongodb' ? [inside] : [inside, outside],
+    from: part === 'nats' || part === 'mongodb' ? [internalPeers] : [internalPeers, externalPeers],
     ports: [{ port: DEFAULT_PORTS[part] }],
   };
   const routes = isNats(part) && {
@@ -41,7 +41,7 @@ export function networkPolicy(site: Installation, name: Workload): Manifest {
   };
   // A kube-apiserver is not in any namespace, so the port is open to all. Callers authenticate to audit-sink with a
   // certificate or token.
-  const ingest = ingestPorts(site, part).map((port) => ({ ports: [{ port }] }));
+  const ingest = listIngestPorts(site, part).map((port) => ({ ports: [{ port }] }));
   const ingress = [clients, ...(routes ? [routes] : []), ...ingest];
   return manifest('networking.k8s.io/v1', 'NetworkPolicy', name, {
     spec: { podSelector: selectorOf(name), policyTypes: ['Ingress'], ingress },

@@ -28,7 +28,7 @@ export function podTemplate<Spec extends PodSpec>(
   spec: Spec,
 ): { metadata: Metadata; spec: Spec } {
   const { labels, annotations, limits, user, ...pods } = description.pods ?? {};
-  const limit = (container: Container) => (limits ? withLimits(container, limits) : container);
+  const applyLimits = (container: Container) => (limits ? withLimits(container, limits) : container);
   return {
     metadata: {
       ...metadata,
@@ -37,8 +37,8 @@ export function podTemplate<Spec extends PodSpec>(
     },
     spec: {
       ...spec,
-      containers: spec.containers.map(limit),
-      ...(spec.initContainers && { initContainers: spec.initContainers.map(limit) }),
+      containers: spec.containers.map(applyLimits),
+      ...(spec.initContainers && { initContainers: spec.initContainers.map(applyLimits) }),
       ...(user && { securityContext: withUser(spec.securityContext ?? {}, user) }),
       ...(pods.node_selector && { nodeSelector: pods.node_selector }),
       ...(pods.tolerations && { tolerations: pods.tolerations }),
@@ -49,9 +49,9 @@ export function podTemplate<Spec extends PodSpec>(
 }
 
 function withUser(context: object, user: string): object {
-  const kept = Object.entries(context).filter(([field]) => !USER_FIELDS.includes(field));
+  const otherFields = Object.entries(context).filter(([field]) => !USER_FIELDS.includes(field));
   const ids = user === 'auto' ? [] : USER_FIELDS.map((field) => [field, Number(user)]);
-  return Object.fromEntries([...kept, ...ids]);
+  return Object.fromEntries([...otherFields, ...ids]);
 }
 
 function withLimits(container: Container, limits: Resources): Container {

@@ -31,8 +31,8 @@ export const BEAT_FILE = `${SCRATCH_DIR}/beat`;
 
 type Volume = { name: string; mountPath: string; [source: string]: unknown };
 
-const SCRATCH: Volume = { name: 'tmp', mountPath: SCRATCH_DIR, emptyDir: {} };
-const OF_BACKUP = { restartPolicy: 'OnFailure', terminationGracePeriodSeconds: 1 };
+const SCRATCH_VOLUME: Volume = { name: 'tmp', mountPath: SCRATCH_DIR, emptyDir: {} };
+const BACKUP_POD_DEFAULTS = { restartPolicy: 'OnFailure', terminationGracePeriodSeconds: 1 };
 
 const OPERATOR_SECRETS = [
   'provisioner.nk',
@@ -63,15 +63,15 @@ const UNWRAP_TOKEN = {
 export const hasOwnAccount = ({ description }: Installation, part: Part): boolean =>
   part === 'crypto-kms' && description.root_key !== undefined;
 
-const USER = 10001;
+const USER_ID = 10001;
 export const POD = {
   automountServiceAccountToken: false,
   enableServiceLinks: false,
   securityContext: {
     runAsNonRoot: true,
-    runAsUser: USER,
-    runAsGroup: USER,
-    fsGroup: USER,
+    runAsUser: USER_ID,
+    runAsGroup: USER_ID,
+    fsGroup: USER_ID,
     fsGroupChangePolicy: 'OnRootMismatch',
     seccompProfile: { type: 'RuntimeDefault' },
   },
@@ -85,7 +85,7 @@ const MEMORY_REQUEST = {
   name: 'MEMORY_REQUEST_MIB',
   valueFrom: { resourceFieldRef: { resource: 'requests.memory', divisor: '1Mi' } },
 };
-const QUICK_LOOKUPS = [
+const FAST_DNS_OPTIONS = [
   { name: 'timeout', value: '1' },
   { name: 'attempts', value: '1' },
 ];
@@ -143,7 +143,7 @@ export function partPod(site: Installation, workload: Workload) {
     // This lets the pause container reap processes that hooks leave behind.
     shareProcessNamespace: part === 'hook-runner',
     // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
-    ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
+    ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: FAST_DNS_OPTIONS } }),
     // A lone member never joins its replica set if name servers still have its previous address when it starts.
     ...(part === 'mongodb' &&
       !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: hostsOf(site, part) }] }),
@@ -158,18 +158,18 @@ export function partPod(site: Installation, workload: Workload) {
 }
 
 /** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
-export function commandPod(site: Installation, words: readonly string[]) {
-  return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
+export function commandPod(site: Installation, args: readonly string[]) {
+  return buildToolPod(site, [bundleOf('colonnade'), ...args, '--file', SITE_FILE], [buildSiteVolume(site)]);
 }
 
 const PROVISION_ONCE = `node ${bundleOf('colonnade')} deploy provision --file ${SITE_FILE}`;
 
 /** The Job's pod lets the provisioning pod go first, so that they don't both set up new servers. */
 export function provisionJobPod(site: Installation) {
-  const pod = toolPod(site, [], [siteVolume(site)]);
+  const pod = buildToolPod(site, [], [buildSiteVolume(site)]);
   const wait = quote(awaitAnswerProgram(`http://${PROVISION}:${PROVISION_PORT}`));
   const command = ['/bin/sh', '-ec', `ulimit -c 0; node -e ${wait}; exec ${PROVISION_ONCE}`];
-  return { ...pod, containers: pod.containers.map((one) => ({ ...one, command })) };
+  return { ...pod, containers: pod.containers.map((container) => ({ ...container, command })) };
 }
 
 /** Images up to 0.5.0 lack the provisioning program, so they provision once and then let every pod start. */
@@ -182,13 +182,13 @@ node -e 'require("http").createServer((_, response) => response.end()).listen(${
 
 /** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
 export function provisionPod(site: Installation) {
-  const pod = toolPod(site, [], [siteVolume(site)], [FILES_DIGEST]);
+  const pod = buildToolPod(site, [], [buildSiteVolume(site)], [FILES_DIGEST]);
   const command = ['/bin/sh', '-ec', PROVISION_SCRIPT];
   const readinessProbe = { tcpSocket: { port: PROVISION_PORT }, periodSeconds: 2 };
   return {
     ...pod,
     restartPolicy: 'Always',
-    containers: pod.containers.map((one) => ({ ...one, command, readinessProbe })),
+    containers: pod.containers.map((container) => ({ ...container, command, readinessProbe })),
   };
 }
 
@@ -198,14 +198,14 @@ export function provisionPod(site: Installation) {
  */
 export function serversPod(site: Installation, scales: readonly string[]) {
   const env = [{ name: 'NODE_EXTRA_CA_CERTS', value: `${ACCOUNT_DIR}/ca.crt` }];
-  const pod = toolPod(site, [IN_POD, 'guard', ...scales], [siteVolume(site), SCRATCH], env);
-  return { ...pod, ...OF_BACKUP, serviceAccountName: 'backup', automountServiceAccountToken: true };
+  const pod = buildToolPod(site, [IN_POD, 'guard', ...scales], [buildSiteVolume(site), SCRATCH_VOLUME], env);
+  return { ...pod, ...BACKUP_POD_DEFAULTS, serviceAccountName: 'backup', automountServiceAccountToken: true };
 }
 
 /** The backup pod that mounts the volume of a stopped part. */
 export function volumePod(site: Installation, claimName: string) {
   const state = { name: 'state', mountPath: STATE_ROOT, persistentVolumeClaim: { claimName } };
-  return { ...toolPod(site, [IN_POD, 'guard'], [state, SCRATCH]), ...OF_BACKUP };
+  return { ...buildToolPod(site, [IN_POD, 'guard'], [state, SCRATCH_VOLUME]), ...BACKUP_POD_DEFAULTS };
 }
 
 /** The secrets that command pods get, which never include the root key or a CA's key. */
@@ -222,7 +222,7 @@ export function operatorSecrets(site: Installation): string[] {
   ];
 }
 
-function siteVolume(site: Installation): Volume {
+function buildSiteVolume(site: Installation): Volume {
   const items = [
     ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN, 'digest'].map((key) => ({
       key,
@@ -236,7 +236,7 @@ function siteVolume(site: Installation): Volume {
   return { name: 'site', mountPath: '/site', secret };
 }
 
-function toolPod(
+function buildToolPod(
   site: Installation,
   args: readonly string[],
   volumes: readonly Volume[],

@@ -26,7 +26,7 @@ export function backupAccount(site: Installation): Manifest[] {
   ];
 }
 
-const jobTemplate = (site: Installation, pod: PodSpec) =>
+const buildJobTemplate = (site: Installation, pod: PodSpec) =>
   podTemplate(site, { labels: selectorOf('operator').matchLabels }, pod);
 
 /** Unlike a Job, a Deployment accepts a new image, never expires, and runs again for an earlier configuration. */
@@ -49,7 +49,9 @@ export function provisionManifests(site: Installation): Manifest[] {
     manifest('batch/v1', 'CronJob', 'doctor', {
       spec: {
         schedule: '@daily',
-        jobTemplate: { spec: { backoffLimit: 0, template: jobTemplate(site, commandPod(site, ['doctor'])) } },
+        jobTemplate: {
+          spec: { backoffLimit: 0, template: buildJobTemplate(site, commandPod(site, ['doctor'])) },
+        },
       },
     }),
   ];
@@ -58,5 +60,5 @@ export function provisionManifests(site: Installation): Manifest[] {
 /** Scripts wait for this Job. Jobs are immutable, so each version of the configuration gets its own. */
 export const provisionJob = (site: Installation): Manifest =>
   manifest('batch/v1', 'Job', `provision-${operatorFiles(site).digest}`, {
-    spec: { ttlSecondsAfterFinished: 86_400, template: jobTemplate(site, provisionJobPod(site)) },
+    spec: { ttlSecondsAfterFinished: 86_400, template: buildJobTemplate(site, provisionJobPod(site)) },
   });

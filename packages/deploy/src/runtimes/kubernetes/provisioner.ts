@@ -9,10 +9,10 @@ import { messageOf } from '../../text.ts';
 import { SITE_FILE } from './pods.ts';
 import { createTurnServer, PROVISION_PORT } from './upgrade-order.ts';
 
-const PAUSE_MS = 5000;
+const POLL_INTERVAL_MS = 5000;
 
 /** The kubelet gives each version of a Secret its own folder, so resolving the link avoids a mix of two versions. */
-const open = () =>
+const openSite = () =>
   openInstallation(realpathSync(SITE_FILE), {
     version: VERSION,
     signal: new AbortController().signal,
@@ -26,10 +26,10 @@ const open = () =>
  */
 export async function keepProvisioned(): Promise<never> {
   process.once('SIGTERM', () => process.exit());
-  const server = createTurnServer(VERSION, () => listRunningProcesses(open()));
+  const server = createTurnServer(VERSION, () => listRunningProcesses(openSite()));
   let isDone = false;
-  const look = async () => {
-    const site = open();
+  const reconcile = async () => {
+    const site = openSite();
     if (site.secrets.find('digest') !== process.env.FILES_DIGEST)
       throw new Error(
         `The Secret "operator" was not written with this pod's manifest: apply both from one run.`,
@@ -39,12 +39,12 @@ export async function keepProvisioned(): Promise<never> {
     if (!server.listening) server.listen(PROVISION_PORT);
     return 'Provisioning is complete.';
   };
-  for (let told = ''; ; await sleep(PAUSE_MS)) {
-    const news = await look().catch((thrown: unknown) => {
+  for (let lastStatus = ''; ; await sleep(POLL_INTERVAL_MS)) {
+    const status = await reconcile().catch((error: unknown) => {
       isDone = false;
-      return messageOf(thrown);
+      return messageOf(error);
     });
-    if (news !== told) console.error(news);
-    told = news;
+    if (status !== lastStatus) console.error(status);
+    lastStatus = status;
   }
 }

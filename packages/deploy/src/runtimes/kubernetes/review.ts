@@ -17,29 +17,32 @@ const HARMLESS_VALUE = /^(?:\d{1,12}|\d{1,3}\.[\d./, ]+|[a-z-]{1,16}|\/[a-z\d/._
 
 export function reviewOf({ description, secrets, dir }: Installation): string {
   // The digest is keyed, because a PIN could be guessed from a plain one.
-  const hide = (text: string) =>
+  const redact = (text: string) =>
     `hidden ${createHmac('sha256', secrets.nkey('operator').seed).update(text).digest('hex').slice(0, 12)}`;
-  const show = ([name, value]: [string, string]) => [
+  const redactSetting = ([name, value]: [string, string]) => [
     name,
     (HARMLESS_NAME.test(name) && HARMLESS_VALUE.test(value)) || ['true', 'false'].includes(value)
       ? value
-      : hide(value),
+      : redact(value),
   ];
   const { root_key, mongodb } = description;
-  const settings = Object.entries(description.settings).map(([service, all]) => [
+  const settings = Object.entries(description.settings).map(([service, variables]) => [
     service,
-    Object.fromEntries(Object.entries(all).map(show)),
+    Object.fromEntries(Object.entries(variables).map(redactSetting)),
   ]);
   const files = [HOOKS, ...SERVICES.map((service) => `files/${service}`)].flatMap((folder) =>
-    readTexts(path.join(dir, folder)).map(({ name, text, mode }) => [`${folder}/${name}`, hide(mode + text)]),
+    readTexts(path.join(dir, folder)).map(({ name, text, mode }) => [
+      `${folder}/${name}`,
+      redact(mode + text),
+    ]),
   );
   const summary = {
     ...description,
-    mongodb: mongodb && hide(mongodb),
+    mongodb: mongodb && redact(mongodb),
     root_key: root_key && {
       ...root_key,
-      wrap: hide(root_key.wrap ?? ''),
-      unwrap: hide(root_key.unwrap ?? ''),
+      wrap: redact(root_key.wrap ?? ''),
+      unwrap: redact(root_key.unwrap ?? ''),
     },
     settings: Object.fromEntries(settings),
     files: Object.fromEntries(files),

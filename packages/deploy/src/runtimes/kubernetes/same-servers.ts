@@ -4,26 +4,27 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../../installation.ts';
 import { requireOutsidePasswords } from '../../servers/outside-mongodb.ts';
 
-const recordOf = ({ description }: Installation): string => `.servers-${description.kubernetes}`;
+const getLayoutFileName = ({ description }: Installation): string => `.servers-${description.kubernetes}`;
 
-const serversOf = ({ description: { size = 'standard', mongodb } }: Installation): string =>
+const describeServerLayout = ({ description: { size = 'standard', mongodb } }: Installation): string =>
   mongodb === undefined ? size : `${size} with an outside MongoDB`;
 
 /** Replaces the record, which is only safe for a namespace without volumes. */
-export const recordServers = (site: Installation): void => site.secrets.put(recordOf(site), serversOf(site));
+export const recordServers = (site: Installation): void =>
+  site.secrets.put(getLayoutFileName(site), describeServerLayout(site));
 
 /** @throws ColonnadeError `misconfigured` if `size` has changed, or `mongodb` was added or removed */
 export function requireSameServers(site: Installation): void {
   const { secrets, description } = site;
-  const [record, wanted] = [recordOf(site), serversOf(site)];
+  const [layoutFile, desired] = [getLayoutFileName(site), describeServerLayout(site)];
   // Releases up to 0.5.0 had one size, and kept no record.
   const hasMembers = secrets.has(`mongodb-mongodb-1.mongodb.${description.kubernetes}.svc.key`);
-  const found = secrets.find(record) ?? (hasMembers ? 'standard' : wanted);
-  if (found !== wanted)
+  const current = secrets.find(layoutFile) ?? (hasMembers ? 'standard' : desired);
+  if (current !== desired)
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was written: the installation in ${description.kubernetes} is "${found}", and its data would not survive a change to "${wanted}". Undo the change to "size" or "mongodb", make a backup, and restore it into a new namespace with the change. If ${description.kubernetes} has no volumes yet, write "${wanted}" into ${secrets.path(record)} instead`,
+      `nothing was written: the installation in ${description.kubernetes} is "${current}", and its data would not survive a change to "${desired}". Undo the change to "size" or "mongodb", make a backup, and restore it into a new namespace with the change. If ${description.kubernetes} has no volumes yet, write "${desired}" into ${secrets.path(layoutFile)} instead`,
     );
   requireOutsidePasswords(site);
-  if (!secrets.has(record)) recordServers(site);
+  if (!secrets.has(layoutFile)) recordServers(site);
 }

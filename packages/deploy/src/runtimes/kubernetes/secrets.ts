@@ -8,10 +8,10 @@ import { operatorSecrets } from './pods.ts';
 import { NEVER_PRUNE, secretNameOf } from './root-key.ts';
 
 /** A file in `secrets` that lists the ID of every root key that the folder has had. */
-const KEY_IDS = '.root-key-ids';
+const KEY_IDS_FILE = '.root-key-ids';
 
 export const recordedKeyIds = ({ secrets }: Installation): string[] =>
-  secrets.find(KEY_IDS)?.match(/\S+/gu) ?? [];
+  secrets.find(KEY_IDS_FILE)?.match(/\S+/gu) ?? [];
 
 /** `kubectl apply` removes a dropped key from `data`, but not from `stringData`. */
 export function secret(name: string, files: Files): Manifest {
@@ -37,9 +37,9 @@ export function partSecret(site: Installation, part: Part, files: Files, filesDi
  */
 function recordOwner(site: Installation): string {
   const { secrets } = site;
-  const known = recordedKeyIds(site);
-  const ids = [...new Set([...known, ...keyIdsOf(site)])];
-  if (ids.length > known.length) secrets.put(KEY_IDS, ids.join('\n'));
+  const recordedIds = recordedKeyIds(site);
+  const ids = [...new Set([...recordedIds, ...keyIdsOf(site)])];
+  if (ids.length > recordedIds.length) secrets.put(KEY_IDS_FILE, ids.join('\n'));
   return [...ids, secrets.nkey('operator').publicKey].join('\n');
 }
 

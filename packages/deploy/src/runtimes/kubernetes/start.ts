@@ -44,13 +44,13 @@ fi`;
  */
 export function startScript(site: Installation, part: Part): string {
   const [dir, state] = [configDir(part), stateDir(site, part)];
-  const turn = awaitTurnProgram(`http://${PROVISION}:${PROVISION_PORT}`, part);
+  const upgradeWaitProgram = awaitTurnProgram(`http://${PROVISION}:${PROVISION_PORT}`, part);
   return [
     // Process 1 ignores signals that it has no handler for.
     "umask 077; ulimit -c 0; trap 'exit 143' TERM",
     `pod=${isService(part) ? '0' : `\${POD_NAME##*-}`}`,
-    ...(isService(part) ? [`node -e ${quote(turn)} & wait $!`] : []),
-    ...(isStateless(part) ? [] : [awaitOwnSecret(state)]),
+    ...(isService(part) ? [`node -e ${quote(upgradeWaitProgram)} & wait $!`] : []),
+    ...(isStateless(part) ? [] : [buildSecretWaitScript(state)]),
     RESTART_ON_MATCH,
     `for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done`,
     `mkdir -p ${state}`,
@@ -64,7 +64,7 @@ export function startScript(site: Installation, part: Part): string {
  * A server that started with foreign credentials would let their provisioning pod change its data. Waiting also halts
  * the rollout at its first pod. A full disk must not keep the pod from starting.
  */
-function awaitOwnSecret(state: string): string {
+function buildSecretWaitScript(state: string): string {
   return `is_own() {
   if [ -s ${OWNER_FILE} ]; then ${HAS_OWN_SECRET}
   elif [ -d ${state} ] && [ -s /former/ca.crt ]; then grep -qFf /secret/ca /former/ca.crt

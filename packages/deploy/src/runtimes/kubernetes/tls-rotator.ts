@@ -14,10 +14,14 @@ import { NEVER_PRUNE } from './root-key.ts';
 export const TLS_ROTATOR = 'tls-rotator';
 const DEFAULT_SECRET = 'ingress-tls';
 
-type Shipped = Manifest & { metadata: { namespace?: string } };
-type Permission = Shipped & { rules?: { resourceNames?: string[] }[]; subjects?: object[]; roleRef?: object };
+type ShippedManifest = Manifest & { metadata: { namespace?: string } };
+type RbacManifest = ShippedManifest & {
+  rules?: { resourceNames?: string[] }[];
+  subjects?: object[];
+  roleRef?: object;
+};
 type Container = { name: string; image?: string | undefined; env: { name: string }[] };
-type Deployment = Shipped & {
+type Deployment = ShippedManifest & {
   spec: {
     replicas: number;
     template: { metadata: { annotations?: object }; spec: { containers: Container[] } };
@@ -28,31 +32,31 @@ type Deployment = Shipped & {
 export function tlsRotatorGroups(site: Installation): [string, Manifest[]][] {
   if (site.description.tls_rotator === undefined) return [];
   requirePackage('"tls_rotator" in colonnade.yaml');
-  const all = [
-    ...readShipped<Shipped>('crd').map(neverPrune),
-    ...readShipped<Permission>('rbac').map((one) => adaptPermission(site, one)),
-    ...readShipped<Deployment>('deployment').map((one) => adaptDeployment(site, one)),
+  const manifests = [
+    ...readShippedManifests<ShippedManifest>('crd').map(disablePruning),
+    ...readShippedManifests<RbacManifest>('rbac').map((manifest) => adaptRbac(site, manifest)),
+    ...readShippedManifests<Deployment>('deployment').map((deployment) => adaptDeployment(site, deployment)),
   ];
-  for (const { metadata } of all) delete metadata.namespace;
-  return [[TLS_ROTATOR, all]];
+  for (const { metadata } of manifests) delete metadata.namespace;
+  return [[TLS_ROTATOR, manifests]];
 }
 
-function readShipped<T>(name: string): T[] {
+function readShippedManifests<T>(name: string): T[] {
   const file = path.join(PACKAGE_ROOT, 'infra/kubernetes/tls-rotator', `${name}.yaml`);
   return parseAllDocuments(readFileSync(file, 'utf8'), { merge: true }).map((document) => document.toJS());
 }
 
 /** Deleting the definition would delete every IngressTLS in the cluster. */
-function neverPrune(shipped: Shipped): Shipped {
-  const metadata = { ...shipped.metadata, annotations: NEVER_PRUNE };
-  return { ...shipped, metadata };
+function disablePruning(manifest: ShippedManifest): ShippedManifest {
+  const metadata = { ...manifest.metadata, annotations: NEVER_PRUNE };
+  return { ...manifest, metadata };
 }
 
-function adaptPermission({ description }: Installation, shipped: Permission): Permission {
-  const { kind, metadata, rules, subjects, roleRef } = shipped;
+function adaptRbac({ description }: Installation, manifest: RbacManifest): RbacManifest {
+  const { kind, metadata, rules, subjects, roleRef } = manifest;
   const resourceNames = description.tls_rotator?.secret_names ?? [DEFAULT_SECRET];
   return {
-    ...shipped,
+    ...manifest,
     rules: rules?.map((rule) =>
       rule.resourceNames?.includes(DEFAULT_SECRET) ? { ...rule, resourceNames } : rule,
     ),
@@ -65,24 +69,28 @@ function adaptPermission({ description }: Installation, shipped: Permission): Pe
   };
 }
 
-function adaptDeployment(site: Installation, shipped: Deployment): Deployment {
-  const { metadata, spec } = shipped.spec.template;
-  const files = digest([site.secrets.nkey(TLS_ROTATOR).publicKey, authority(site.secrets)]);
+function adaptDeployment(site: Installation, deployment: Deployment): Deployment {
+  const { metadata, spec } = deployment.spec.template;
+  const filesDigest = digest([site.secrets.nkey(TLS_ROTATOR).publicKey, authority(site.secrets)]);
   const template = podTemplate(
     site,
-    { ...metadata, annotations: { ...metadata.annotations, 'colonnade/files': files } },
-    { ...spec, containers: spec.containers.map((one) => adaptContainer(site, one)) },
+    { ...metadata, annotations: { ...metadata.annotations, 'colonnade/files': filesDigest } },
+    { ...spec, containers: spec.containers.map((container) => adaptContainer(site, container)) },
   );
-  return { ...shipped, spec: { ...shipped.spec, ...(!site.isCluster && { replicas: 1 }), template } };
+  return { ...deployment, spec: { ...deployment.spec, ...(!site.isCluster && { replicas: 1 }), template } };
 }
 
-function adaptContainer(site: Installation, shipped: Container): Container {
+function adaptContainer(site: Installation, container: Container): Container {
   const { image, tls_rotator } = site.description;
   const settings = {
     NATS_URL: natsUrl(site),
     ALLOWED_SOURCE_NAMESPACES: tls_rotator?.source_namespaces.join(','),
     ALLOWED_NODE_ADDRESSES: tls_rotator?.node_addresses?.join(','),
   };
-  const given = Object.entries(settings).flatMap(([name, value]) => (value ? [{ name, value }] : []));
-  return { ...shipped, image, env: [...shipped.env.filter(({ name }) => !(name in settings)), ...given] };
+  const overrides = Object.entries(settings).flatMap(([name, value]) => (value ? [{ name, value }] : []));
+  return {
+    ...container,
+    image,
+    env: [...container.env.filter(({ name }) => !(name in settings)), ...overrides],
+  };
 }

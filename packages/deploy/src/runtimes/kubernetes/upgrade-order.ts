@@ -7,39 +7,40 @@ import { isAtLeast, messageOf } from '../../text.ts';
 export const PROVISION = 'provision';
 export const PROVISION_PORT = 8080;
 
-const WAIT = 409;
+const WAIT_STATUS = 409;
 
 type Process = { name: string; version: string };
 
 /**
  * Answers `GET /SERVICE/VERSION`.
- * @param provisioned the release that has set up the streams and roles
+ * @param provisionedVersion the release that has set up the streams and roles
  */
-export function createTurnServer(provisioned: string, listRunning: () => Promise<Process[]>): Server {
-  const findObstacle = async (name: string, version: string) => {
-    if (version === provisioned) return findEarlierService({ name, version }, await listRunning());
-    return isAtLeast(provisioned, version) ? undefined : `deployment/${PROVISION}`;
+export function createTurnServer(provisionedVersion: string, listRunning: () => Promise<Process[]>): Server {
+  const findBlocker = async (name: string, version: string) => {
+    if (version === provisionedVersion) return findEarlierService({ name, version }, await listRunning());
+    return isAtLeast(provisionedVersion, version) ? undefined : `deployment/${PROVISION}`;
   };
   return createServer(({ url = '' }, response) => {
     const [, name = '', version = ''] = url.split('/');
-    findObstacle(name, version).then(
-      (obstacle) =>
-        obstacle
-          ? response.writeHead(WAIT).end(`Waiting for ${obstacle} to run ${version}.`)
+    findBlocker(name, version).then(
+      (blocker) =>
+        blocker
+          ? response.writeHead(WAIT_STATUS).end(`Waiting for ${blocker} to run ${version}.`)
           : response.end(),
-      (thrown) => response.writeHead(503).end(messageOf(thrown)),
+      (error) => response.writeHead(503).end(messageOf(error)),
     );
   });
 }
 
 /** Finds a service that has to finish its upgrade first. Outside an upgrade, there is none. */
 function findEarlierService({ name, version }: Process, running: readonly Process[]): string | undefined {
-  const versionsOf = (service: string) =>
-    running.filter((one) => one.name === service).map((one) => one.version);
-  const isBehind = (service: string) => versionsOf(service).some((one) => !isAtLeast(one, version));
-  if (!SERVICES.some(isBehind) || versionsOf(name).includes(version)) return undefined;
+  const listVersions = (service: string) =>
+    running.filter((instance) => instance.name === service).map((instance) => instance.version);
+  const isBehind = (service: string) =>
+    listVersions(service).some((runningVersion) => !isAtLeast(runningVersion, version));
+  if (!SERVICES.some(isBehind) || listVersions(name).includes(version)) return undefined;
   const earlier = SERVICES.slice(0, (SERVICES as readonly string[]).indexOf(name));
-  return earlier.find((service) => isBehind(service) || versionsOf(service).length === 0);
+  return earlier.find((service) => isBehind(service) || listVersions(service).length === 0);
 }
 
 /**
@@ -53,7 +54,7 @@ export const awaitTurnProgram = (origin: string, service: string): string => `(a
       .then(async (answer) => [answer.status, await answer.text()])
       .catch((error) => [0, "Cannot ask deployment/${PROVISION} about upgrades: " + (error.cause ?? error).message]);
     if (status === 200) break;
-    if (status === ${WAIT}) tries = 30;
+    if (status === ${WAIT_STATUS}) tries = 30;
     if (text !== told) console.error(told = text);
     if (tries > 1) await require("timers/promises").setTimeout(1000);
   }

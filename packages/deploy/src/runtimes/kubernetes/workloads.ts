@@ -14,12 +14,14 @@ export const workloadOf = (name: Workload): string =>
 
 /** A pod's volume claim, under the name that its StatefulSet expects. */
 export const claimOf = (site: Installation, { part, host }: Instance): Manifest =>
-  manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, { spec: claimSpec(site, part) });
+  manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, {
+    spec: buildClaimSpec(site, part),
+  });
 
 export function workloadManifests(site: Installation, name: Workload, files: Files): Manifest[] {
   const part = partOf(name);
   const selector = selectorOf(name);
-  const scrape = hasOpenMetrics(site, part) && {
+  const scrape = hasAnonymousMetrics(site, part) && {
     'prometheus.io/scrape': 'true',
     'prometheus.io/port': String(DEFAULT_PORTS[part]),
   };
@@ -40,9 +42,11 @@ export function workloadManifests(site: Installation, name: Workload, files: Fil
     }),
     isStateless(part)
       ? manifest('apps/v1', 'Deployment', name, { spec: workload })
-      : statefulSet(site, part, workload),
-    ...(isStateless(part) || part === 'crypto-kms' ? [autoscaler(site, name)] : []),
-    manifest('policy/v1', 'PodDisruptionBudget', name, { spec: { ...budgetOf(site, part), selector } }),
+      : buildStatefulSet(site, part, workload),
+    ...(isStateless(part) || part === 'crypto-kms' ? [buildAutoscaler(site, name)] : []),
+    manifest('policy/v1', 'PodDisruptionBudget', name, {
+      spec: { ...buildDisruptionBudget(site, part), selector },
+    }),
     networkPolicy(site, name),
   ];
 }
@@ -51,17 +55,17 @@ export function workloadManifests(site: Installation, name: Workload, files: Fil
  * Whether a part's metrics can be read without a token. Annotation-based scraping sends none, but pillar-api requires
  * one by default.
  */
-function hasOpenMetrics({ description: { settings } }: Installation, part: Part): boolean {
+function hasAnonymousMetrics({ description: { settings } }: Installation, part: Part): boolean {
   if (part !== 'pillar-api') return isService(part);
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
 }
 
 /** An extra audit-sink never becomes ready, so with `maxUnavailable` it would use up the budget and block drains. */
-function budgetOf(site: Installation, part: Part): object {
+function buildDisruptionBudget(site: Installation, part: Part): object {
   return part === 'audit-sink' ? { minAvailable: hostsOf(site, part).length - 1 } : { maxUnavailable: 1 };
 }
 
-function claimSpec(site: Installation, part: Part): object {
+function buildClaimSpec(site: Installation, part: Part): object {
   const storageClassName = site.description.pods?.storage_class;
   return {
     accessModes: ['ReadWriteOnce'],
@@ -70,19 +74,19 @@ function claimSpec(site: Installation, part: Part): object {
   };
 }
 
-function statefulSet(site: Installation, part: Part, workload: object): Manifest {
+function buildStatefulSet(site: Installation, part: Part, workload: object): Manifest {
   return manifest('apps/v1', 'StatefulSet', part, {
     spec: {
       serviceName: part,
       replicas: hostsOf(site, part).length,
       podManagementPolicy: 'Parallel',
       ...workload,
-      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: claimSpec(site, part) }],
+      volumeClaimTemplates: [{ metadata: { name: 'state' }, spec: buildClaimSpec(site, part) }],
     },
   });
 }
 
-function autoscaler(site: Installation, name: Workload): Manifest {
+function buildAutoscaler(site: Installation, name: Workload): Manifest {
   const kind = isStateless(partOf(name)) ? 'Deployment' : 'StatefulSet';
   // Both targets are half a core. The pods that request less would otherwise multiply under a light load.
   const target =

@@ -26,12 +26,12 @@ export type ConfirmedAdoption = AdoptOptions & {
   leaveOut?: boolean;
 };
 
-type Fitting = { id: unknown; record: PillarRecord };
+type AcceptedDocument = { id: unknown; record: PillarRecord };
 
 /** How long an adoption's write waits for other writers. */
 const WRITE_TIMEOUT_MS = 30_000;
 /** The number of targets created per batch. */
-const TARGETS = 100;
+const TARGETS_PER_BATCH = 100;
 
 /**
  * Turns the documents that `planAdoption` accepted into pillars, each with a first version. Also creates their targets,
@@ -42,10 +42,10 @@ const TARGETS = 100;
  */
 export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport> {
   await using connection = openConnection(options);
-  const place = openPlace(connection, options, Date.now());
-  const { plan, confirmed } = await connection.use(() => makePlan(connection, place));
+  const source = openPlace(connection, options, Date.now());
+  const { plan, confirmed } = await connection.use(() => makePlan(connection, source));
   checkPlan(plan, options);
-  await connection.use(() => migrate(connection, { overForeignPillars: place.inPlace }));
+  await connection.use(() => migrate(connection, { overForeignPillars: source.inPlace }));
   if (await connection.use(() => createRows(connection.tables, connection.limit).hasReviews()))
     throw new ColonnadeError(
       'conflict',
@@ -56,10 +56,10 @@ export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport>
     writeTimeoutMs: WRITE_TIMEOUT_MS,
   });
   await using _closed = { [Symbol.asyncDispose]: () => queue.close() };
-  await makeTargets(queue, plan.missing, place);
+  await createTargets(queue, plan.missing, source);
   let adopted = 0;
-  for await (const chunk of place.read()) adopted += await adoptChunk(queue, place, chunk, confirmed);
-  if (confirmed.size > 0) throw changed();
+  for await (const chunk of source.read()) adopted += await adoptChunk(queue, source, chunk, confirmed);
+  if (confirmed.size > 0) throw collectionChangedError();
   return { adopted, leftOut: plan.misfits.count };
 }
 
@@ -72,14 +72,14 @@ function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedA
   }
   if (plan.misfits.count === 0 || (leaveOut && !plan.inPlace)) return;
   // In place, skipped documents would stay in the collection and make their scopes unreadable.
-  const why = plan.inPlace ? 'correct or remove them first' : 'correct them, or leave them out';
+  const advice = plan.inPlace ? 'correct or remove them first' : 'correct them, or leave them out';
   throw new ColonnadeError(
     'conflict',
-    `${quantity(plan.misfits.count, 'document does', 'documents do')} not fit: ${why}`,
+    `${quantity(plan.misfits.count, 'document does', 'documents do')} not fit: ${advice}`,
   );
 }
 
-async function makeTargets(
+async function createTargets(
   queue: WriteQueue,
   missing: AdoptionPlan['missing'],
   { by, atMs }: AdoptPlace,
@@ -98,9 +98,9 @@ async function makeTargets(
       return { kind: 'minion.put', expect, record: { master, id, collections: [], registeredBy: by } };
     }),
   ];
-  for (let from = 0; from < mutations.length; from += TARGETS) {
-    const part = mutations.slice(from, from + TARGETS);
-    const batch = packBatch({ mutations: part, events: [], by, atMs }, packStoredValue);
+  for (let offset = 0; offset < mutations.length; offset += TARGETS_PER_BATCH) {
+    const chunk = mutations.slice(offset, offset + TARGETS_PER_BATCH);
+    const batch = packBatch({ mutations: chunk, events: [], by, atMs }, packStoredValue);
     await queue.run((group) => applyBatch(createTransaction(group), batch));
   }
 }
@@ -111,32 +111,36 @@ async function makeTargets(
  */
 async function adoptChunk(
   queue: WriteQueue,
-  place: AdoptPlace,
+  source: AdoptPlace,
   chunk: readonly ForeignDocument[],
   confirmed: Set<string>,
 ): Promise<number> {
-  const fresh = chunk.filter((document) => !place.isAdopted(document));
-  const chosen = fresh.flatMap((document): Fitting[] => {
-    const one = judge(document, place);
-    const isMeant = 'record' in one && confirmed.delete(recordHash(one.record, place.atMs));
-    return isMeant ? [{ id: document._id, record: one.record }] : [];
+  const unadopted = chunk.filter((document) => !source.isAdopted(document));
+  const accepted = unadopted.flatMap((document): AcceptedDocument[] => {
+    const result = judge(document, source);
+    const isConfirmed = 'record' in result && confirmed.delete(recordHash(result.record, source.atMs));
+    return isConfirmed ? [{ id: document._id, record: result.record }] : [];
   });
-  if (place.inPlace && chosen.length < fresh.length) throw changed();
-  if (chosen.length > 0) await queue.run((group) => write(group, place, chosen));
-  return chosen.length;
+  if (source.inPlace && accepted.length < unadopted.length) throw collectionChangedError();
+  if (accepted.length > 0) await queue.run((group) => writePillars(group, source, accepted));
+  return accepted.length;
 }
 
-async function write(group: Group, place: AdoptPlace, chosen: readonly Fitting[]): Promise<void> {
+async function writePillars(
+  group: Group,
+  source: AdoptPlace,
+  accepted: readonly AcceptedDocument[],
+): Promise<void> {
   refuseClosed(
-    chosen.flatMap(({ record }) => kidOf(record.value) ?? []),
+    accepted.flatMap(({ record }) => kidOf(record.value) ?? []),
     group.clock.closedKids,
   );
   const { tables, within, appended } = group;
-  await createTransaction(group).makeTick({ ...place, events: [] }, async ({ tick, change }) => {
-    const documents = chosen.map(({ record }) =>
+  await createTransaction(group).makeTick({ ...source, events: [] }, async ({ tick, change }) => {
+    const documents = accepted.map(({ record }) =>
       fromPillar({ ...record, tick }, packStoredValue(record.value)),
     );
-    if (place.inPlace) await complete(group, place, chosen, documents);
+    if (source.inPlace) await addMissingFields(group, source, accepted, documents);
     else await tables.pillars.insertMany(documents, within);
     for (const { _id, ...version } of documents) {
       appended.versions.push({ ...version, op: 'create', purged: false } as VersionDocument);
@@ -146,31 +150,36 @@ async function write(group: Group, place: AdoptPlace, chosen: readonly Fitting[]
 }
 
 /** Adds the missing fields to the documents, provided that they have not changed since they were checked. */
-async function complete(
+async function addMissingFields(
   { tables, within }: Group,
-  place: AdoptPlace,
-  chosen: readonly Fitting[],
+  source: AdoptPlace,
+  accepted: readonly AcceptedDocument[],
   documents: readonly PillarDocument[],
 ): Promise<void> {
-  const wanted = { _id: { $in: chosen.map(({ id }) => id) } } as object;
-  const found = await tables.pillars.find(wanted, within).toArray();
-  const now = new Map(found.map((one) => [idText(one._id), one as unknown as ForeignDocument]));
-  const updates = chosen.map(({ id, record }, i) => {
-    const document = now.get(idText(id));
-    if (document === undefined || place.isAdopted(document)) throw changed();
-    if (recordTextOf(document, place) !== recordText(record, place.atMs)) throw changed();
-    const { _id, ...ours } = documents[i] as PillarDocument;
-    const lacking = Object.entries(ours).filter(([name]) => (document[name] ?? undefined) === undefined);
-    return { updateOne: { filter: { _id: id }, update: { $set: Object.fromEntries(lacking) } } };
+  const filter = { _id: { $in: accepted.map(({ id }) => id) } } as object;
+  const currentDocuments = await tables.pillars.find(filter, within).toArray();
+  const currentById = new Map(
+    currentDocuments.map((document) => [idText(document._id), document as unknown as ForeignDocument]),
+  );
+  const updates = accepted.map(({ id, record }, i) => {
+    const document = currentById.get(idText(id));
+    if (document === undefined || source.isAdopted(document)) throw collectionChangedError();
+    if (serializeDocument(document, source) !== recordText(record, source.atMs))
+      throw collectionChangedError();
+    const { _id, ...ourFields } = documents[i] as PillarDocument;
+    const missingFields = Object.entries(ourFields).filter(
+      ([name]) => (document[name] ?? undefined) === undefined,
+    );
+    return { updateOne: { filter: { _id: id }, update: { $set: Object.fromEntries(missingFields) } } };
   });
   await tables.pillars.bulkWrite(updates as never, within);
 }
 
-function recordTextOf(document: ForeignDocument, place: AdoptPlace): string {
-  const one = judge(document, place);
-  return 'record' in one ? recordText(one.record, place.atMs) : '';
+function serializeDocument(document: ForeignDocument, source: AdoptPlace): string {
+  const result = judge(document, source);
+  return 'record' in result ? recordText(result.record, source.atMs) : '';
 }
 
-function changed(): ColonnadeError {
+function collectionChangedError(): ColonnadeError {
   return new ColonnadeError('conflict', 'the collection changed during the adoption: plan and confirm again');
 }

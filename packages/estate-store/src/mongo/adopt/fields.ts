@@ -41,7 +41,7 @@ export function mapFields(
   document: ForeignDocument,
   fields: AdoptFields,
 ): Record<keyof AdoptFields, unknown> {
-  const entries = Object.entries(fields).map(([ours, theirs]) => [ours, document[theirs]]);
+  const entries = Object.entries(fields).map(([ourName, theirName]) => [ourName, document[theirName]]);
   return Object.fromEntries(entries) as Record<keyof AdoptFields, unknown>;
 }
 

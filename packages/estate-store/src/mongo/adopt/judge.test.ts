@@ -22,20 +22,20 @@ const sealed = {
 };
 
 /** Round-trips the document through BSON, as if another program had written it. */
-const judged = (document: object, options = OPTIONS) => {
+const validate = (document: object, options = OPTIONS) => {
   const bytes = BSON.serialize({ _id: ID, ...document });
   return judge(BSON.deserialize(bytes, { promoteValues: false }) as ForeignDocument, options);
 };
 
-const misfitsOf = (document: object, options = OPTIONS) => {
-  const one = judged(document, options);
-  return 'record' in one ? [] : one.misfits;
+const findProblems = (document: object, options = OPTIONS) => {
+  const result = validate(document, options);
+  return 'record' in result ? [] : result.misfits;
 };
 
 test('a Salt.Box document becomes a pillar with the same ID, and missing fields come from the ID and the adopting user', () => {
   const value = { n: 1, f: new Double(1), $x: { 'a.b': null } };
-  const one = judged({ ...root, value, created_by: 'eve' });
-  assert.deepEqual('record' in one && one.record, {
+  const result = validate({ ...root, value, created_by: 'eve' });
+  assert.deepEqual('record' in result && result.record, {
     pid: ID.toHexString(),
     tgtType: 'root',
     tgtId: 'root',
@@ -49,7 +49,7 @@ test('a Salt.Box document becomes a pillar with the same ID, and missing fields 
     createdAtMs: 0x66f00000 * 1000,
     updatedAtMs: 0x66f00000 * 1000,
   });
-  const bare = judged({ ...root, created_by: null });
+  const bare = validate({ ...root, created_by: null });
   assert.equal('record' in bare && bare.record.createdBy, 'adopter');
 });
 
@@ -65,15 +65,15 @@ test('accepts every Salt.Box form, including encrypted values', () => {
     { ...root, is_secret: undefined },
     { ...root, created_at: new Date(), updated_at: null, updated_by: 'x' },
   ];
-  for (const form of forms) assert.deepEqual(misfitsOf(form), [], JSON.stringify(form));
+  for (const form of forms) assert.deepEqual(findProblems(form), [], JSON.stringify(form));
 });
 
 test('reports every reason why a document does not fit', () => {
   const minion = { ...root, tgt_type: 'minion', tgt_id: 'web1' };
-  const secret = (more: object) => ({
+  const secret = (overrides: object) => ({
     ...root,
     is_secret: true,
-    value: { $enc: { ...sealed.$enc, ...more } },
+    value: { $enc: { ...sealed.$enc, ...overrides } },
   });
   const cases: readonly (readonly [object, readonly string[]])[] = [
     [{ ...root, _id: 5 }, ['pid']],
@@ -116,21 +116,21 @@ test('reports every reason why a document does not fit', () => {
     [{ ...root, name: 5, is_secret: 'yes' }, ['name', 'is_secret']],
   ];
   for (const [document, reasons] of cases) {
-    assert.deepEqual(misfitsOf(document), reasons, JSON.stringify(document).slice(0, 200));
+    assert.deepEqual(findProblems(document), reasons, JSON.stringify(document).slice(0, 200));
   }
 });
 
 test('reads fields under other names, including a custom pid field', () => {
   const { value, ...rest } = root;
   const fields = { ...SALT_BOX_FIELDS, value: 'data', pid: 'uid' };
-  const one = judged(
+  const result = validate(
     { ...rest, data: value, uid: 'u-1', pid: 5, tick: 5 },
     { ...OPTIONS, fields, inPlace: false },
   );
-  assert.deepEqual('record' in one && [one.record.pid, one.record.value], ['u-1', 'x']);
+  assert.deepEqual('record' in result && [result.record.pid, result.record.value], ['u-1', 'x']);
 });
 
 test('formats an ID of any type so that the document can be looked up', () => {
-  const ids = [new Int32(5), '5', { a: new Int32(1) }, ID].map((_id) => judged({ ...root, _id }).id);
+  const ids = [new Int32(5), '5', { a: new Int32(1) }, ID].map((_id) => validate({ ...root, _id }).id);
   assert.deepEqual(ids, ['{"$numberInt":"5"}', '5', '{"a":{"$numberInt":"1"}}', ID.toHexString()]);
 });

@@ -55,7 +55,7 @@ export type Misfit =
 
 export type Judgement = { id: string } & ({ record: PillarRecord } | { misfits: readonly Misfit[] });
 
-type Found = Record<keyof AdoptFields, unknown>;
+type RawFields = Record<keyof AdoptFields, unknown>;
 
 export type JudgeOptions = {
   fields: AdoptFields;
@@ -72,73 +72,75 @@ export type JudgeOptions = {
  */
 export function judge(document: ForeignDocument, options: JudgeOptions): Judgement {
   const id = idText(document._id);
-  const found = mapFields(document, options.fields);
-  const pid = hasForeignPidOrTick(document, options) ? undefined : readPid(found.pid);
-  const value = readValue(found.value);
+  const raw = mapFields(document, options.fields);
+  const pid = hasForeignPidOrTick(document, options) ? undefined : readPid(raw.pid);
+  const value = readValue(raw.value);
   const misfits: readonly Misfit[] = [
-    ...when('pid', pid === undefined),
-    ...judgeTarget(found),
-    ...when('name', !zPillarName.safeParse(found.name).success),
-    ...when('is_secret', found.is_secret !== undefined && typeof found.is_secret !== 'boolean'),
-    ...when('origin', !hasOrigin(found)),
-    ...judgeValue(value, found.is_secret === true),
+    ...problemIf('pid', pid === undefined),
+    ...checkTarget(raw),
+    ...problemIf('name', !zPillarName.safeParse(raw.name).success),
+    ...problemIf('is_secret', raw.is_secret !== undefined && typeof raw.is_secret !== 'boolean'),
+    ...problemIf('origin', !hasValidOrigin(raw)),
+    ...checkValue(value, raw.is_secret === true),
   ];
   if (misfits.length > 0 || pid === undefined || value === undefined) return { id, misfits };
-  const record = { pid, value, ...readTarget(found), ...readOrigin(found, document._id, options) };
-  return options.inPlace && hasReserved(document, record) ? { id, misfits: ['reserved'] } : { id, record };
+  const record = { pid, value, ...readTarget(raw), ...readOrigin(raw, document._id, options) };
+  return options.inPlace && hasReservedField(document, record)
+    ? { id, misfits: ['reserved'] }
+    : { id, record };
 }
 
 /**
  * Whether the document already uses one of our field names. A running estate may have filled in these fields, so a
  * value that matches what we would write is not a conflict.
  */
-function hasReserved(document: ForeignDocument, record: PillarRecord): boolean {
+function hasReservedField(document: ForeignDocument, record: PillarRecord): boolean {
   const { kid, of_master: master, value_json: text } = document;
   const { tgtType, tgtId, pillarenv, value, isSecret } = record;
-  const ours = kidOf(value) ?? (isSecret ? NO_KID : undefined);
+  const expectedKid = kidOf(value) ?? (isSecret ? NO_KID : undefined);
   return (
-    ((kid ?? undefined) !== undefined && kid !== ours) ||
+    ((kid ?? undefined) !== undefined && kid !== expectedKid) ||
     ((master ?? undefined) !== undefined && master !== masterOf(tgtType, tgtId, pillarenv)) ||
     (text ?? undefined) !== undefined
   );
 }
 
-function readTarget(found: Found) {
+function readTarget(raw: RawFields) {
   return {
-    tgtType: found.tgt_type as TgtType,
-    tgtId: found.tgt_id as string,
+    tgtType: raw.tgt_type as TgtType,
+    tgtId: raw.tgt_id as string,
     tick: 0,
-    pillarenv: found.pillarenv as string,
-    name: found.name as string,
-    isSecret: found.is_secret === true,
+    pillarenv: raw.pillarenv as string,
+    name: raw.name as string,
+    isSecret: raw.is_secret === true,
   };
 }
 
 /** Null is treated like an absent field. */
-function hasOrigin({ created_by, updated_by, created_at, updated_at }: Found): boolean {
-  const isText = (field: unknown) => typeof (field ?? '') === 'string';
-  const isDate = (field: unknown) => (field ?? undefined) === undefined || isTime(field);
-  return isText(created_by) && isText(updated_by) && isDate(created_at) && isDate(updated_at);
+function hasValidOrigin({ created_by, updated_by, created_at, updated_at }: RawFields): boolean {
+  const isString = (field: unknown) => typeof (field ?? '') === 'string';
+  const isDate = (field: unknown) => (field ?? undefined) === undefined || isValidDate(field);
+  return isString(created_by) && isString(updated_by) && isDate(created_at) && isDate(updated_at);
 }
 
-function readOrigin(found: Found, id: unknown, { by, atMs }: JudgeOptions) {
-  const born = id instanceof ObjectId ? id.getTimestamp().getTime() : atMs;
-  const createdBy = (found.created_by as string | null | undefined) ?? by;
-  const createdAtMs = isTime(found.created_at) ? found.created_at.getTime() : born;
+function readOrigin(raw: RawFields, id: unknown, { by, atMs }: JudgeOptions) {
+  const defaultCreatedAtMs = id instanceof ObjectId ? id.getTimestamp().getTime() : atMs;
+  const createdBy = (raw.created_by as string | null | undefined) ?? by;
+  const createdAtMs = isValidDate(raw.created_at) ? raw.created_at.getTime() : defaultCreatedAtMs;
   return {
     createdBy,
     createdAtMs,
-    updatedBy: (found.updated_by as string | null | undefined) ?? createdBy,
-    updatedAtMs: isTime(found.updated_at) ? found.updated_at.getTime() : createdAtMs,
+    updatedBy: (raw.updated_by as string | null | undefined) ?? createdBy,
+    updatedAtMs: isValidDate(raw.updated_at) ? raw.updated_at.getTime() : createdAtMs,
   };
 }
 
-function isTime(found: unknown): found is Date {
-  return found instanceof Date && Number.isFinite(found.getTime());
+function isValidDate(value: unknown): value is Date {
+  return value instanceof Date && Number.isFinite(value.getTime());
 }
 
-function when(misfit: Misfit, isSo: boolean): Misfit[] {
-  return isSo ? [misfit] : [];
+function problemIf(problem: Misfit, condition: boolean): Misfit[] {
+  return condition ? [problem] : [];
 }
 
 /** Whether the document already has another program's `pid` or `tick` field. */
@@ -147,23 +149,23 @@ function hasForeignPidOrTick(document: ForeignDocument, { fields, inPlace }: Jud
   return document.tick !== undefined || (document.pid !== undefined && fields.pid !== 'pid');
 }
 
-function readPid(found: unknown): string | undefined {
-  if (found instanceof ObjectId) return found.toHexString();
-  return typeof found === 'string' && /^[A-Za-z0-9_-]{1,64}$/u.test(found) ? found : undefined;
+function readPid(raw: unknown): string | undefined {
+  if (raw instanceof ObjectId) return raw.toHexString();
+  return typeof raw === 'string' && /^[A-Za-z0-9_-]{1,64}$/u.test(raw) ? raw : undefined;
 }
 
-function readValue(found: unknown): Value | undefined {
+function readValue(raw: unknown): Value | undefined {
   try {
-    return readStoredValue({ value: found });
+    return readStoredValue({ value: raw });
   } catch {
     return undefined;
   }
 }
 
-function judgeValue(value: Value | undefined, isSecret: boolean): Misfit[] {
+function checkValue(value: Value | undefined, isSecret: boolean): Misfit[] {
   if (value === undefined) return ['value_type'];
   if (!isValue(value, { maxDepth: LIMITS.valueDepth })) return ['value_size'];
-  if (isSecret) return judgeSealed(value);
+  if (isSecret) return checkSealedValue(value);
   if (hasEncMarker(value) || hasNestedEncMarker(value)) return ['not_secret'];
   return canonicalBytes(value).length <= LIMITS.valueBytes ? [] : ['value_size'];
 }
@@ -171,29 +173,29 @@ function judgeValue(value: Value | undefined, isSecret: boolean): Misfit[] {
 const [NONCE_BYTES, TAG_BYTES, WRAPPED_BYTES] = [12, 16, 48];
 
 /** Applies the same checks as crypto-kms, because a value that it rejects would fail every merge of its scope. */
-function judgeSealed(value: Value): Misfit[] {
-  const found = zEnc.safeDecode(value as never);
-  if (!found.success) return ['not_sealed'];
-  const { nonce_b64, ct_b64, dek_wrap_nonce_b64, dek_wrapped_b64 } = found.data.$enc;
-  const sizes = [nonce_b64, dek_wrap_nonce_b64, dek_wrapped_b64].map(bytesOf);
-  const plainBytes = bytesOf(ct_b64) - TAG_BYTES;
+function checkSealedValue(value: Value): Misfit[] {
+  const decoded = zEnc.safeDecode(value as never);
+  if (!decoded.success) return ['not_sealed'];
+  const { nonce_b64, ct_b64, dek_wrap_nonce_b64, dek_wrapped_b64 } = decoded.data.$enc;
+  const sizes = [nonce_b64, dek_wrap_nonce_b64, dek_wrapped_b64].map(getDecodedLength);
+  const plainBytes = getDecodedLength(ct_b64) - TAG_BYTES;
   if (String(sizes) !== String([NONCE_BYTES, NONCE_BYTES, WRAPPED_BYTES]) || !(plainBytes >= 0))
     return ['not_sealed'];
   return plainBytes <= LIMITS.valueBytes ? [] : ['value_size'];
 }
 
 /** Returns the decoded length, or NaN if the base64 is not canonical. */
-function bytesOf(base64: string): number {
+function getDecodedLength(base64: string): number {
   const bytes = Buffer.from(base64, 'base64');
   return bytes.toString('base64') === base64 ? bytes.length : Number.NaN;
 }
 
-function judgeTarget({ tgt_type, tgt_id, pillarenv }: Found): Misfit[] {
+function checkTarget({ tgt_type, tgt_id, pillarenv }: RawFields): Misfit[] {
   if (!(TGT_TYPES as readonly unknown[]).includes(tgt_type)) return ['tgt_type'];
   // The parts of an AAD are joined with ":", so a secret whose tgt_id contains one can never be decrypted.
   if (typeof tgt_id !== 'string' || tgt_id.includes(':')) return ['tgt_id'];
   if (typeof pillarenv !== 'string') return ['pillarenv'];
-  const fits = {
+  const validators = {
     // A tgt_id that differs from ours is kept, because it is part of the AAD of encrypted values.
     root: () => zEnvName.safeParse(pillarenv).success,
     minion: () => isMinionEnv(tgt_id, pillarenv),
@@ -202,7 +204,7 @@ function judgeTarget({ tgt_type, tgt_id, pillarenv }: Found): Misfit[] {
     task_tpl: () => isTemplateEnv(tgt_id, pillarenv),
   } satisfies Record<TgtType, () => boolean>;
   if (tgt_type === 'collection' && pillarenv === `collection:${tgt_id}`) return ['owner'];
-  return fits[tgt_type as TgtType]() ? [] : ['pillarenv'];
+  return validators[tgt_type as TgtType]() ? [] : ['pillarenv'];
 }
 
 function isMinionEnv(tgtId: string, pillarenv: string): boolean {

@@ -33,23 +33,23 @@ export function createComparer(
   inPlace: boolean,
   missing: MissingTargets,
 ): CompareChunk {
-  const isTwin = createDuplicateDetector();
+  const isDuplicate = createDuplicateDetector();
   return async (records) => {
     const { tables } = connection;
     const owners = await readOwners(tables, records);
     const fleet = await readFleet(tables, records);
-    const closed = await readClosedKids(tables, connection.limit);
-    const { taken, adopted } = await findTaken(tables, records, inPlace);
+    const closedKids = await readClosedKids(tables, connection.limit);
+    const { taken, adopted } = await findCollisions(tables, records, inPlace);
     return records.map((record) => {
       if (adopted.has(record)) return { misfits: [], isAdopted: true };
       const kid = kidOf(record.value);
       const misfits: Misfit[] = [
         ...(taken.has(record) ? (['taken'] as const) : []),
-        ...(kid !== undefined && closed.includes(kid) ? (['kid_closed'] as const) : []),
+        ...(kid !== undefined && closedKids.includes(kid) ? (['kid_closed'] as const) : []),
         ...(hasOtherOwner(record, owners, missing) ? (['owner'] as const) : []),
       ];
-      if (misfits.length === 0 && isTwin(record)) misfits.push('twice');
-      if (misfits.length === 0) noteMissing(record, owners, fleet, missing);
+      if (misfits.length === 0 && isDuplicate(record)) misfits.push('twice');
+      if (misfits.length === 0) recordMissingTargets(record, owners, fleet, missing);
       return { misfits, isAdopted: false };
     });
   };
@@ -66,7 +66,7 @@ function hasOtherOwner(
   return owner !== undefined && owner !== env.userSub;
 }
 
-function noteMissing(
+function recordMissingTargets(
   { tgtType, pillarenv }: PillarRecord,
   owners: ReadonlyMap<string, string>,
   fleet: { masters: ReadonlySet<string>; minions: ReadonlySet<string> },
@@ -97,8 +97,8 @@ function createDuplicateDetector(): (record: PillarRecord) => boolean {
 
 async function readOwners(tables: Tables, records: readonly PillarRecord[]): Promise<Map<string, string>> {
   const ids = records.filter(({ tgtType }) => tgtType === 'collection').map(({ tgtId }) => tgtId);
-  const found = tables.collections.find({ _id: { $in: ids } });
-  return new Map((await found.toArray()).map(({ _id, owner }) => [_id, owner]));
+  const cursor = tables.collections.find({ _id: { $in: ids } });
+  return new Map((await cursor.toArray()).map(({ _id, owner }) => [_id, owner]));
 }
 
 async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
@@ -117,22 +117,22 @@ async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
  * Finds the records whose pid or key already exists in the estate. They are `adopted` if an earlier, possibly
  * interrupted adoption stored the same document, and `taken` otherwise.
  */
-async function findTaken(tables: Tables, records: readonly PillarRecord[], inPlace: boolean) {
+async function findCollisions(tables: Tables, records: readonly PillarRecord[], inPlace: boolean) {
   const [taken, adopted] = [new Set<PillarRecord>(), new Set<PillarRecord>()];
-  const wanted = { pid: { $in: records.map(({ pid }) => pid) } };
-  const used = await tables.versions.find(wanted, { projection: { pid: 1 } }).toArray();
-  const pids = new Set(used.map(({ pid }) => pid));
+  const filter = { pid: { $in: records.map(({ pid }) => pid) } };
+  const versions = await tables.versions.find(filter, { projection: { pid: 1 } }).toArray();
+  const pids = new Set(versions.map(({ pid }) => pid));
   for (const record of records) {
     const { tgtType: tgt_type, tgtId: tgt_id, name, pillarenv } = record;
     // When adopting in place, the document would match itself.
-    const twin = inPlace ? null : await tables.pillars.findOne({ tgt_type, tgt_id, name, pillarenv });
-    if (twin !== null && isSame(toPillar(twin), record)) adopted.add(record);
-    else if (twin !== null || pids.has(record.pid)) taken.add(record);
+    const existing = inPlace ? null : await tables.pillars.findOne({ tgt_type, tgt_id, name, pillarenv });
+    if (existing !== null && isSamePillar(toPillar(existing), record)) adopted.add(record);
+    else if (existing !== null || pids.has(record.pid)) taken.add(record);
   }
   return { taken, adopted };
 }
 
-function isSame(pillar: PillarRecord, record: PillarRecord): boolean {
+function isSamePillar(pillar: PillarRecord, record: PillarRecord): boolean {
   const { pid, isSecret, value } = record;
   return pillar.pid === pid && pillar.isSecret === isSecret && valuesEqual(pillar.value, value);
 }

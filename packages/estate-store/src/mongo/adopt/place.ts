@@ -17,7 +17,7 @@ export type AdoptOptions = MongoOptions & {
 };
 
 /** The number of documents that are checked together and adopted in one transaction. */
-const CHUNK = 100;
+const CHUNK_SIZE = 100;
 
 export type AdoptPlace = JudgeOptions & {
   /** The names of the estate's database, the source database and the source collection. */
@@ -34,13 +34,15 @@ export function openPlace(connection: Connection, options: AdoptOptions, atMs: n
   const { database = options.database, collection = TABLE_NAMES.pillars } = options.source ?? {};
   const inPlace = database === options.database && collection === TABLE_NAMES.pillars;
   const fields = { ...SALT_BOX_FIELDS, ...options.fields };
-  const isRenamed = Object.entries(fields).some(([ours, theirs]) => ours !== 'pid' && ours !== theirs);
+  const isRenamed = Object.entries(fields).some(
+    ([ourName, theirName]) => ourName !== 'pid' && ourName !== theirName,
+  );
   if (inPlace && isRenamed) {
-    const why =
+    const message =
       'a collection with other field names cannot be adopted in place: adopt it into another database';
-    throw new ColonnadeError('misconfigured', why);
+    throw new ColonnadeError('misconfigured', message);
   }
-  const from = connection.client
+  const sourceCollection = connection.client
     .db(database)
     .collection(collection, { promoteValues: false }) as unknown as Collection<ForeignDocument>;
   return {
@@ -52,14 +54,14 @@ export function openPlace(connection: Connection, options: AdoptOptions, atMs: n
     async check() {
       const source = connection.client.db(database);
       if (await source.listCollections({ name: collection }, { nameOnly: true }).hasNext()) return;
-      const why = 'there is no such collection to adopt: check its name and the name of its database';
-      throw new ColonnadeError('misconfigured', why);
+      const message = 'there is no such collection to adopt: check its name and the name of its database';
+      throw new ColonnadeError('misconfigured', message);
     },
     isAdopted: (document) => inPlace && document.tick instanceof Long && typeof document.pid === 'string',
     async *read() {
-      const cursor = from.find({}, { hint: INDEX.id, sort: { _id: 1 }, batchSize: CHUNK });
+      const cursor = sourceCollection.find({}, { hint: INDEX.id, sort: { _id: 1 }, batchSize: CHUNK_SIZE });
       await using _closed = { [Symbol.asyncDispose]: () => cursor.close() };
-      while (await cursor.hasNext()) yield cursor.readBufferedDocuments(CHUNK) as ForeignDocument[];
+      while (await cursor.hasNext()) yield cursor.readBufferedDocuments(CHUNK_SIZE) as ForeignDocument[];
     },
   };
 }

@@ -48,7 +48,7 @@ export type AdoptionPlan = {
   confirm: string;
 };
 
-const FIRST_MISFITS = 100;
+const MAX_LISTED_REJECTIONS = 100;
 
 /**
  * Compares a Salt.Box 0.2.0 collection with the estate, without changing anything. The estate need not exist yet.
@@ -68,48 +68,51 @@ export async function planAdoption(options: AdoptOptions): Promise<AdoptionPlan>
  */
 export async function makePlan(
   connection: Connection,
-  place: AdoptPlace,
+  source: AdoptPlace,
 ): Promise<{ plan: AdoptionPlan; confirmed: Set<string> }> {
-  await place.check();
+  await source.check();
   const missing: MissingTargets = { masters: new Set(), minions: new Set(), collections: new Map() };
-  const meet = createComparer(connection, place.inPlace, missing);
-  const count = createCount(place);
+  const compareChunk = createComparer(connection, source.inPlace, missing);
+  const tally = createTally(source);
   let ofSaltBox = 0;
-  for await (const chunk of place.read()) {
-    const fresh = chunk.filter((document) => !place.isAdopted(document));
-    count.adopted(chunk.length - fresh.length);
-    ofSaltBox += fresh.filter((document) => document[place.fields.tgt_id] instanceof ObjectId).length;
-    const judged = fresh.map((document) => judge(document, place));
-    const records = judged.flatMap((one) => ('record' in one ? [one.record] : []));
-    const met = new Map((await meet(records)).map((meeting, i) => [records[i], meeting]));
-    for (const one of judged) {
-      const meeting = 'record' in one ? met.get(one.record) : undefined;
-      if (meeting?.isAdopted === true) count.adopted(1);
-      else count.judged(one, 'record' in one ? (meeting?.misfits ?? []) : one.misfits);
+  for await (const chunk of source.read()) {
+    const unadopted = chunk.filter((document) => !source.isAdopted(document));
+    tally.adopted(chunk.length - unadopted.length);
+    ofSaltBox += unadopted.filter((document) => document[source.fields.tgt_id] instanceof ObjectId).length;
+    const validations = unadopted.map((document) => judge(document, source));
+    const records = validations.flatMap((validation) => ('record' in validation ? [validation.record] : []));
+    const comparisons = new Map(
+      (await compareChunk(records)).map((comparison, i) => [records[i], comparison]),
+    );
+    for (const validation of validations) {
+      const comparison = 'record' in validation ? comparisons.get(validation.record) : undefined;
+      if (comparison?.isAdopted === true) tally.adopted(1);
+      else
+        tally.judged(validation, 'record' in validation ? (comparison?.misfits ?? []) : validation.misfits);
     }
   }
-  const { confirmed, ...counted } = count.result();
-  const wanted = listMissing(missing);
-  const misfits = { ...counted.misfits, ofSaltBox };
+  const { confirmed, ...totals } = tally.result();
+  const missingTargets = listMissing(missing);
+  const misfits = { ...totals.misfits, ofSaltBox };
   const plan = {
-    inPlace: place.inPlace,
-    ...counted,
+    inPlace: source.inPlace,
+    ...totals,
     misfits,
-    missing: wanted,
-    confirm: count.digest(wanted),
+    missing: missingTargets,
+    confirm: tally.digest(missingTargets),
   };
   return { plan, confirmed };
 }
 
-function createCount({ names, atMs }: AdoptPlace) {
+function createTally({ names, atMs }: AdoptPlace) {
   const hash = createHash('sha256').update(JSON.stringify(names));
   const reasons: Partial<Record<Misfit, number>> = {};
   const first: { id: string; misfits: readonly Misfit[] }[] = [];
   const counts = { documents: 0, adopted: 0, fits: 0, otherRoots: 0 };
   const kids = new Map<string, number>();
   const confirmed = new Set<string>();
-  let misfitCount = 0;
-  const fits = (record: PillarRecord) => {
+  let rejectedCount = 0;
+  const recordAccepted = (record: PillarRecord) => {
     counts.fits += 1;
     confirmed.add(recordHash(record, atMs));
     if (record.tgtType === 'root' && record.tgtId !== 'root') counts.otherRoots += 1;
@@ -117,27 +120,29 @@ function createCount({ names, atMs }: AdoptPlace) {
     if (kid !== undefined) kids.set(kid, (kids.get(kid) ?? 0) + 1);
   };
   return {
-    adopted(found: number): void {
-      counts.documents += found;
-      counts.adopted += found;
+    adopted(count: number): void {
+      counts.documents += count;
+      counts.adopted += count;
     },
-    judged(one: Judgement, misfits: readonly Misfit[]): void {
+    judged(validation: Judgement, misfits: readonly Misfit[]): void {
       counts.documents += 1;
-      const { id } = one;
-      hash.update(JSON.stringify([id, misfits, 'record' in one ? recordText(one.record, atMs) : '']));
-      if (misfits.length === 0 && 'record' in one) {
-        fits(one.record);
+      const { id } = validation;
+      hash.update(
+        JSON.stringify([id, misfits, 'record' in validation ? recordText(validation.record, atMs) : '']),
+      );
+      if (misfits.length === 0 && 'record' in validation) {
+        recordAccepted(validation.record);
         return;
       }
-      misfitCount += 1;
+      rejectedCount += 1;
       for (const reason of misfits) reasons[reason] = (reasons[reason] ?? 0) + 1;
-      if (first.length < FIRST_MISFITS) first.push({ id, misfits });
+      if (first.length < MAX_LISTED_REJECTIONS) first.push({ id, misfits });
     },
     result: () => ({
       ...counts,
       confirmed,
       kids: Object.fromEntries([...kids].sort()),
-      misfits: { count: misfitCount, reasons, first },
+      misfits: { count: rejectedCount, reasons, first },
     }),
     digest: (missing: AdoptionPlan['missing']) => hash.update(JSON.stringify(missing)).digest('hex'),
   };
@@ -147,8 +152,8 @@ function createCount({ names, atMs }: AdoptPlace) {
 export function recordText(record: PillarRecord, atMs: number): string {
   const { pid, tgtType, tgtId, pillarenv, name, value, isSecret, createdBy, updatedBy } = record;
   const times = [record.createdAtMs, record.updatedAtMs].map((ms) => (ms === atMs ? null : ms));
-  const place = [pid, tgtType, tgtId, pillarenv, name];
-  return JSON.stringify([...place, canonicalText(value), isSecret, createdBy, updatedBy, ...times]);
+  const identity = [pid, tgtType, tgtId, pillarenv, name];
+  return JSON.stringify([...identity, canonicalText(value), isSecret, createdBy, updatedBy, ...times]);
 }
 
 export function recordHash(record: PillarRecord, atMs: number): string {

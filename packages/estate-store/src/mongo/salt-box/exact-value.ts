@@ -10,14 +10,17 @@ type Element = { name: string; type: number; offset: number; length: number };
  * @returns null if the field is absent, or undefined if it holds a type that JSON lacks
  */
 export function readExactField(document: Buffer, field: string): Value | undefined {
-  const found = elementsOf(document, 0).find(({ name }) => name === field);
-  return found === undefined ? null : readElement(document, found);
+  const element = parseElements(document, 0).find(({ name }) => name === field);
+  return element === undefined ? null : readElement(document, element);
 }
 
-function elementsOf(bytes: Buffer, start: number): Element[] {
-  return Array.from(BSON.onDemand.parseToElements(bytes, start), ([type, at, size, offset, length]) => {
-    return { name: bytes.toString('utf8', at, at + size), type, offset, length };
-  });
+function parseElements(bytes: Buffer, start: number): Element[] {
+  return Array.from(
+    BSON.onDemand.parseToElements(bytes, start),
+    ([type, nameOffset, nameLength, offset, length]) => {
+      return { name: bytes.toString('utf8', nameOffset, nameOffset + nameLength), type, offset, length };
+    },
+  );
 }
 
 function readElement(bytes: Buffer, { type, offset, length }: Element): Value | undefined {
@@ -48,7 +51,7 @@ function readElement(bytes: Buffer, { type, offset, length }: Element): Value | 
 
 function readMembers(bytes: Buffer, start: number): [string, Value][] | undefined {
   const members: [string, Value][] = [];
-  for (const element of elementsOf(bytes, start)) {
+  for (const element of parseElements(bytes, start)) {
     const value = readElement(bytes, element);
     if (value === undefined) return undefined;
     members.push([element.name, value]);

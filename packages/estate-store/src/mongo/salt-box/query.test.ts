@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { convertDates, findObstacle } from './query.ts';
 
 test('skips a query that runs code or uses a field that Salt.Box computes', () => {
-  for (const [query, why] of [
+  for (const [query, reason] of [
     [{ $or: [{ $where: 'true' }] }, /\$where/u],
     [{ $expr: { $function: {} } }, /\$function/u],
     [{ $and: [{ $nor: [{ 'extra.static.rack': 1 }] }] }, /"extra"/u],
@@ -18,7 +18,7 @@ test('skips a query that runs code or uses a field that Salt.Box computes', () =
     [{ created: { $gt: '2026-13-01 00:00:00' } }, /invalid date/u],
     ['{}', /not a mapping/u],
   ] as const)
-    assert.match(findObstacle(query) ?? '', why);
+    assert.match(findObstacle(query) ?? '', reason);
 });
 
 test('allows grains and values that look like forbidden operators or fields', () => {
