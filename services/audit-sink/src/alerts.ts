@@ -31,7 +31,7 @@ export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void)
   const unpublished = new Map<string, DurableMessage>();
   return {
     raise(alert, name, details) {
-      const backend = AUDIT_BACKENDS.find((one) => one === name);
+      const backend = AUDIT_BACKENDS.find((candidate) => candidate === name);
       if (backend === undefined) return;
       const msgId = `${alert}:${backend}`;
       const payload = encode(zCloudEvent, buildAuditAlert(alert, backend, details));
@@ -57,7 +57,7 @@ export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'rai
     },
     backendFailing(backend, error) {
       telemetry.backendFailing(backend, error);
-      raise('backend_failing', backend, { code: codeOf(error) });
+      raise('backend_failing', backend, { code: getErrorCode(error) });
     },
     gapRefused(gap) {
       telemetry.gapRefused(gap);
@@ -72,7 +72,7 @@ export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'rai
 }
 
 /** Returns only the code, such as `ENOSPC`, because a message may reveal more than event subscribers should see. */
-function codeOf(error: unknown): string {
+function getErrorCode(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' ? code : 'unknown';
 }

@@ -10,13 +10,13 @@ type BacklogLimits = {
   maxShare: number;
 };
 
-const ALERT_AT = 0.7;
-const CALM_AT = 0.6;
+const ALERT_RATIO = 0.7;
+const ALERT_CLEAR_RATIO = 0.6;
 /** The minimum distance between two skips, as a fraction of the limit. */
 const SKIP_STEP = 0.1;
 const SKIP_STEP_MIN = 10;
 /** A full stream rejects new records, so the replica reports that it is not ready before that happens. */
-const NOT_READY_AT = 0.95;
+const NOT_READY_RATIO = 0.95;
 
 export type BacklogWatch = {
   /**
@@ -39,40 +39,41 @@ export function createBacklogWatch(
   limits: BacklogLimits,
   telemetry: Telemetry,
 ): BacklogWatch {
-  const alarmed = new Set<string>();
-  let fill = 0;
-  let skipped = 0;
+  const alertedBackends = new Set<string>();
+  let fillRatio = 0;
+  let lastSkipSeq = 0;
   const report = (name: string, waiting: number, ratio: number) => {
     telemetry.lag(name, waiting, ratio);
-    if (ratio >= ALERT_AT && !alarmed.has(name)) {
-      alarmed.add(name);
+    if (ratio >= ALERT_RATIO && !alertedBackends.has(name)) {
+      alertedBackends.add(name);
       telemetry.backlogAlert(name, waiting, ratio);
     }
-    if (ratio < CALM_AT) alarmed.delete(name);
+    if (ratio < ALERT_CLEAR_RATIO) alertedBackends.delete(name);
   };
   const measure = async () => {
     const file = await bus.consumerState(backends.file.consumer);
-    fill = fillOf(file);
-    report('file', file.waiting, fill);
+    fillRatio = getFillRatio(file);
+    report('file', file.waiting, fillRatio);
     if (backends.webhook === undefined) return;
     const webhook = await bus.consumerState(backends.webhook.consumer);
     const ratio = backlogRatio(webhook, file.waiting, limits);
     report('webhook', webhook.waiting, ratio);
     backends.webhook.observe(webhook);
-    const target = ratio >= 1 ? nextSkip(skipped, webhook, limits) : undefined;
+    const target = ratio >= 1 ? nextSkip(lastSkipSeq, webhook, limits) : undefined;
     if (target === undefined) return;
-    skipped = target;
+    lastSkipSeq = target;
     backends.webhook.skipTo(target);
   };
   return {
     measure,
     check() {
-      if (fill >= NOT_READY_AT) throw new Error(`the audit stream is ${Math.round(fill * 100)}% full`);
+      if (fillRatio >= NOT_READY_RATIO)
+        throw new Error(`the audit stream is ${Math.round(fillRatio * 100)}% full`);
     },
   };
 }
 
-function fillOf({ stream }: ConsumerState): number {
+function getFillRatio({ stream }: ConsumerState): number {
   return stream.maxBytes > 0 ? stream.bytes / stream.maxBytes : 0;
 }
 
@@ -84,9 +85,9 @@ export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits
   const byEvents = webhook.waiting / limits.maxEvents;
   // Use the message count rather than the range of sequence numbers, because one replica may still hold old messages
   // after others have skipped later ones.
-  const held = Math.max(1, webhook.stream.messages);
-  const alone = Math.max(0, webhook.waiting - fileWaiting);
-  const byBytes = (fillOf(webhook) * Math.min(1, alone / held)) / limits.maxShare;
+  const messageCount = Math.max(1, webhook.stream.messages);
+  const webhookOnlyCount = Math.max(0, webhook.waiting - fileWaiting);
+  const byBytes = (getFillRatio(webhook) * Math.min(1, webhookOnlyCount / messageCount)) / limits.maxShare;
   return Math.max(byEvents, byBytes);
 }
 
@@ -94,14 +95,18 @@ export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits
  * Returns the sequence number that the webhook should skip to, or undefined if the last skip is too recent. Each skip
  * adds a gap record to the stream, and another replica may hold the skipped messages, so without a minimum step each
  * gap record would trigger the next skip.
- * @param skipped the target of the last skip, or 0 if there was none
+ * @param lastSkipSeq the target of the last skip, or 0 if there was none
  */
-export function nextSkip(skipped: number, webhook: ConsumerState, limits: BacklogLimits): number | undefined {
+export function nextSkip(
+  lastSkipSeq: number,
+  webhook: ConsumerState,
+  limits: BacklogLimits,
+): number | undefined {
   const target = skipTarget(webhook, limits);
   const step = Math.max(SKIP_STEP_MIN, Math.ceil(Math.min(webhook.waiting, limits.maxEvents) * SKIP_STEP));
   // If the stream's last sequence number is below the previous skip, the stream was recreated.
-  const near = target < skipped + step && webhook.stream.lastSeq >= skipped;
-  return skipped > 0 && near ? undefined : target;
+  const isTooClose = target < lastSkipSeq + step && webhook.stream.lastSeq >= lastSkipSeq;
+  return lastSkipSeq > 0 && isTooClose ? undefined : target;
 }
 
 /** Returns the sequence number to skip to, which leaves half the backlog or half the limit, whichever is less. */

@@ -160,30 +160,30 @@ export type AuditSinkConfig = ConfigOf<typeof auditSinkSettings>;
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readAuditSinkConfig(env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
   const config = readConfig(auditSinkSettings, env);
-  const faults = [...webhookFaults(config), ...ingestFaults(config)];
+  const problems = [...findWebhookProblems(config), ...findIngestProblems(config)];
   if (config.logCopy && config.logPath === '-')
-    faults.push('AUDIT_LOG_COPY requires AUDIT_LOG_PATH to be a file');
-  if (faults.length === 0) return config;
+    problems.push('AUDIT_LOG_COPY requires AUDIT_LOG_PATH to be a file');
+  if (problems.length === 0) return config;
   throw new ColonnadeError(
     'misconfigured',
-    `the configuration has conflicting settings:\n  ${faults.join('\n  ')}`,
+    `the configuration has conflicting settings:\n  ${problems.join('\n  ')}`,
   );
 }
 
 /** Checks constraints that span several settings. */
-function webhookFaults(config: AuditSinkConfig): string[] {
+function findWebhookProblems(config: AuditSinkConfig): string[] {
   const { webhookMaxEventBytes: event, webhookMaxBatchBytes: batch } = config;
   return batch >= event
     ? []
     : ['AUDIT_WEBHOOK_TRUNCATE_MAX_BATCH_SIZE must be at least AUDIT_WEBHOOK_TRUNCATE_MAX_EVENT_SIZE'];
 }
 
-function ingestFaults(config: AuditSinkConfig): string[] {
+function findIngestProblems(config: AuditSinkConfig): string[] {
   if (config.ingestPort === undefined) return [];
-  const faults: string[] = [];
-  if (config.ingestCertFile === undefined) faults.push('INGEST_TLS_CERT_FILE is missing');
-  if (config.ingestKeyFile === undefined) faults.push('INGEST_TLS_KEY_FILE is missing');
+  const problems: string[] = [];
+  if (config.ingestCertFile === undefined) problems.push('INGEST_TLS_CERT_FILE is missing');
+  if (config.ingestKeyFile === undefined) problems.push('INGEST_TLS_KEY_FILE is missing');
   if (config.ingestClientCaFile === undefined && config.ingestToken === undefined)
-    faults.push('one of INGEST_CLIENT_CA_FILE and INGEST_TOKEN is required, or no sender can authenticate');
-  return faults;
+    problems.push('one of INGEST_CLIENT_CA_FILE and INGEST_TOKEN is required, or no sender can authenticate');
+  return problems;
 }

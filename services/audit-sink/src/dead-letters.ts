@@ -23,7 +23,7 @@ import type { Telemetry } from './telemetry.ts';
  */
 export type PublishDeadLetter = (
   delivery: Delivery,
-  why: {
+  details: {
     reason: DeadLetterReason;
     detail: string;
     /**
@@ -41,19 +41,19 @@ const BUDGET_MS = 5000;
 /**
  * Stores a dead letter with as much of its payload as fits. The message ID is the same on every attempt, because the
  * letter is stored again if the process dies before acknowledging the original.
- * @param of the backend that could not accept the message
+ * @param backend the backend that could not accept the message
  * @throws ColonnadeError `bus_unavailable` if the letter was not stored
  */
 export async function storeDeadLetter(
   bus: Pick<Bus, 'publishDurable'>,
-  of: Parameters<typeof auditDeadSubject>[0],
-  { msgId, payload, ...about }: Omit<DeadLetter, 'payload_b64'> & { msgId: string; payload: Uint8Array },
+  backend: Parameters<typeof auditDeadSubject>[0],
+  { msgId, payload, ...fields }: Omit<DeadLetter, 'payload_b64'> & { msgId: string; payload: Uint8Array },
   call = startCall(BUDGET_MS),
 ): Promise<void> {
   const payload_b64 = Buffer.from(payload.subarray(0, LIMITS.auditDeadPayloadBytes)).toString('base64');
-  const letter = encode(zDeadLetter, { ...about, payload_b64 });
+  const letter = encode(zDeadLetter, { ...fields, payload_b64 });
   await bus.publishDurable(
-    { subject: auditDeadSubject(of), msgId, payload: letter, allowDuplicate: true },
+    { subject: auditDeadSubject(backend), msgId, payload: letter, allowDuplicate: true },
     call,
   );
 }
@@ -64,10 +64,10 @@ export function createDeadLetterPublisher(
   telemetry: Telemetry,
 ): PublishDeadLetter {
   return async ({ seq, subject, payload }, { reason, detail, stream, index }) => {
-    const most = LIMITS.auditDeadPayloadBytes;
-    const told = payload.length <= most ? detail : `${detail}; cut at ${most} bytes`;
+    const maxBytes = LIMITS.auditDeadPayloadBytes;
+    const fullDetail = payload.length <= maxBytes ? detail : `${detail}; cut at ${maxBytes} bytes`;
     const msgId = `${backend}:${stream}:${seq}:${index}`;
-    await storeDeadLetter(bus, backend, { reason, detail: told, seq, subject, msgId, payload });
+    await storeDeadLetter(bus, backend, { reason, detail: fullDetail, seq, subject, msgId, payload });
     telemetry.deadLetter(backend, seq, reason, detail);
   };
 }

@@ -7,7 +7,7 @@ import type { LogBackend } from './backends/file.ts';
 import type { BacklogWatch } from './backlog.ts';
 import type { Telemetry } from './telemetry.ts';
 
-type Parts = {
+type Deps = {
   bus: Bus;
   file: LogBackend;
   webhook: Backend | undefined;
@@ -17,7 +17,7 @@ type Parts = {
   telemetry: Telemetry;
 };
 
-export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }: Parts) {
+export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }: Deps) {
   const backendJob = (backend: Backend): Job => ({
     everyMs: 0,
     backoff: { firstMs: 1000 },

@@ -15,17 +15,20 @@ const POLL_MS = 40;
 export async function findReach(
   logPath: string,
   readState: () => Promise<ConsumerState>,
-  limitMs: number,
+  timeoutMs: number,
 ): Promise<string | undefined> {
-  const timeout = AbortSignal.timeout(Math.max(0, Math.ceil(limitMs)));
+  const timeout = AbortSignal.timeout(Math.max(0, Math.ceil(timeoutMs)));
   const isCaughtUp = await Promise.race([
-    catchesUp(readState, timeout),
+    waitForCatchUp(readState, timeout),
     once(timeout, 'abort').then(() => false),
   ]);
   return isCaughtUp ? undefined : new Date(await lastStoredMs(logPath)).toISOString();
 }
 
-async function catchesUp(readState: () => Promise<ConsumerState>, timeout: AbortSignal): Promise<boolean> {
+async function waitForCatchUp(
+  readState: () => Promise<ConsumerState>,
+  timeout: AbortSignal,
+): Promise<boolean> {
   try {
     let state = await readState();
     const { lastSeq } = state.stream;
@@ -35,9 +38,9 @@ async function catchesUp(readState: () => Promise<ConsumerState>, timeout: Abort
       state = await readState();
     }
     return true;
-  } catch (thrown) {
+  } catch (error) {
     // Without the stream, the log can still be searched, but nothing shows that it is complete.
-    if (thrown instanceof ColonnadeError) return false;
-    throw thrown;
+    if (error instanceof ColonnadeError) return false;
+    throw error;
   }
 }

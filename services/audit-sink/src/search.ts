@@ -34,7 +34,7 @@ import { listMissingFiles } from './file/missing-files.ts';
 import { findReach } from './reach.ts';
 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
-type SearchAnswer = ReturnType<typeof auditSearch.response.parse>;
+type SearchResponse = ReturnType<typeof auditSearch.response.parse>;
 
 /** About 20 MB of cache. A file has at most one more stretch than it has notable records. */
 const MAX_STRETCHES = 40_000;
@@ -49,7 +49,7 @@ export function createKnownStretches(): KnownStretches {
 
 export function searchRoute(
   { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
-  known: KnownStretches,
+  stretchCache: KnownStretches,
   bus: Pick<Bus, 'consumerState'>,
 ): Route {
   const readState = () => bus.consumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
@@ -57,23 +57,23 @@ export function searchRoute(
     logCopy ? auditSearchCopy : auditSearch,
     async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
       if (logPath === '-' || logFormat !== 'json') {
-        const how = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
-        throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
+        const requirement = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
+        throw new ColonnadeError('conflict', `the audit log cannot be searched: ${requirement}`);
       }
       const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
-      const reach = withReach ? await findReach(logPath, readState, waitMs) : undefined;
+      const completeUntil = withReach ? await findReach(logPath, readState, waitMs) : undefined;
       const sinceMs = request.since === undefined ? 0 : Date.parse(request.since);
-      const missing = withMissing ? (await listMissingFiles(logPath, sinceMs)).length : 0;
+      const missingCount = withMissing ? (await listMissingFiles(logPath, sinceMs)).length : 0;
       const page = await searchLog(
         logPath,
         request,
         Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2),
-        known,
+        stretchCache,
       );
       return {
         ...page,
-        ...(reach && { complete_until: reach }),
-        ...(missing > 0 && { missing_files: missing }),
+        ...(completeUntil && { complete_until: completeUntil }),
+        ...(missingCount > 0 && { missing_files: missingCount }),
       };
     },
   );
@@ -81,15 +81,15 @@ export function searchRoute(
 
 /**
  * Returns one page of search results.
- * @param known the cache of routine stretches. Without it, the search reads every record
+ * @param stretchCache the cache of routine stretches. Without it, the search reads every record
  * @throws the same errors as findNewest
  */
 export async function searchLog(
   logPath: string,
   request: SearchRequest,
   budgetMs: number,
-  known?: KnownStretches,
-): Promise<SearchAnswer> {
+  stretchCache?: KnownStretches,
+): Promise<SearchResponse> {
   const {
     limit,
     after,
@@ -122,10 +122,11 @@ export async function searchLog(
     };
   };
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
-  const skip = known && excludesRoutine(kind, query.resource) ? { isRoutine, known } : undefined;
+  const skip =
+    stretchCache && excludesRoutine(kind, query.resource) ? { isRoutine, known: stretchCache } : undefined;
   const cursor = parseAuditCursor(after);
-  const begin = { after: cursor.place, position: parsePosition(cursor.position) };
-  const search = { ...begin, pick, limit, sinceMs, budgetMs, skip, withPosition };
+  const start = { after: cursor.place, position: parsePosition(cursor.position) };
+  const search = { ...start, pick, limit, sinceMs, budgetMs, skip, withPosition };
   const { oldest, position, ...page } = await findNewest(logPath, search);
   return {
     ...page,

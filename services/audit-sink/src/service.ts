@@ -48,26 +48,26 @@ const MEGABYTE = 1024 * 1024;
 export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDeps): Promise<AuditSink> {
   const { logger } = deps;
   const metrics = createMetrics('audit-sink');
-  await using started = new AsyncDisposableStack();
-  const bus = started.use(await connectService('audit-sink', config, logger, metrics));
+  await using resources = new AsyncDisposableStack();
+  const bus = resources.use(await connectService('audit-sink', config, logger, metrics));
   const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
-  const dateGuard = started.use(await guardLog(config.logPath, logger));
-  const known = createKnownStretches();
-  const routes = [searchRoute(config, known, bus)];
+  const dateGuard = resources.use(await startLogDateGuard(config.logPath, logger));
+  const stretchCache = createKnownStretches();
+  const routes = [searchRoute(config, stretchCache, bus)];
   const health = createHealth();
-  const readOfHost = createVitalsReader({
+  const readHostVitals = createVitalsReader({
     folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
   });
   const readVitals = withReadiness(health, async () => ({
     ...dateGuard?.vitals(),
-    ...(await withMissingFiles(config.logPath, await readOfHost())),
+    ...(await withMissingFiles(config.logPath, await readHostVitals())),
     webhook_records: await telemetry.countWebhookRecords(),
     ...(await readShortfall(config)),
   }));
   // Standing down moves only the searches, because a sink on another host writes another log.
-  const fitness = started.use(
+  const fitness = resources.use(
     startFitness({
       service: SERVICE.name,
       role: config.logCopy ? 'copy' : 'log',
@@ -78,49 +78,54 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
       logger,
     }),
   );
-  started.use(
+  resources.use(
     await bus.serve({ ...SERVICE, readVitals, fitness, maxInFlight: LIMITS.auditSearches }, routes),
   );
   const { opsHost: host, opsPort: port } = config;
-  const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
+  const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
 
   const watch = createAuditWatch(logger, metrics);
-  const filterOf = (policyFile: string | undefined): EventFilter | undefined => {
+  const openPolicyFilter = (policyFile: string | undefined): EventFilter | undefined => {
     if (policyFile === undefined) return undefined;
     return filterBy(
-      started.use(
+      resources.use(
         openPolicySource({ file: policyFile, strict: config.auditStrictPolicy, watch, flows: metrics }),
       ),
     );
   };
   const wakePruning = (): void => jobs.pruneLogs.wake();
-  const file = logBackend(
+  const file = createLogBackend(
     config,
     { bus, telemetry, wakePruning, dateGuard },
-    filterOf(config.logPolicyFile),
-    known,
+    openPolicyFilter(config.logPolicyFile),
+    stretchCache,
   );
-  const webhook = webhookBackend(config, bus, telemetry, filterOf(config.webhookPolicyFile));
+  const webhook = createWebhookIfConfigured(
+    config,
+    bus,
+    telemetry,
+    openPolicyFilter(config.webhookPolicyFile),
+  );
   const backends = webhook === undefined ? [file] : [file, webhook];
   telemetry.beginsAtZero(backends.map(({ name }) => name));
   // A backend that fails to close loses nothing, because its records were synced before they were acknowledged.
-  started.defer(async () => void (await Promise.allSettled(backends.map((backend) => backend.shutdown()))));
+  resources.defer(async () => void (await Promise.allSettled(backends.map((backend) => backend.shutdown()))));
   const limits = { maxEvents: config.webhookMaxBacklog, maxShare: config.webhookMaxStreamPercent / 100 };
   const backlog = createBacklogWatch(bus, { file, webhook }, limits, telemetry);
   const { anchorMs } = config;
-  const jobs = started.use(
+  const jobs = resources.use(
     startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }), metrics),
   );
-  const ingest = await ingestServer(config, bus, telemetry);
-  if (ingest !== undefined) started.use(ingest);
-  started.use(
+  const ingest = await startIngestIfConfigured(config, bus, telemetry);
+  if (ingest !== undefined) resources.use(ingest);
+  resources.use(
     watchFiles(metrics, [
       [config.webhookConfigFile, readKubeconfig],
       [ingest && config.ingestCertFile, (cert) => checkKeyPair(cert, config.ingestKeyFile)],
       [ingest && config.ingestClientCaFile, checkCaFile],
     ]),
   );
-  started.use(
+  resources.use(
     onHangup(() => {
       void file.reopen();
       ingest?.reload();
@@ -129,8 +134,8 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   health.addCheck('nats', () => bus.ping());
   for (const backend of backends) health.addCheck(backend.name, () => backend.check());
   health.addCheck('stream', () => backlog.check());
-  started.defer(() => health.setDraining());
-  const running = started.move();
+  resources.defer(() => health.setDraining());
+  const running = resources.move();
   const ingestUrl = ingest?.url;
   return {
     url: ops.url,
@@ -140,17 +145,17 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   };
 }
 
-async function guardLog(logPath: string, logger: Logger): Promise<RunningDateGuard | undefined> {
+async function startLogDateGuard(logPath: string, logger: Logger): Promise<RunningDateGuard | undefined> {
   if (logPath === '-') return undefined;
   const { dir, journal } = namesOf(logPath);
   return await startDateGuard(rememberInFolder(dir, journal), logger);
 }
 
-function logBackend(
+function createLogBackend(
   config: AuditSinkConfig,
   deps: Parameters<typeof createFileBackend>[1],
   filter: EventFilter | undefined,
-  known: KnownStretches,
+  stretchCache: KnownStretches,
 ): LogBackend {
   if (config.logPath === '-') return createStdoutBackend({ format: config.logFormat, filter }, deps);
   return createFileBackend(
@@ -167,13 +172,13 @@ function logBackend(
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
       isCopy: config.logCopy,
-      known,
+      known: stretchCache,
     },
     deps,
   );
 }
 
-function webhookBackend(
+function createWebhookIfConfigured(
   config: AuditSinkConfig,
   bus: Bus,
   telemetry: Telemetry,
@@ -201,7 +206,7 @@ function webhookBackend(
   );
 }
 
-async function ingestServer(
+async function startIngestIfConfigured(
   config: AuditSinkConfig,
   bus: Bus,
   telemetry: Telemetry,
@@ -228,7 +233,7 @@ async function ingestServer(
 }
 
 /** Handles SIGHUP, which external log rotation sends. */
-function onHangup(act: () => void): Disposable {
-  process.on('SIGHUP', act);
-  return { [Symbol.dispose]: () => process.removeListener('SIGHUP', act) };
+function onHangup(handler: () => void): Disposable {
+  process.on('SIGHUP', handler);
+  return { [Symbol.dispose]: () => process.removeListener('SIGHUP', handler) };
 }

@@ -21,7 +21,7 @@ const RETRY_MS = 400_000;
 const SIZE_BUCKETS = [1, 4, 16, 64, 256, 400, 1024, 4096];
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
-  const counted = metrics.counter('audit_sink_events_total', 'Events, by backend and outcome.', [
+  const eventsTotal = metrics.counter('audit_sink_events_total', 'Events, by backend and outcome.', [
     'backend',
     'outcome',
   ]);
@@ -61,18 +61,18 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   const ingested = metrics.counter('audit_sink_ingest_requests_total', 'EventLists received, by response.', [
     'code',
   ]);
-  const flowOf = (backend: string) => metrics.flow('audit_backend', backend);
+  const getFlow = (backend: string) => metrics.flow('audit_backend', backend);
   // A backend retries within its batch, so its reader never sees these failures.
   const retrying = new Set<string>();
-  const recovered = (backend: string) => {
+  const markRecovered = (backend: string) => {
     retrying.delete(backend);
-    flowOf(backend).recovered();
+    getFlow(backend).recovered();
   };
   return {
     /** Initializes the counters that alerts depend on, because a series that begins at 1 shows no increase. */
     beginsAtZero(backends: readonly string[]) {
       for (const backend of AUDIT_BACKENDS.filter((name) => backends.includes(name))) {
-        for (const outcome of OUTCOMES) counted.inc({ backend, outcome }, 0);
+        for (const outcome of OUTCOMES) eventsTotal.inc({ backend, outcome }, 0);
         for (const code of CODES) errors.inc({ backend, code }, 0);
         for (const reason of GAP_REASONS[backend]) {
           gaps.inc({ backend, reason }, 0);
@@ -85,25 +85,25 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       sizes.observe({ backend }, count);
       delays.observe({ backend }, Math.max(0, delayMs) / 1000);
     },
-    countWebhookRecords: () => totalOf(counted, { backend: 'webhook', outcome: 'taken' }),
+    countWebhookRecords: () => totalOf(eventsTotal, { backend: 'webhook', outcome: 'taken' }),
     counted(backend: string, outcome: Outcome, count: number) {
-      if (count > 0) counted.inc({ backend, outcome }, count);
+      if (count > 0) eventsTotal.inc({ backend, outcome }, count);
     },
     countBatchFailure: (backend: string, { code }: ColonnadeError) => errors.inc({ backend, code }),
     batchFailed(backend: string, error: ColonnadeError, attempt: number) {
-      if (retrying.has(backend)) flowOf(backend).failed(error, RETRY_MS);
+      if (retrying.has(backend)) getFlow(backend).failed(error, RETRY_MS);
       logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and will be retried');
     },
     backendFailing(backend: string, error: unknown) {
       failing.set({ backend }, 1);
       errors.inc({ backend, code: 'unavailable' });
       retrying.add(backend);
-      flowOf(backend).failed(error, RETRY_MS);
+      getFlow(backend).failed(error, RETRY_MS);
       logger.error({ backend, err: error }, 'the backend is not accepting events');
     },
-    retryFailed: (backend: string, error: unknown) => flowOf(backend).failed(error, RETRY_MS),
+    retryFailed: (backend: string, error: unknown) => getFlow(backend).failed(error, RETRY_MS),
     backendWorks(backend: string) {
-      recovered(backend);
+      markRecovered(backend);
       failing.set({ backend }, 0);
       logger.info({ backend }, 'the backend is accepting events again');
     },
@@ -111,32 +111,32 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
       dropped.inc({ backend: gap.backend, reason: gap.reason }, gap.count);
       const cause = `a gap record takes their place (${gap.reason}), which "colonnade audit find --verb gap" shows`;
-      flowOf(gap.backend).dropped(gap.count, cause);
+      getFlow(gap.backend).dropped(gap.count, cause);
       logger.error({ ...gap }, 'gap record written');
     },
     gapRefused(gap: Pick<Gap, 'backend' | 'from' | 'to'>) {
       failing.set({ backend: gap.backend }, 1);
-      const why = `records ${gap.from} to ${gap.to} are gone; set AUDIT_LOG_ACCEPT_GAP_TO to continue`;
-      flowOf(gap.backend).failed(why, Number.POSITIVE_INFINITY);
+      const reason = `records ${gap.from} to ${gap.to} are gone; set AUDIT_LOG_ACCEPT_GAP_TO to continue`;
+      getFlow(gap.backend).failed(reason, Number.POSITIVE_INFINITY);
       logger.error(
         { ...gap },
         'records missing from this file are no longer in the stream; set AUDIT_LOG_ACCEPT_GAP_TO to continue',
       );
     },
     deadLetter(backend: string, seq: number, reason: string, detail: string) {
-      counted.inc({ backend, outcome: 'dead' });
-      flowOf(backend).dropped(1, `it became a dead letter (${reason}), which "colonnade audit dead" lists`);
+      eventsTotal.inc({ backend, outcome: 'dead' });
+      getFlow(backend).dropped(1, `it became a dead letter (${reason}), which "colonnade audit dead" lists`);
       logger.error({ backend, seq, reason, detail }, 'dead letter stored');
     },
     becameWriter(file: string, found: string, seq: number) {
       writer.set(1);
-      recovered('file');
+      markRecovered('file');
       failing.set({ backend: 'file' }, 0);
       logger.info({ file, found, seq }, 'writing the file');
     },
     waitingForLock(file: string) {
       writer.set(0);
-      recovered('file');
+      markRecovered('file');
       logger.info({ file }, 'another replica is writing the file');
     },
     lockLost: (file: string) =>

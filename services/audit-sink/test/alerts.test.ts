@@ -9,8 +9,8 @@ import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type PreparedSink, prepareSink, publishMany, readStream } from './support.ts';
 
-const LIMIT = { limitMs: 20_000 };
-const WEBHOOK = {
+const WAIT_OPTIONS = { limitMs: 20_000 };
+const WEBHOOK_ENV = {
   AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '20',
   AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '50',
   AUDIT_WEBHOOK_MAX_BACKLOG: '100',
@@ -19,30 +19,39 @@ const WEBHOOK = {
 describe('alerts on the bus', () => {
   let sink: PreparedSink;
   let kubeconfig: string;
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   before(async () => {
-    sink = owned.use(await prepareSink({ auditWebhook: true }));
-    const webhook = owned.use(await startWebhook());
+    sink = resources.use(await prepareSink({ auditWebhook: true }));
+    const webhook = resources.use(await startWebhook());
     await webhook.stop();
     kubeconfig = await writeKubeconfig(sink.dir, { server: webhook.url });
   });
-  after(() => owned.disposeAsync());
-  const told = async (): Promise<CloudEvent[]> =>
+  after(() => resources.disposeAsync());
+  const readEvents = async (): Promise<CloudEvent[]> =>
     (await readStream(sink.bus, EVENTS_STREAM)).map((bytes) => decode(zCloudEvent, bytes));
-  const alerts = async () =>
-    (await told()).map(({ subject, data }) => `${(data as { alert: string }).alert} ${subject}`);
-  const untilTold = (alert: string) => waitFor(alert, async () => (await alerts()).includes(alert), LIMIT);
+  const readAlerts = async () =>
+    (await readEvents()).map(({ subject, data }) => `${(data as { alert: string }).alert} ${subject}`);
+  const waitForAlert = (alert: string) =>
+    waitFor(alert, async () => (await readAlerts()).includes(alert), WAIT_OPTIONS);
 
   test('one alert each for a dead webhook and its backlog, across records and replicas, even if EVENTS was missing', async () => {
-    const witness = await sink.bus.witness();
-    await witness.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
-    const changes = { ...WEBHOOK, AUDIT_WEBHOOK_CONFIG_FILE: kubeconfig };
-    await using _one = await sink.start(changes);
-    await using _two = await sink.start(changes);
+    const observer = await sink.bus.witness();
+    await observer.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
+    const overrides = { ...WEBHOOK_ENV, AUDIT_WEBHOOK_CONFIG_FILE: kubeconfig };
+    await using _first = await sink.start(overrides);
+    await using _second = await sink.start(overrides);
     await publishMany(sink.publisher, 'event', 80);
-    const untold = 'an alert cannot be published';
-    await waitFor('the faults', () => sink.logLines.filter((l) => l.includes(untold)).length >= 2, LIMIT);
-    await waitFor('the alert', () => sink.logLines.some((l) => l.includes('backlog is near')), LIMIT);
+    const publishFailureMessage = 'an alert cannot be published';
+    await waitFor(
+      'the faults',
+      () => sink.logLines.filter((line) => line.includes(publishFailureMessage)).length >= 2,
+      WAIT_OPTIONS,
+    );
+    await waitFor(
+      'the alert',
+      () => sink.logLines.some((line) => line.includes('backlog is near')),
+      WAIT_OPTIONS,
+    );
     const MIB = 1024 * 1024;
     const provisioner = await sink.bus.as('provisioner');
     await provisioner.provisionStreams({
@@ -51,45 +60,50 @@ describe('alerts on the bus', () => {
       replicas: 1,
       auditWebhook: true,
     });
-    await untilTold('backend_failing /audit/webhook');
-    await untilTold('backlog /audit/webhook');
+    await waitForAlert('backend_failing /audit/webhook');
+    await waitForAlert('backlog /audit/webhook');
     await publishMany(sink.publisher, 'more', 15);
-    const lines = () => sink.logLines.filter((line) => line.includes('a batch failed')).length;
-    const before = lines();
-    await waitFor('more failures', () => lines() > before + 3, LIMIT);
-    assert.deepEqual((await alerts()).sort(), ['backend_failing /audit/webhook', 'backlog /audit/webhook']);
-    for (const event of await told()) assert.equal(subjectOfEvent(event), 'colonnade.events.v1.audit.alert');
-    const backlog = (await told()).find(({ data }) => (data as { alert: string }).alert === 'backlog');
+    const countFailureLines = () => sink.logLines.filter((line) => line.includes('a batch failed')).length;
+    const before = countFailureLines();
+    await waitFor('more failures', () => countFailureLines() > before + 3, WAIT_OPTIONS);
+    assert.deepEqual((await readAlerts()).sort(), [
+      'backend_failing /audit/webhook',
+      'backlog /audit/webhook',
+    ]);
+    for (const event of await readEvents())
+      assert.equal(subjectOfEvent(event), 'colonnade.events.v1.audit.alert');
+    const backlog = (await readEvents()).find(({ data }) => (data as { alert: string }).alert === 'backlog');
     const { details } = toPlain(backlog?.data ?? null) as { details: { waiting: number; percent: number } };
     assert.ok(details.waiting >= 70 && details.percent >= 70, JSON.stringify(details));
-    await witness.close();
+    await observer.close();
   });
 
   test('an alert while the log cannot be opened', async () => {
     const folder = path.join(sink.dir, 'in-the-way');
     await writeFile(folder, '');
     await using running = await sink.start({ AUDIT_LOG_PATH: path.join(folder, 'audit.log') });
-    await untilTold('backend_failing /audit/file');
-    const failing = async () =>
+    await waitForAlert('backend_failing /audit/file');
+    const readFailingGauge = async () =>
       /audit_sink_failing\{backend="file"[^}]*\} (\d)/u.exec(
         await (await fetch(`${running.url}/metrics`)).text(),
       )?.[1];
-    assert.equal(await failing(), '1');
+    assert.equal(await readFailingGauge(), '1');
     await rm(folder);
-    await waitFor('the log to be written', async () => (await failing()) === '0', LIMIT);
+    await waitFor('the log to be written', async () => (await readFailingGauge()) === '0', WAIT_OPTIONS);
   });
 
   test("an alert when the log's disk is full", { skip: skipWithoutMount() }, async () => {
-    await using own = await prepareSink();
+    await using isolatedSink = await prepareSink();
     await using disk = await smallDisk(2);
-    await using _sink = await own.start({ AUDIT_LOG_PATH: path.join(disk.path, 'audit.log') });
-    await publishMany(own.publisher, 'event', 40, 'x'.repeat(100_000));
-    const found = await waitFor(
+    await using _sink = await isolatedSink.start({ AUDIT_LOG_PATH: path.join(disk.path, 'audit.log') });
+    await publishMany(isolatedSink.publisher, 'event', 40, 'x'.repeat(100_000));
+    const alert = await waitFor(
       'the alert',
-      async () => (await readStream(own.bus, EVENTS_STREAM)).map((m) => decode(zCloudEvent, m))[0],
-      LIMIT,
+      async () =>
+        (await readStream(isolatedSink.bus, EVENTS_STREAM)).map((message) => decode(zCloudEvent, message))[0],
+      WAIT_OPTIONS,
     );
-    assert.deepEqual(toPlain(found.data), {
+    assert.deepEqual(toPlain(alert.data), {
       alert: 'backend_failing',
       backend: 'file',
       details: { code: 'ENOSPC' },

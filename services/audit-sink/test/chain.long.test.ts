@@ -21,10 +21,10 @@ describe('the hash chain', () => {
   let anchors: Awaited<ReturnType<PreparedSink['anchors']>>;
   before(async () => {
     sink = await prepareSink();
-    for (const part of ['a', 'b']) {
+    for (const prefix of ['a', 'b']) {
       await using _running = await sink.start();
       const count = (await readIds(sink.logPath)).length + 50;
-      await publishMany(sink.publisher, part, 50);
+      await publishMany(sink.publisher, prefix, 50);
       await waitFor('all', async () => (await readIds(sink.logPath)).length === count);
     }
     anchors = await sink.anchors();
@@ -36,13 +36,13 @@ describe('the hash chain', () => {
     const dir = path.join(sink.dir, `tampered-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const log = path.join(dir, 'audit.log');
-    const [lines, records] = [await readLinesOf(log), await readLinesOf(`${log}.chain`)];
+    const [lines, records] = [await readFileLines(log), await readFileLines(`${log}.chain`)];
     change(lines, records);
-    await writeFile(log, lines.map((l) => `${l}\n`).join(''));
-    await writeFile(`${log}.chain`, records.map((l) => `${l}\n`).join(''));
+    await writeFile(log, lines.map((line) => `${line}\n`).join(''));
+    await writeFile(`${log}.chain`, records.map((line) => `${line}\n`).join(''));
     return verifyLog(log, anchors);
   };
-  const readLinesOf = async (file: string) => (await readFile(file, 'utf8')).trimEnd().split('\n');
+  const readFileLines = async (file: string) => (await readFile(file, 'utf8')).trimEnd().split('\n');
 
   test('an untouched log is intact, and matches one anchor for each time it was closed', async () => {
     const result = await verifyLog(sink.logPath, anchors);
@@ -63,8 +63,8 @@ describe('the hash chain', () => {
     assert.equal((await tamper((log) => log.splice(9, 1))).fault?.line, 10);
     const swapped = await tamper((log) => log.splice(70, 2, log[71] as string, log[70] as string));
     assert.equal(swapped.fault?.line, 71);
-    const cut = await tamper((log) => log.splice(90));
-    assert.deepEqual([cut.fault?.line, cut.fault?.what], [91, 'line_missing']);
+    const truncated = await tamper((log) => log.splice(90));
+    assert.deepEqual([truncated.fault?.line, truncated.fault?.what], [91, 'line_missing']);
   });
 
   test('detects a line that was removed along with its journal record', async () => {
@@ -78,7 +78,7 @@ describe('the hash chain', () => {
   test('detects a rebuilt journal and chain by comparing them with the anchor', async () => {
     const { fault } = await tamper((log, journal) => {
       log[41] = (log[41] ?? '').replace('alice', 'mallory');
-      rebuild(log, journal);
+      rebuildJournal(log, journal);
     });
     assert.equal(fault?.what, 'anchor_differs');
     assert.equal(fault?.seq, 50);
@@ -93,15 +93,15 @@ describe('the hash chain', () => {
       const dir = path.join(sink.dir, `tampered-${Math.random()}`);
       await cp(path.dirname(sink.logPath), dir, { recursive: true });
       const log = path.join(dir, 'audit.log');
-      const lines = await readLinesOf(log);
+      const lines = await readFileLines(log);
       add(lines);
-      await writeFile(log, lines.map((l) => `${l}\n`).join(''));
+      await writeFile(log, lines.map((line) => `${line}\n`).join(''));
       const { fault } = await verifyLog(log, anchors);
       assert.equal(fault?.line, line);
       assert.equal(fault?.what, line === 1 ? 'line_changed' : 'line_added');
-      const found = await Array.fromAsync(findEvents(log, {}));
-      assert.equal(found.length, 100);
-      assert.ok(!found.some(({ event }) => event.auditID === 'forged'));
+      const events = await Array.fromAsync(findEvents(log, {}));
+      assert.equal(events.length, 100);
+      assert.ok(!events.some(({ event }) => event.auditID === 'forged'));
     }
   });
 
@@ -110,15 +110,18 @@ describe('the hash chain', () => {
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const [log, journal] = ['audit.log', 'audit.log.chain'].map((name) => path.join(dir, name));
     assert.ok(log !== undefined && journal !== undefined);
-    const [lines, records] = [await readLinesOf(log), await readLinesOf(journal)];
+    const [lines, records] = [await readFileLines(log), await readFileLines(journal)];
     lines[41] = (lines[41] ?? '').replace('alice', 'a\uFFFDe');
-    rebuild(lines, records);
-    await writeFile(journal, records.map((l) => `${l}\n`).join(''));
-    const bytes = Buffer.from(lines.map((l) => `${l}\n`).join(''));
+    rebuildJournal(lines, records);
+    await writeFile(journal, records.map((line) => `${line}\n`).join(''));
+    const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''));
     await writeFile(log, bytes);
     assert.equal((await verifyLog(log, [])).fault, undefined);
-    const at = bytes.indexOf(Buffer.from('\uFFFD'));
-    await writeFile(log, Buffer.concat([bytes.subarray(0, at), Buffer.from([0xff]), bytes.subarray(at + 3)]));
+    const offset = bytes.indexOf(Buffer.from('\uFFFD'));
+    await writeFile(
+      log,
+      Buffer.concat([bytes.subarray(0, offset), Buffer.from([0xff]), bytes.subarray(offset + 3)]),
+    );
     assert.equal((await verifyLog(log, [])).fault?.what, 'line_changed');
   });
 
@@ -145,23 +148,23 @@ describe('the hash chain', () => {
   });
 
   test('renumbering or skipping sequence numbers does not evade the anchors', async () => {
-    const renumber = (by: (seq: number) => number) => (log: string[], journal: string[]) => {
+    const renumber = (mapSeq: (seq: number) => number) => (log: string[], journal: string[]) => {
       log[41] = (log[41] ?? '').replace('alice', 'mallory');
-      rebuild(log, journal, by);
+      rebuildJournal(log, journal, mapSeq);
     };
     const jump = await tamper(renumber((seq) => seq + 1000));
     assert.deepEqual([jump.fault?.what, jump.fault?.line], ['sequence_jump', 1]);
-    const around = await tamper(renumber((seq) => (seq < 50 ? seq : seq + 1)));
-    assert.deepEqual([around.fault?.what, around.fault?.line], ['sequence_jump', 50]);
+    const skippedAnchor = await tamper(renumber((seq) => (seq < 50 ? seq : seq + 1)));
+    assert.deepEqual([skippedAnchor.fault?.what, skippedAnchor.fault?.line], ['sequence_jump', 50]);
     const forged = await tamper((log, journal) => {
       renumber((seq) => seq + 1000)(log, journal);
       journal[0] = (journal[0] ?? '').replace('"seq":0', '"seq":1000');
     });
     assert.equal(forged.fault?.what, 'no_anchor_agrees');
-    const elsewhere = await tamper((_log, journal) => {
+    const otherStream = await tamper((_log, journal) => {
       journal[0] = (journal[0] ?? '').replace(/"stream":"[^"]*"/u, '"stream":"2020-01-01T00:00:00Z"');
     });
-    assert.ok(['no_anchor_agrees', 'anchor_missing'].includes(elsewhere.fault?.what ?? ''));
+    assert.ok(['no_anchor_agrees', 'anchor_missing'].includes(otherStream.fault?.what ?? ''));
   });
 });
 
@@ -170,41 +173,44 @@ describe('the hash chain over several files', () => {
   let anchors: Awaited<ReturnType<PreparedSink['anchors']>>;
   before(async () => {
     sink = await prepareSink();
-    for (const part of ['a', 'b', 'c']) {
+    for (const prefix of ['a', 'b', 'c']) {
       await using _running = await sink.start({ AUDIT_LOG_MAXSIZE: '1' });
-      await publishMany(sink.publisher, part, 400, 'x'.repeat(2500));
+      await publishMany(sink.publisher, prefix, 400, 'x'.repeat(2500));
       await waitFor(
         'all',
-        async () => (await readIds(sink.logPath)).filter((id) => id.startsWith(part)).length === 400,
+        async () => (await readIds(sink.logPath)).filter((id) => id.startsWith(prefix)).length === 400,
       );
     }
     anchors = await sink.anchors();
-    assert.ok((await rotatedOf(path.dirname(sink.logPath))).length >= 2);
+    assert.ok((await listRotated(path.dirname(sink.logPath))).length >= 2);
   });
   after(() => sink[Symbol.asyncDispose]());
 
-  const rotatedOf = async (dir: string) =>
-    (await readdir(dir)).filter((n) => /^audit-.*\.log$/u.test(n)).sort();
+  const listRotated = async (dir: string) =>
+    (await readdir(dir)).filter((name) => /^audit-.*\.log$/u.test(name)).sort();
   /** Changes a copy of the log directory and returns the problem that verification finds. */
-  const without = async (change: (dir: string, rotated: string[]) => Promise<void>) => {
+  const findProblemAfter = async (change: (dir: string, rotated: string[]) => Promise<void>) => {
     const dir = path.join(sink.dir, `without-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
-    await change(dir, await rotatedOf(dir));
+    await change(dir, await listRotated(dir));
     return (await verifyLog(path.join(dir, 'audit.log'), anchors)).fault;
   };
 
   test('reports a missing oldest file unless the sink recorded its removal', async () => {
-    assert.equal(await without(async () => {}), undefined);
-    const [one, both] = [[''], ['', '.chain']].map((ends) =>
-      without(async (dir, [oldest]) => {
-        for (const end of ends) await rm(path.join(dir, `${oldest}${end}`));
+    assert.equal(await findProblemAfter(async () => {}), undefined);
+    const [withoutLog, withoutBoth] = [[''], ['', '.chain']].map((suffixes) =>
+      findProblemAfter(async (dir, [oldest]) => {
+        for (const suffix of suffixes) await rm(path.join(dir, `${oldest}${suffix}`));
       }),
     );
-    assert.deepEqual([(await one)?.what, (await both)?.what], ['file_missing', 'beginning_missing']);
+    assert.deepEqual(
+      [(await withoutLog)?.what, (await withoutBoth)?.what],
+      ['file_missing', 'beginning_missing'],
+    );
   });
 
   test('detects that the start of a file was removed, even with a matching journal and header', async () => {
-    const fault = await without(async (dir, rotated) => {
+    const problem = await findProblemAfter(async (dir, rotated) => {
       for (const name of rotated.slice(0, 2)) {
         await rm(path.join(dir, name));
         await rm(path.join(dir, `${name}.chain`));
@@ -212,70 +218,76 @@ describe('the hash chain over several files', () => {
       const log = path.join(dir, rotated[2] ?? 'audit.log');
       const lines = (await readFile(log, 'utf8')).split('\n');
       const [header = '', ...records] = (await readFile(`${log}.chain`, 'utf8')).trimEnd().split('\n');
-      const cut = parseRecord(records[9] ?? '');
-      assert.ok(cut !== undefined);
-      const { seq, head, end } = cut;
-      const begun = { ...parseHeader(header), seq, head, stored_at_ns: String(cut.storedAtNs), previous: '' };
+      const lastRemovedRecord = parseRecord(records[9] ?? '');
+      assert.ok(lastRemovedRecord !== undefined);
+      const { seq, head, end } = lastRemovedRecord;
+      const forgedHeader = {
+        ...parseHeader(header),
+        seq,
+        head,
+        stored_at_ns: String(lastRemovedRecord.storedAtNs),
+        previous: '',
+      };
       const rest = records.slice(10).map((text) => {
         const record = parseRecord(text);
         assert.ok(record !== undefined);
         return formatRecord({ ...record, end: record.end - end });
       });
       await writeFile(log, lines.slice(10).join('\n'));
-      await writeFile(`${log}.chain`, [formatHeader(begun), ...rest].join(''));
+      await writeFile(`${log}.chain`, [formatHeader(forgedHeader), ...rest].join(''));
     });
-    assert.equal(fault?.what, 'beginning_missing');
+    assert.equal(problem?.what, 'beginning_missing');
   });
 
   test('reports a file without a journal, and hides it from searches', async () => {
     const forged = `${JSON.stringify({ ...eventOf('forged') })}\n`;
-    const fault = await without(async (dir) => {
+    const problem = await findProblemAfter(async (dir) => {
       await writeFile(path.join(dir, 'audit-2020-01-01T00-00-00.000.log'), forged);
       const skipped: unknown[] = [];
       const log = path.join(dir, 'audit.log');
-      const found = await Array.fromAsync(
-        findEvents(log, { auditID: 'forged' }, { onSkipped: (one) => skipped.push(one) }),
+      const events = await Array.fromAsync(
+        findEvents(log, { auditID: 'forged' }, { onSkipped: (entry) => skipped.push(entry) }),
       );
-      assert.deepEqual(found, []);
+      assert.deepEqual(events, []);
       assert.deepEqual(skipped, [{ file: 'audit-2020-01-01T00-00-00.000.log', lines: undefined }]);
     });
-    assert.deepEqual([fault?.what, fault?.file], ['file_unvouched', 'audit-2020-01-01T00-00-00.000.log']);
-    const bare = await without((dir) => rm(path.join(dir, 'audit.log.chain')));
-    assert.equal(bare?.what, 'file_unvouched');
+    assert.deepEqual([problem?.what, problem?.file], ['file_unvouched', 'audit-2020-01-01T00-00-00.000.log']);
+    const withoutJournal = await findProblemAfter((dir) => rm(path.join(dir, 'audit.log.chain')));
+    assert.equal(withoutJournal?.what, 'file_unvouched');
   });
 
   test('reports that the newest files were removed, even without a trace', async () => {
-    const fault = await without(async (dir, rotated) => {
+    const problem = await findProblemAfter(async (dir, rotated) => {
       for (const name of ['audit.log', rotated.at(-1) ?? '']) {
         await rm(path.join(dir, name));
         await rm(path.join(dir, `${name}.chain`));
       }
     });
-    assert.deepEqual([fault?.what, fault?.seq], ['anchor_missing', 800]);
+    assert.deepEqual([problem?.what, problem?.seq], ['anchor_missing', 800]);
   });
 
   test('reports a missing middle or newest log whose journal remains', async () => {
-    const middle = await without((dir, rotated) => rm(path.join(dir, rotated[1] ?? '')));
+    const middle = await findProblemAfter((dir, rotated) => rm(path.join(dir, rotated[1] ?? '')));
     assert.equal(middle?.what, 'file_missing');
-    const newest = await without((dir) => rm(path.join(dir, 'audit.log')));
+    const newest = await findProblemAfter((dir) => rm(path.join(dir, 'audit.log')));
     assert.deepEqual([newest?.what, newest?.file], ['file_missing', 'audit.log']);
   });
 
   test('reports a change of stream without a gap record', async () => {
-    const fault = await without(async (dir) => {
+    const problem = await findProblemAfter(async (dir) => {
       const journal = path.join(dir, 'audit.log.chain');
       const text = await readFile(journal, 'utf8');
       await writeFile(journal, text.replace(/"stream":"[^"]*"/u, '"stream":"2020-01-01T00:00:00Z"'));
     });
-    assert.deepEqual([fault?.what, fault?.line], ['numbering_changed', 1]);
+    assert.deepEqual([problem?.what, problem?.line], ['numbering_changed', 1]);
   });
 
   test('a rotation that was killed between its two renames loses nothing', async () => {
-    const fault = await without(async (dir) => {
+    const problem = await findProblemAfter(async (dir) => {
       const log = path.join(dir, 'audit.log');
       await rename(`${log}.chain`, path.join(dir, 'audit-2099-01-01T00-00-00.000.log.chain'));
     });
-    assert.equal(fault, undefined);
+    assert.equal(problem, undefined);
   });
 
   test('a search names a missing directory, a missing log or a truncated compressed file', async () => {
@@ -286,7 +298,7 @@ describe('the hash chain over several files', () => {
       message: /no folder .*none/u,
     });
     await assert.rejects(search(path.join(sink.dir, 'other.log')), { code, message: /other\.log/u });
-    await without(async (dir, [name]) => {
+    await findProblemAfter(async (dir, [name]) => {
       const file = path.join(dir, name ?? '');
       await writeFile(`${file}.gz`, gzipSync(await readFile(file)).subarray(0, 1000));
       await rm(file);
@@ -295,21 +307,21 @@ describe('the hash chain over several files', () => {
   });
 
   test('reports a truncated compressed file', async () => {
-    const fault = await without(async (dir, [, name]) => {
+    const problem = await findProblemAfter(async (dir, [, name]) => {
       const file = path.join(dir, name ?? '');
       await writeFile(`${file}.gz`, gzipSync(await readFile(file)).subarray(0, 1000));
       await rm(file);
     });
-    assert.equal(fault?.what, 'file_unreadable');
-    assert.match(fault?.file ?? '', /^audit-/u);
+    assert.equal(problem?.what, 'file_unreadable');
+    assert.match(problem?.file ?? '', /^audit-/u);
   });
 
   test('finds a range of sequence numbers across files by their journals', async () => {
-    const found = await Array.fromAsync(findEvents(sink.logPath, {}, { range: { from: 390, to: 811 } }));
-    assert.equal(found.length, 422);
+    const events = await Array.fromAsync(findEvents(sink.logPath, {}, { range: { from: 390, to: 811 } }));
+    assert.equal(events.length, 422);
     const ids = await readIds(sink.logPath);
     assert.deepEqual(
-      found.map(({ event }) => event.auditID),
+      events.map(({ event }) => event.auditID),
       ids.slice(389, 811),
     );
   });
@@ -333,13 +345,13 @@ describe('the hash chain over several files', () => {
 });
 
 /** Rebuilds the journal, as someone who knows the chain format would. */
-function rebuild(log: readonly string[], journal: string[], seqOf = (seq: number) => seq): void {
+function rebuildJournal(log: readonly string[], journal: string[], mapSeq = (seq: number) => seq): void {
   let head = '0'.repeat(64);
   let end = 0;
   for (const [i, line] of log.entries()) {
     const record = parseRecord(journal[i + 1] ?? '');
     assert.ok(record !== undefined);
-    const seq = seqOf(record.seq);
+    const seq = mapSeq(record.seq);
     head = nextHead(head, { ...record, seq }, Buffer.from(line));
     end += Buffer.byteLength(line) + 1;
     journal[i + 1] = formatRecord({ ...record, seq, head, end }).trimEnd();

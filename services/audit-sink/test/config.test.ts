@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readAuditSinkConfig } from '../src/index.ts';
 
-const good = { AUDIT_LOG_PATH: '-', NATS_NKEY_SEED: 'x' };
+const validEnv = { AUDIT_LOG_PATH: '-', NATS_NKEY_SEED: 'x' };
 
 test("the webhook's defaults match kube-apiserver's", () => {
-  const config = readAuditSinkConfig(good);
+  const config = readAuditSinkConfig(validEnv);
   assert.deepEqual(
     {
       size: config.webhookBatchMaxSize,
@@ -36,7 +36,7 @@ test("the webhook's defaults match kube-apiserver's", () => {
   );
 });
 
-for (const [name, changes, message] of [
+for (const [name, overrides, message] of [
   ['no path', { AUDIT_LOG_PATH: '' }, /AUDIT_LOG_PATH/u],
   ['a size of nothing', { AUDIT_LOG_MAXSIZE: '0' }, /AUDIT_LOG_MAXSIZE/u],
   ['another format', { AUDIT_LOG_FORMAT: 'xml' }, /AUDIT_LOG_FORMAT/u],
@@ -50,7 +50,7 @@ for (const [name, changes, message] of [
 ] as const) {
   test(`${name} is refused`, () => {
     assert.throws(
-      () => readAuditSinkConfig({ ...good, ...changes }),
+      () => readAuditSinkConfig({ ...validEnv, ...overrides }),
       (error: Error & { code?: string }) => {
         assert.equal(error.code, 'misconfigured');
         assert.match(error.message, message);

@@ -20,7 +20,7 @@ import {
   readLines,
 } from './support.ts';
 
-const status = async (running: { url: string }) => (await fetch(`${running.url}/readyz`)).status;
+const fetchReadyStatus = async (running: { url: string }) => (await fetch(`${running.url}/readyz`)).status;
 let folders = 0;
 
 describe('the file', () => {
@@ -31,34 +31,35 @@ describe('the file', () => {
   after(() => sink[Symbol.asyncDispose]());
 
   /** Sets up a log in its own directory, without the records of earlier tests. */
-  const fresh = async (dir = path.join(sink.dir, `log-${++folders}`)) => {
+  const prepareLog = async (dir = path.join(sink.dir, `log-${++folders}`)) => {
     const log = path.join(dir, 'audit.log');
-    const start = (changes: Record<string, string> = {}) => sink.start({ AUDIT_LOG_PATH: log, ...changes });
-    const has = (wanted: readonly string[], extra: readonly string[] = []) =>
+    const start = (overrides: Record<string, string> = {}) =>
+      sink.start({ AUDIT_LOG_PATH: log, ...overrides });
+    const waitForIds = (expectedIds: readonly string[], extra: readonly string[] = []) =>
       waitFor(
         'all in the file',
         async () => {
           const ids = (await readIds(log, extra)).filter((id) => !id.startsWith('gap-'));
-          return ids.length >= wanted.length ? ids : undefined;
+          return ids.length >= expectedIds.length ? ids : undefined;
         },
         { limitMs: 30_000 },
       );
-    return { log, dir, start, has };
+    return { log, dir, start, has: waitForIds };
   };
 
   test('holds every acknowledged record once, in the order of the stream, across restarts', async () => {
-    const { log, start, has } = await fresh();
-    const wanted = await publishMany(sink.publisher, 'before', 100);
+    const { log, start, has } = await prepareLog();
+    const expectedIds = await publishMany(sink.publisher, 'before', 100);
     for (const [name, fsync] of Object.entries({ first: 'always', second: 'never', third: 'batch' })) {
       await using _running = await start({ AUDIT_LOG_FSYNC: fsync });
-      wanted.push(...(await publishMany(sink.publisher, name, 300)));
-      await has(wanted);
+      expectedIds.push(...(await publishMany(sink.publisher, name, 300)));
+      await has(expectedIds);
     }
-    assert.deepEqual([...(await readIds(log))].sort(), [...wanted].sort());
+    assert.deepEqual([...(await readIds(log))].sort(), [...expectedIds].sort());
   });
 
   test('starts with a gap record if the stream was drained into another file', async () => {
-    const { log, start, has } = await fresh();
+    const { log, start, has } = await prepareLog();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'after', 5));
     const [first] = (await readLines(log)).map((line) => JSON.parse(line) as AuditEvent);
@@ -68,70 +69,70 @@ describe('the file', () => {
   });
 
   test('continues without losing records after a move, a deletion or SIGHUP', async () => {
-    const { log, dir, start, has } = await fresh();
+    const { log, dir, start, has } = await prepareLog();
     await using _running = await start();
-    const wanted = await publishMany(sink.publisher, 'kept', 50);
-    await has(wanted);
+    const expectedIds = await publishMany(sink.publisher, 'kept', 50);
+    await has(expectedIds);
     const moved = path.join(dir, 'moved-away');
     await rename(log, moved);
     process.kill(process.pid, 'SIGHUP');
     await waitFor('a new file without any record', async () => (await readFile(log)).length === 0);
-    wanted.push(...(await publishMany(sink.publisher, 'moved', 50)));
-    await has(wanted, [moved]);
+    expectedIds.push(...(await publishMany(sink.publisher, 'moved', 50)));
+    await has(expectedIds, [moved]);
     const second = path.join(dir, 'second');
     await link(log, second);
     const flow = publishMany(sink.publisher, 'deleted', 2000);
     await rm(log);
-    wanted.push(...(await flow));
-    await has(wanted, [moved, second]);
+    expectedIds.push(...(await flow));
+    await has(expectedIds, [moved, second]);
     const ids = await readIds(log, [moved, second]);
-    assert.deepEqual(ids.filter((id) => !id.startsWith('gap-')).sort(), [...wanted].sort());
+    assert.deepEqual(ids.filter((id) => !id.startsWith('gap-')).sort(), [...expectedIds].sort());
     const verified = await verifyLog(log, await sink.anchors());
     assert.equal(verified.fault?.what, 'file_missing');
     assert.equal(verified.withoutLog.length, 2);
   });
 
   test('reports how many records were lost when another program truncates it', async () => {
-    const { log, start, has } = await fresh();
+    const { log, start, has } = await prepareLog();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'cut', 20));
-    const whole = await readFile(log, 'utf8');
-    await truncate(log, Buffer.byteLength(whole.split('\n').slice(0, 11).join('\n').concat('\n')));
+    const fullText = await readFile(log, 'utf8');
+    await truncate(log, Buffer.byteLength(fullText.split('\n').slice(0, 11).join('\n').concat('\n')));
     await publishMany(sink.publisher, 'more', 1);
     const gap = await waitFor('the gap', async () =>
       (await readLines(log))
-        .map((l) => JSON.parse(l) as AuditEvent)
-        .find((e) => e.responseStatus?.reason === 'file_shrank'),
+        .map((line) => JSON.parse(line) as AuditEvent)
+        .find((event) => event.responseStatus?.reason === 'file_shrank'),
     );
     assert.equal(gap.annotations?.['colonnade/gap-count'], '10');
     await waitFor('the next', async () => (await readIds(log)).at(-1) === 'more-0');
   });
 
   test('has no partial or missing lines when it is compressed and rotated every few milliseconds', async () => {
-    const { log, dir, start, has } = await fresh();
-    const wanted = await publishMany(sink.publisher, 'rotated', 6000, 'x'.repeat(2500));
+    const { log, dir, start, has } = await prepareLog();
+    const expectedIds = await publishMany(sink.publisher, 'rotated', 6000, 'x'.repeat(2500));
     const running = await start({ AUDIT_LOG_MAXSIZE: '1', AUDIT_LOG_COMPRESS: 'true' });
-    assert.deepEqual((await has(wanted)).sort(), [...wanted].sort());
+    assert.deepEqual((await has(expectedIds)).sort(), [...expectedIds].sort());
     await waitFor(
       'compression',
-      async () => (await readdir(dir)).filter((n) => n.endsWith('.log.gz')).length >= 15,
+      async () => (await readdir(dir)).filter((name) => name.endsWith('.log.gz')).length >= 15,
     );
     await running[Symbol.asyncDispose]();
     assert.equal((await verifyLog(log, await sink.anchors())).fault, undefined);
-    const found = await Array.fromAsync(findEvents(log, { auditID: 'rotated-17' }));
-    assert.equal(found.length, 1);
-    assert.match(found[0]?.file ?? '', /^audit-/u);
-    await using _again = await start({ AUDIT_LOG_MAXBACKUP: '3' });
+    const events = await Array.fromAsync(findEvents(log, { auditID: 'rotated-17' }));
+    assert.equal(events.length, 1);
+    assert.match(events[0]?.file ?? '', /^audit-/u);
+    await using _restarted = await start({ AUDIT_LOG_MAXBACKUP: '3' });
     await waitFor(
       'only three',
-      async () => (await readdir(dir)).filter((n) => /^audit-.*log(\.gz)?$/u.test(n)).length === 3,
+      async () => (await readdir(dir)).filter((name) => /^audit-.*log(\.gz)?$/u.test(name)).length === 3,
     );
-    const journals = async () => (await readdir(dir)).filter((n) => n.endsWith('.chain')).length;
-    await waitFor('their journals and the one in use', async () => (await journals()) === 4);
+    const countJournals = async () => (await readdir(dir)).filter((name) => name.endsWith('.chain')).length;
+    await waitFor('their journals and the one in use', async () => (await countJournals()) === 4);
     // The removal was recorded, so the log verifies without those files.
-    const kept = await verifyLog(log, await sink.anchors());
-    assert.equal(kept.fault, undefined);
-    assert.ok((kept.begins?.seq ?? 0) > 0);
+    const verification = await verifyLog(log, await sink.anchors());
+    assert.equal(verification.fault, undefined);
+    assert.ok((verification.begins?.seq ?? 0) > 0);
     const removals = (await readLines(log)).filter((line) => line.includes('removed_by_rotation'));
     assert.equal(removals.length, 1);
   });
@@ -142,32 +143,32 @@ describe('the file', () => {
     await using disk = await smallDisk(6);
     const filler = path.join(disk.path, 'filler');
     await writeFile(filler, Buffer.alloc(4 * 1024 * 1024));
-    const { log, start, has } = await fresh(path.join(disk.path, 'audit'));
+    const { log, start, has } = await prepareLog(path.join(disk.path, 'audit'));
     await using running = await start({ AUDIT_LOG_MAXSIZE: '1' });
-    const wanted = await publishMany(sink.publisher, 'full', 1200, 'y'.repeat(2500));
+    const expectedIds = await publishMany(sink.publisher, 'full', 1200, 'y'.repeat(2500));
     const isFull = async () => /ENOSPC/u.test(await (await fetch(`${running.url}/readyz`)).text());
     await waitFor('a full disk', isFull);
-    assert.equal(await status(running), 503);
+    assert.equal(await fetchReadyStatus(running), 503);
     assert.match(
       await (await fetch(`${running.url}/metrics`)).text(),
       /audit_sink_failing\{backend="file",service="audit-sink"\} 1/u,
     );
     // Each retry briefly leaves a partial line.
     const before = await waitFor('whole lines', () => readIds(log));
-    assert.ok(before.length < wanted.length, 'all of it fitted');
+    assert.ok(before.length < expectedIds.length, 'all of it fitted');
     await rm(filler);
-    assert.deepEqual((await has(wanted)).sort(), [...wanted].sort());
-    await waitFor('ready', async () => (await status(running)) === 200);
+    assert.deepEqual((await has(expectedIds)).sort(), [...expectedIds].sort());
+    await waitFor('ready', async () => (await fetchReadyStatus(running)) === 200);
     assert.equal((await verifyLog(log, await sink.anchors())).fault, undefined);
   });
 
   test('can use the legacy format, or have standard output to itself', async () => {
-    const { log, start } = await fresh();
+    const { log, start } = await prepareLog();
     {
       await using _running = await start({ AUDIT_LOG_FORMAT: 'legacy' });
       await publish(sink.publisher, eventOf('legacy'));
       const line = await waitFor('it', async () =>
-        (await readLines(log)).find((l) => l.includes('id="legacy"')),
+        (await readLines(log)).find((line) => line.includes('id="legacy"')),
       );
       assert.match(
         line,
@@ -177,20 +178,20 @@ describe('the file', () => {
     const main = fileURLToPath(new URL('../src/main.ts', import.meta.url));
     const env = { ...process.env, ...sink.env, AUDIT_LOG_PATH: '-' };
     const child = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'pipe'] });
-    let out = '';
+    let stdout = '';
     child.stdout.on('data', (chunk: Buffer) => {
-      out += chunk.toString();
+      stdout += chunk.toString();
     });
     const ids = await publishMany(sink.publisher, 'stdout', 30);
     try {
-      await waitFor('all', () => out.includes(`"${ids.at(-1)}"`), { limitMs: 60_000 });
+      await waitFor('all', () => stdout.includes(`"${ids.at(-1)}"`), { limitMs: 60_000 });
     } finally {
       // A leftover process would consume the records of later tests.
       child.kill('SIGTERM');
       await once(child, 'exit');
     }
     assert.deepEqual(
-      out
+      stdout
         .trimEnd()
         .split('\n')
         .map((line) => (JSON.parse(line) as AuditEvent).auditID),
@@ -199,53 +200,53 @@ describe('the file', () => {
   });
 
   test('only one of two replicas writes, and the other takes over when it stops', async () => {
-    const { log, start, has } = await fresh();
+    const { log, start, has } = await prepareLog();
     const first = await start();
-    const wanted = await publishMany(sink.publisher, 'one', 50);
-    await has(wanted);
+    const expectedIds = await publishMany(sink.publisher, 'one', 50);
+    await has(expectedIds);
     await using second = await start();
-    assert.equal(await status(second), 200);
-    wanted.push(...(await publishMany(sink.publisher, 'still', 50)));
-    await has(wanted);
+    assert.equal(await fetchReadyStatus(second), 200);
+    expectedIds.push(...(await publishMany(sink.publisher, 'still', 50)));
+    await has(expectedIds);
     assert.match(await (await fetch(`${second.url}/metrics`)).text(), /audit_sink_file_writer\{[^}]*\} 0/u);
     await first[Symbol.asyncDispose]();
-    wanted.push(...(await publishMany(sink.publisher, 'two', 50)));
-    assert.deepEqual((await has(wanted)).sort(), [...wanted].sort());
-    assert.equal((await readIds(log)).filter((id) => !id.startsWith('gap-')).length, wanted.length);
+    expectedIds.push(...(await publishMany(sink.publisher, 'two', 50)));
+    assert.deepEqual((await has(expectedIds)).sort(), [...expectedIds].sort());
+    assert.equal((await readIds(log)).filter((id) => !id.startsWith('gap-')).length, expectedIds.length);
   });
 
   test('a replica stops writing when its lock file is removed, and one of two replicas continues', async () => {
-    const { log, start, has } = await fresh();
+    const { log, start, has } = await prepareLog();
     await using first = await start();
-    const wanted = await publishMany(sink.publisher, 'held', 50);
-    await has(wanted);
+    const expectedIds = await publishMany(sink.publisher, 'held', 50);
+    await has(expectedIds);
     await using second = await start();
     for (const round of [1, 2]) {
       // The lock is checked before a write, not during one, so wait until the last write is in the journal.
       await waitFor('the journal', async () => (await verifyLog(log, [])).fault === undefined);
       await rm(`${log}.lock`);
-      wanted.push(...(await publishMany(sink.publisher, `removed-${round}`, 200)));
-      await has(wanted);
-      const writers = async () => {
-        const texts = await Promise.all([first, second].map(({ url }) => fetch(`${url}/metrics`)));
-        const found = await Promise.all(
-          texts.map(async (one) => (await one.text()).match(/file_writer\{[^}]*\} (\d)/u)),
+      expectedIds.push(...(await publishMany(sink.publisher, `removed-${round}`, 200)));
+      await has(expectedIds);
+      const readWriterGauges = async () => {
+        const responses = await Promise.all([first, second].map(({ url }) => fetch(`${url}/metrics`)));
+        const matches = await Promise.all(
+          responses.map(async (response) => (await response.text()).match(/file_writer\{[^}]*\} (\d)/u)),
         );
-        return found
-          .map((one) => one?.[1])
+        return matches
+          .map((match) => match?.[1])
           .sort()
           .join();
       };
-      await waitFor('one writer', async () => (await writers()) === '0,1', { limitMs: 20_000 });
+      await waitFor('one writer', async () => (await readWriterGauges()) === '0,1', { limitMs: 20_000 });
     }
     const written = (await readIds(log)).filter((id) => !id.startsWith('gap-'));
-    assert.deepEqual(written.sort(), [...wanted].sort());
+    assert.deepEqual(written.sort(), [...expectedIds].sort());
     assert.equal((await verifyLog(log, [])).fault, undefined);
     assert.ok(sink.logLines.some((line) => line.includes('the lock file was removed')));
   });
 
   test('an invalid event becomes a dead letter without blocking later ones', async () => {
-    const { start, has } = await fresh();
+    const { start, has } = await prepareLog();
     await using _running = await start();
     const before = (await sink.deadLetters()).length;
     const good = encode(zAuditEvent, eventOf('good'));
@@ -265,35 +266,35 @@ describe('the file', () => {
     assert.deepEqual(await has(['good']), ['good']);
     const letters = (await sink.deadLetters()).slice(before);
     assert.deepEqual(
-      letters.map((l) => l.reason),
+      letters.map((letter) => letter.reason),
       bad.map(([, reason]) => reason),
     );
     assert.deepEqual(
-      letters.map((l) => Buffer.from(l.payload_b64, 'base64').toString('hex')),
+      letters.map((letter) => Buffer.from(letter.payload_b64, 'base64').toString('hex')),
       bad.map(([payload]) => Buffer.from(payload as never).toString('hex')),
     );
   });
 
   test('writes each record of a batched message once, on its own line', async () => {
-    const { log, start, has } = await fresh();
+    const { log, start, has } = await prepareLog();
     await using _running = await start({ AUDIT_LOG_MAXSIZE: '1' });
-    const wanted: string[] = [];
+    const expectedIds: string[] = [];
     for (let i = 0; i < 30; i += 1) {
-      const ids = Array.from({ length: 1 + (i % 40) }, (_, k) => `list-${i}-${k}`);
+      const ids = Array.from({ length: 1 + (i % 40) }, (_, index) => `list-${i}-${index}`);
       await publishList(
         sink.publisher,
         ids.map((id) => eventOf(id, { userAgent: 'x'.repeat(3000) })),
       );
-      wanted.push(...ids);
+      expectedIds.push(...ids);
     }
-    assert.deepEqual(await has(wanted), wanted);
+    assert.deepEqual(await has(expectedIds), expectedIds);
     const { fault, lines } = await verifyLog(log, await sink.anchors());
     assert.equal(fault, undefined);
-    assert.ok(lines >= wanted.length);
+    assert.ok(lines >= expectedIds.length);
   });
 
   test('keeps strings with line breaks and separators on one line, and preserves them exactly', async () => {
-    const { log, start, has } = await fresh();
+    const { log, start, has } = await prepareLog();
     await using _running = await start();
     const nasty = 'a\nb\r\nc\u2028d\u2029e\u0085f\u0000g\t"\\ü😀<&>';
     const event = eventOf('nasty', {
@@ -328,12 +329,12 @@ describe('the file', () => {
   });
 
   test('the stream drops records once the file has them', async () => {
-    const { start, has } = await fresh();
+    const { start, has } = await prepareLog();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'trim', 30));
-    const witness = await sink.bus.witness();
+    const observer = await sink.bus.witness();
     await waitFor('an empty stream', async () => {
-      const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+      const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
       return info.json<{ state: { messages: number } }>().state.messages === 0;
     });
   });

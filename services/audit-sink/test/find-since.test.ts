@@ -12,7 +12,9 @@ const reads = (count: number) => Array<Sort>(count).fill('read');
 
 async function find(log: SearchedLog, query: Query) {
   const skipped: Skipped[] = [];
-  const found = await Array.fromAsync(findEvents(log.file, query, { onSkipped: (one) => skipped.push(one) }));
+  const found = await Array.fromAsync(
+    findEvents(log.file, query, { onSkipped: (entry) => skipped.push(entry) }),
+  );
   return { found, skipped };
 }
 
@@ -24,7 +26,7 @@ function cacheTimes(log: SearchedLog): Promise<void> {
   return cacheLatestTimes(log.names, new AbortController().signal);
 }
 
-const anySort = fc.constantFrom<Sort>(
+const anyEventKind = fc.constantFrom<Sort>(
   'read',
   'imported',
   'fromFastClock',
@@ -34,7 +36,9 @@ const anySort = fc.constantFrom<Sort>(
 );
 const anyBatch = fc.record({
   before: fc.constantFrom(0, 1, 60),
-  messages: fc.array(fc.oneof(anySort, fc.array(anySort, { minLength: 1, maxLength: 3 })), { maxLength: 3 }),
+  messages: fc.array(fc.oneof(anyEventKind, fc.array(anyEventKind, { minLength: 1, maxLength: 3 })), {
+    maxLength: 3,
+  }),
   after: fc.constantFrom(0, 60),
   rotates: fc.boolean(),
   caches: fc.boolean(),
@@ -66,15 +70,15 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
         await rm(file);
       }
       if (batches.at(-1)?.caches) await cacheTimes(log);
-      const all = await find(log, {});
+      const unfiltered = await find(log, {});
       for (const since of starts.map(timeOf)) {
         const { found, skipped } = await find(log, { since });
         const matches = createMatcher({ since });
         assert.deepEqual(
           found,
-          all.found.filter(({ event }) => matches(event)),
+          unfiltered.found.filter(({ event }) => matches(event)),
         );
-        if (all.skipped.length === 0) assert.deepEqual(skipped, []);
+        if (unfiltered.skipped.length === 0) assert.deepEqual(skipped, []);
       }
     },
   );
@@ -119,8 +123,8 @@ test('it does not read an older rotated file, unless that file was edited or the
 });
 
 test('it finds a record from a fast clock in a file that was rotated long before', async () => {
-  for (const sort of ['fromFastClock', 'withOffset', 'oddTime'] as const) {
-    await using log = await openRotated(sort);
+  for (const kind of ['fromFastClock', 'withOffset', 'oddTime'] as const) {
+    await using log = await openRotated(kind);
     assert.equal((await find(log, { since: timeOf(170) })).found[0]?.event.auditID, '1');
   }
 });

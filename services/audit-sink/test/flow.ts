@@ -8,10 +8,10 @@ import { eventOf, type PreparedSink, prepareSink, publish, readIds } from './sup
 
 /** The minimum file size is 1 MB, so with this padding the log rotates every few hundred events. */
 const PADDING = 'p'.repeat(3000);
-const LIMIT = { limitMs: 30_000, everyMs: 200 };
+const WAIT_OPTIONS = { limitMs: 30_000, everyMs: 200 };
 
 /** Publishes steadily until it is stopped. Only records that the stream acknowledged count. */
-export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
+export function startFlow(sink: PreparedSink, prefix: string, concurrency = 8) {
   const acknowledged: string[] = [];
   let running = true;
   let number = 0;
@@ -27,7 +27,7 @@ export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
       await new Promise((resolve) => setTimeout(resolve, 8));
     }
   };
-  const workers = Array.from({ length: atOnce }, work);
+  const workers = Array.from({ length: concurrency }, work);
   const stop = async () => {
     running = false;
     await Promise.all(workers);
@@ -53,15 +53,15 @@ export type FlowSink = PreparedSink & {
   /**
    * Waits until these records have reached the file and the webhook, then asserts that each appears in the file once
    * and that the chain is intact.
-   * @param putBack restores log files that the test moved or deleted. It may be called repeatedly
+   * @param restoreLogs restores log files that the test moved or deleted. It may be called repeatedly
    */
-  expectAll(wanted: readonly string[], putBack?: () => Promise<void>): Promise<void>;
+  expectAll(expectedIds: readonly string[], restoreLogs?: () => Promise<void>): Promise<void>;
 };
 
 /**
  * Starts a sink in its own process on a real bus. It writes to a webhook and to a log that is rotated and compressed.
  */
-export async function startFlowSink(changes: Record<string, string> = {}): Promise<FlowSink> {
+export async function startFlowSink(overrides: Record<string, string> = {}): Promise<FlowSink> {
   const stack = new AsyncDisposableStack();
   const sink = stack.use(
     await prepareSink({
@@ -81,7 +81,7 @@ export async function startFlowSink(changes: Record<string, string> = {}): Promi
     AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '50',
     AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '200',
     AUDIT_WEBHOOK_BATCH_THROTTLE_QPS: '1000',
-    ...changes,
+    ...overrides,
   };
   const logFile = path.join(sink.dir, 'sink.log');
   const service = stack.use(
@@ -93,24 +93,24 @@ export async function startFlowSink(changes: Record<string, string> = {}): Promi
     logPath,
     service,
     webhook,
-    async expectAll(wanted, putBack = async () => {}) {
+    async expectAll(expectedIds, restoreLogs = async () => {}) {
       const hasAll = (ids: readonly string[]) => {
-        const there = new Set(ids);
-        return wanted.every((id) => there.has(id));
+        const presentIds = new Set(ids);
+        return expectedIds.every((id) => presentIds.has(id));
       };
-      const last = wanted.at(-1) as string;
-      await waitFor(`${last} in the file`, async () => (await readIds(logPath)).includes(last), LIMIT);
+      const last = expectedIds.at(-1) as string;
+      await waitFor(`${last} in the file`, async () => (await readIds(logPath)).includes(last), WAIT_OPTIONS);
       const ids = await waitFor(
         'all in the file',
         async () => {
-          await putBack();
-          const now = await readIds(logPath);
-          return hasAll(now) ? now : undefined;
+          await restoreLogs();
+          const currentIds = await readIds(logPath);
+          return hasAll(currentIds) ? currentIds : undefined;
         },
-        LIMIT,
+        WAIT_OPTIONS,
       );
       assert.equal(new Set(ids).size, ids.length, 'a record appears in the file twice');
-      await waitFor('all at the webhook', () => hasAll(webhook.ids()), LIMIT);
+      await waitFor('all at the webhook', () => hasAll(webhook.ids()), WAIT_OPTIONS);
       const verified = await verifyLog(logPath, await sink.anchors());
       assert.equal(verified.fault, undefined);
       assert.equal(verified.lines, (await readIds(logPath)).length);

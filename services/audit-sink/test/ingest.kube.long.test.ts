@@ -41,28 +41,28 @@ async function useKube(kube: Kube): Promise<void> {
     metadata: { name },
     data,
   });
-  const at = '/api/v1/namespaces/audited/configmaps';
+  const basePath = '/api/v1/namespaces/audited/configmaps';
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'audited' } };
   assert.equal((await kube.call('POST', '/api/v1/namespaces', { body: namespace })).status, 201);
   for (let i = 0; i < 40; i += 1) {
     const data = { html: `<a href="x&y">${i}</a>`, lines: 'a\nb\u2028c\u2029d', text: 'ü😀'.repeat(i) };
-    assert.equal((await kube.call('POST', at, { body: configmap(`c${i}`, data) })).status, 201);
+    assert.equal((await kube.call('POST', basePath, { body: configmap(`c${i}`, data) })).status, 201);
   }
-  await kube.call('GET', `${at}?limit=5`);
-  await kube.call('GET', `${at}?watch=true&timeoutSeconds=1`);
+  await kube.call('GET', `${basePath}?limit=5`);
+  await kube.call('GET', `${basePath}?watch=true&timeoutSeconds=1`);
   await kube.call('GET', '/api/v1/namespaces/audited/configmaps/absent');
   await kube.call('GET', '/api/v1/secrets', { token: 'nobody-token' });
   await kube.call('GET', '/api/v1/nodes', { token: 'wrong' });
   await kube.call('GET', '/version', { token: null });
-  await kube.call('POST', at, { body: '{"apiVersion":"v1", oops' });
+  await kube.call('POST', basePath, { body: '{"apiVersion":"v1", oops' });
   const patch = { type: 'application/merge-patch+json' };
   // A client may send JSON that a strict parser rejects: a duplicate key, a lone surrogate, or a number beyond 64 bits.
-  await kube.call('PATCH', `${at}/c1`, { ...patch, body: '{"data":{"a":"1","a":"2","b":"\\ud800"}}' });
-  await kube.call('PATCH', `${at}/c2`, {
+  await kube.call('PATCH', `${basePath}/c1`, { ...patch, body: '{"data":{"a":"1","a":"2","b":"\\ud800"}}' });
+  await kube.call('PATCH', `${basePath}/c2`, {
     ...patch,
     body: '{"metadata":{"generation":123456789012345678901234567890}}',
   });
-  await kube.call('DELETE', `${at}/c3`);
+  await kube.call('DELETE', `${basePath}/c3`);
 }
 
 const PASSWORD = 'correct-horse-battery';
@@ -79,9 +79,9 @@ async function useCredentials(kube: Kube): Promise<string> {
     echo '${secret('applied')}' | kubectl -n credentials apply --validate=false -f -
     echo '${secret('owned')}' | kubectl -n credentials apply --validate=false --server-side -f -
     kubectl -n credentials get secrets`);
-  const at = '/api/v1/namespaces/credentials';
-  const patch = async (type: string, body: unknown, where = `${at}/secrets/created`) =>
-    (await kube.call('PATCH', where, { type: `application/${type}+json`, body: JSON.stringify(body) }))
+  const basePath = '/api/v1/namespaces/credentials';
+  const patch = async (type: string, body: unknown, requestPath = `${basePath}/secrets/created`) =>
+    (await kube.call('PATCH', requestPath, { type: `application/${type}+json`, body: JSON.stringify(body) }))
       .status;
   assert.deepEqual(
     [
@@ -96,19 +96,21 @@ async function useCredentials(kube: Kube): Promise<string> {
     ],
     [200, 200, 200, 200, 422, 201, 422],
   );
-  await kube.call('GET', `${at}/secrets`);
-  await kube.call('DELETE', `${at}/secrets`);
-  await kube.call('POST', `${at}/serviceaccounts`, { body: { metadata: { name: 'robot' } } });
-  const { value } = await kube.call('POST', `${at}/serviceaccounts/robot/token`, { body: { spec: {} } });
+  await kube.call('GET', `${basePath}/secrets`);
+  await kube.call('DELETE', `${basePath}/secrets`);
+  await kube.call('POST', `${basePath}/serviceaccounts`, { body: { metadata: { name: 'robot' } } });
+  const { value } = await kube.call('POST', `${basePath}/serviceaccounts/robot/token`, {
+    body: { spec: {} },
+  });
   const { token } = (value as { status: { token: string } }).status;
   await kube.call('POST', '/apis/authentication.k8s.io/v1/tokenreviews', { body: { spec: { token } } });
   return token;
 }
 
-const LIMIT = { limitMs: 120_000, everyMs: 250 };
+const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 250 };
 
 describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let sink: PreparedSink;
   let startSink: () => Promise<AsyncDisposable>;
   let running: AsyncDisposable;
@@ -116,8 +118,10 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   let cli: Cli;
   let kubeconfig: string;
   before(async () => {
-    sink = owned.use(await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 }));
-    cli = owned.use(await bundledCli({ COLONNADE_AUDIT_LOG: sink.logPath }));
+    sink = resources.use(
+      await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 }),
+    );
+    cli = resources.use(await bundledCli({ COLONNADE_AUDIT_LOG: sink.logPath }));
     const authority = await makeAuthority(sink.dir, 'ingest');
     const server = await authority.issue('sink');
     const client = await authority.issue('kube-apiserver');
@@ -136,7 +140,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       { server: `https://127.0.0.1:${port}/clusters/prod`, 'certificate-authority': authority.certFile },
       { 'client-certificate': client.certFile, 'client-key': client.keyFile },
     );
-    kube = owned.use(
+    kube = resources.use(
       await startKube({
         auditPolicy: POLICY,
         tokens: { 'nobody-token': { user: 'nobody', groups: ['strangers'] } },
@@ -150,15 +154,19 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       }),
     );
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  const theirs = async () => (await readFile(kube.auditLog, 'utf8')).trimEnd().split('\n').map(read);
-  const ours = async () => (await readLines(sink.logPath)).map(read);
-  const requireEqualLogs = async () => {
-    assert.deepEqual((await ours()).map(shown).sort(), (await theirs()).map(shown).sort());
+  const readKubeEvents = async () =>
+    (await readFile(kube.auditLog, 'utf8')).trimEnd().split('\n').map(parseLine);
+  const readSinkEvents = async () => (await readLines(sink.logPath)).map(parseLine);
+  const assertEqualLogs = async () => {
+    assert.deepEqual(
+      (await readSinkEvents()).map(toComparableText).sort(),
+      (await readKubeEvents()).map(toComparableText).sort(),
+    );
     return true;
   };
-  const importing = async (...args: string[]) => {
+  const runImport = async (...args: string[]) => {
     const { code, stdout, stderr } = await cli.pipe([
       'audit',
       'import',
@@ -178,10 +186,10 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   test('its own log matches what it sends to the ingest endpoint, event by event', async () => {
     await useKube(kube);
     await (await kubectlFor(kube))('kubectl get --raw /version --as=impersonated');
-    await waitFor('all of their events', requireEqualLogs, LIMIT);
-    const events = await ours();
+    await waitFor('all of their events', assertEqualLogs, WAIT_OPTIONS);
+    const events = await readSinkEvents();
     assert.ok(events.length > 100, `only ${events.length} events`);
-    const marked = events.filter((e) => (e.annotations as ValueObject)['colonnade/normalised']);
+    const marked = events.filter((event) => (event.annotations as ValueObject)['colonnade/normalised']);
     assert.ok(
       marked.length > 0 && marked.length < 5,
       `${marked.length} events are marked as not kept exactly`,
@@ -199,13 +207,13 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
     await waitFor(
       'the last event',
       async () => /ResponseComplete/u.test(await find('--resource', 'tokenreviews')),
-      LIMIT,
+      WAIT_OPTIONS,
     );
-    const [sent, kept] = [await readFile(kube.auditLog, 'utf8'), await readLines(sink.logPath)];
+    const [kubeLog, sinkLines] = [await readFile(kube.auditLog, 'utf8'), await readLines(sink.logPath)];
     for (const credential of [PASSWORD, ENCODED, token]) {
-      assert.ok(sent.includes(credential));
+      assert.ok(kubeLog.includes(credential));
       assert.deepEqual(
-        kept.filter((line) => line.includes(credential)),
+        sinkLines.filter((line) => line.includes(credential)),
         [],
       );
     }
@@ -218,7 +226,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       'secrets is forbidden',
     ])
       assert.ok(
-        kept.some((line) => line.includes(rest)),
+        sinkLines.some((line) => line.includes(rest)),
         rest,
       );
     assert.deepEqual(await sink.deadLetters(), []);
@@ -230,27 +238,31 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       kube.call('POST', '/api/v1/namespaces/audited/configmaps', { body: { metadata: { name } } });
     for (let round = 0; round < 15; round += 1)
       await Promise.all(Array.from({ length: 10 }, (_, i) => create(`lost-${round}-${i}`)));
-    const dropped = async () =>
+    const countDropped = async () =>
       Number(
         /^apiserver_audit_error_total\{plugin="webhook"\} (\d+)/mu.exec(
           String((await kube.call('GET', '/metrics')).value),
         )?.[1],
       );
-    await waitFor('the API server to drop them', async () => (await dropped()) >= 300, LIMIT);
+    await waitFor('the API server to drop them', async () => (await countDropped()) >= 300, WAIT_OPTIONS);
     running = await startSink();
     await create('afterwards');
     await kube.stopApiserver();
     await waitFor(
       'new events',
       async () => (await readLines(sink.logPath)).join().includes('afterwards'),
-      LIMIT,
+      WAIT_OPTIONS,
     );
-    const dry = await importing(kube.auditLog, '--dry-run', '--all');
-    assert.deepEqual([dry.code, dry.added, dry.events.length], [8, 0, dry.missing]);
-    assert.ok(dry.missing >= 300, JSON.stringify(dry));
-    const done = await importing(kube.auditLog, kube.auditLog);
-    assert.deepEqual([done.code, done.added, done.still_missing], [0, done.missing, 0], done.stderr);
-    await requireEqualLogs();
+    const dryRun = await runImport(kube.auditLog, '--dry-run', '--all');
+    assert.deepEqual([dryRun.code, dryRun.added, dryRun.events.length], [8, 0, dryRun.missing]);
+    assert.ok(dryRun.missing >= 300, JSON.stringify(dryRun));
+    const imported = await runImport(kube.auditLog, kube.auditLog);
+    assert.deepEqual(
+      [imported.code, imported.added, imported.still_missing],
+      [0, imported.missing, 0],
+      imported.stderr,
+    );
+    await assertEqualLogs();
     assert.match(await find('--cluster', 'prod', '--name', 'lost-0-0'), /ResponseComplete/u);
     assert.equal((await cli.pipe(['audit', 'verify', '--offline'])).code, 0);
   });
@@ -260,12 +272,12 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   test('policy explain gives each event the level that the API server gave it', async () => {
     const args = [await save('policy.yaml', POLICY), '--event', kube.auditLog, '--json'];
     const { stdout } = await cli.pipe(['audit', 'policy', 'explain', ...args]);
-    const levels = (await theirs()).map(({ level }) => level);
+    const levels = (await readKubeEvents()).map(({ level }) => level);
     assert.deepEqual(
       stdout
         .trimEnd()
         .split('\n')
-        .map((line) => read(line).level),
+        .map((line) => parseLine(line).level),
       levels,
     );
     const { rules } = JSON.parse((await cli.pipe(['audit', 'policy', 'check', ...args])).stdout);
@@ -280,21 +292,21 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       JSON.stringify(
         eventOf('chosen-by-a-client', { requestReceivedTimestamp: `2026-01-31T12:00:0${second}.000000Z` }),
       );
-    const torn = await importing(await save('a.log', `\ufeff${line(1)}\r\n\r\n${line(2).slice(0, 50)}`));
+    const torn = await runImport(await save('a.log', `\ufeff${line(1)}\r\n\r\n${line(2).slice(0, 50)}`));
     assert.deepEqual([torn.code, torn.added, torn.unreadable], [8, 1, 1]);
     assert.match(torn.stderr, /a\.log:3: not JSON/u);
-    const whole = await importing(await save('a.log.gz', gzipSync(`${line(1)}\n${line(2)}`)));
-    assert.deepEqual([whole.code, whole.compared, whole.added], [0, 2, 1]);
-    for (const [file, fault] of [
+    const complete = await runImport(await save('a.log.gz', gzipSync(`${line(1)}\n${line(2)}`)));
+    assert.deepEqual([complete.code, complete.compared, complete.added], [0, 2, 1]);
+    for (const [file, expectedError] of [
       [await save('wide.log', Buffer.from(`\ufeff${line(3)}`, 'utf16le')), /is UTF-16/u],
       [path.join(import.meta.dirname, 'fixtures/legacy-lines.txt'), /is in the legacy format/u],
     ] as const)
-      assert.match((await importing(file)).stderr, fault);
+      assert.match((await runImport(file)).stderr, expectedError);
   });
 
   test('an event that does not reach the log is not counted as added', async () => {
     const huge = eventOf('huge', { userAgent: 'x'.repeat(5 * 1024 * 1024) });
-    const { code, added, still_missing, stderr } = await importing(
+    const { code, added, still_missing, stderr } = await runImport(
       await save('huge.log', JSON.stringify(huge)),
       '--wait',
       '1s',
@@ -308,12 +320,12 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
  * The API server's log can contain things that a Value cannot, such as lone surrogates, so both logs are normalized the
  * same way.
  */
-function read(line: string): ValueObject {
+function parseLine(line: string): ValueObject {
   return normalise(parseLoosely(line), 500) as ValueObject;
 }
 
 /** Serializes an event without the annotations that audit-sink adds, and without the parts that it may mask. */
-function shown(event: ValueObject): string {
+function toComparableText(event: ValueObject): string {
   const { annotations, ...rest } = event;
   if (/\/(?:secrets|token|tokenreviews)\b/u.test(String(event.requestURI)))
     for (const part of ['requestObject', 'responseObject', 'responseStatus']) delete rest[part];
@@ -322,6 +334,6 @@ function shown(event: ValueObject): string {
     'colonnade/cluster': _cluster,
     ...others
   } = (annotations ?? {}) as ValueObject;
-  const kept = Object.keys(others).length > 0 ? { ...rest, annotations: others } : rest;
-  return canonicalText(kept);
+  const comparable = Object.keys(others).length > 0 ? { ...rest, annotations: others } : rest;
+  return canonicalText(comparable);
 }

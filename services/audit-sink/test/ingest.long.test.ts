@@ -10,7 +10,7 @@ import { eventOf, type PreparedSink, prepareSink, readIds, readLines } from './s
 const TOKEN = 'a-token-for-the-api-server';
 
 /** Builds a list as kube-apiserver sends it, with no kind or apiVersion on the items. */
-function listOf(...events: object[]): string {
+function encodeEventList(...events: object[]): string {
   const items = events.map((event) => ({ ...event, kind: undefined, apiVersion: undefined }));
   return JSON.stringify({ kind: 'EventList', apiVersion: 'audit.k8s.io/v1', metadata: {}, items });
 }
@@ -24,12 +24,12 @@ describe('the ingest endpoint', () => {
   before(async () => {
     sink = await prepareSink();
     const authority = await makeAuthority(sink.dir, 'ours');
-    const stranger = await makeAuthority(sink.dir, 'theirs');
+    const foreignAuthority = await makeAuthority(sink.dir, 'theirs');
     const server = await authority.issue('sink');
     certificates = {
       named: await authority.issue('kube-apiserver'),
       unnamed: await authority.issue('somebody'),
-      foreign: await stranger.issue('kube-apiserver'),
+      foreign: await foreignAuthority.issue('kube-apiserver'),
     };
     ca = await readFile(authority.certFile);
     tlsFiles = [server.keyFile, authority.certFile];
@@ -46,46 +46,50 @@ describe('the ingest endpoint', () => {
   });
   after(() => sink[Symbol.asyncDispose]());
 
-  type How = {
+  type SendOptions = {
     token?: string | null;
     certificate?: Certificate;
     method?: string;
     headers?: Record<string, string>;
   };
-  const send = async (body: string | Buffer, how: How = {}) => {
-    const { token = TOKEN, certificate, method = 'POST', headers = {} } = how;
+  const send = async (body: string | Buffer, options: SendOptions = {}) => {
+    const { token = TOKEN, certificate, method = 'POST', headers = {} } = options;
     const tls =
       certificate === undefined
         ? {}
         : { cert: await readFile(certificate.certFile), key: await readFile(certificate.keyFile) };
-    const all: Record<string, string> = { 'content-type': 'application/json', ...headers };
-    if (token !== null) all.authorization = `Bearer ${token}`;
+    const requestHeaders: Record<string, string> = { 'content-type': 'application/json', ...headers };
+    if (token !== null) requestHeaders.authorization = `Bearer ${token}`;
     const { promise, resolve, reject } = Promise.withResolvers<{
       status: number;
       code: string | undefined;
       body: string;
     }>();
-    const request = https.request(url, { method, ca, agent: false, headers: all, ...tls }, (response) => {
-      const parts: Buffer[] = [];
-      response.on('data', (part: Buffer) => parts.push(part));
-      response.on('end', () => {
-        const text = Buffer.concat(parts).toString();
-        const { code } = JSON.parse(text) as { code?: string };
-        resolve({ status: response.statusCode ?? 0, code, body: text });
-      });
-    });
+    const request = https.request(
+      url,
+      { method, ca, agent: false, headers: requestHeaders, ...tls },
+      (response) => {
+        const chunks: Buffer[] = [];
+        response.on('data', (chunk: Buffer) => chunks.push(chunk));
+        response.on('end', () => {
+          const text = Buffer.concat(chunks).toString();
+          const { code } = JSON.parse(text) as { code?: string };
+          resolve({ status: response.statusCode ?? 0, code, body: text });
+        });
+      },
+    );
     request.on('error', reject);
     request.end(body);
     return promise;
   };
-  const inFile = (id: string) => waitFor(id, async () => (await readIds(sink.logPath)).includes(id));
+  const waitUntilLogged = (id: string) => waitFor(id, async () => (await readIds(sink.logPath)).includes(id));
 
   test('stores events sent with the token or an accepted certificate, in the format of the log', async () => {
-    assert.equal((await send(listOf(eventOf('by-token')))).status, 200);
-    const named = { token: null, certificate: certificates.named };
-    assert.equal((await send(listOf(eventOf('by-certificate')), named)).status, 200);
-    await inFile('by-token');
-    await inFile('by-certificate');
+    assert.equal((await send(encodeEventList(eventOf('by-token')))).status, 200);
+    const namedClient = { token: null, certificate: certificates.named };
+    assert.equal((await send(encodeEventList(eventOf('by-certificate')), namedClient)).status, 200);
+    await waitUntilLogged('by-token');
+    await waitUntilLogged('by-certificate');
     const [line] = await readLines(sink.logPath);
     const event = JSON.parse(line ?? '') as AuditEvent;
     assert.equal(event.kind, 'Event');
@@ -98,18 +102,18 @@ describe('the ingest endpoint', () => {
       await writeFile(file, 'not PEM');
       process.emit('SIGHUP');
       await writeFile(file, pem);
-      const sent = await send(listOf(eventOf(`hangup-${index}`)), {
+      const sent = await send(encodeEventList(eventOf(`hangup-${index}`)), {
         token: null,
         certificate: certificates.named,
       });
       assert.equal(sent.status, 200);
-      await inFile(`hangup-${index}`);
+      await waitUntilLogged(`hangup-${index}`);
     }
   });
 
   test('takes the cluster from the URL, whatever the event claims', async () => {
-    await send(listOf(eventOf('claims', { annotations: { 'colonnade/cluster': 'prod' } })));
-    await inFile('claims');
+    await send(encodeEventList(eventOf('claims', { annotations: { 'colonnade/cluster': 'prod' } })));
+    await waitUntilLogged('claims');
     assert.match((await readLines(sink.logPath)).at(-1) ?? '', /"colonnade\/cluster":"default"/u);
   });
 
@@ -126,88 +130,96 @@ describe('the ingest endpoint', () => {
   });
 
   test('rejects everyone else', async () => {
-    const list = listOf(eventOf('forged'));
-    for (const how of [
+    const list = encodeEventList(eventOf('forged'));
+    for (const options of [
       { token: null },
       { token: 'wrong' },
       { token: '' },
       { token: null, certificate: certificates.unnamed },
       { token: null, certificate: certificates.foreign },
     ]) {
-      assert.equal((await send(list, how)).status, 401);
+      assert.equal((await send(list, options)).status, 401);
     }
     assert.ok(!(await readIds(sink.logPath)).includes('forged'));
   });
 
   test('stores a resent list only once', async () => {
-    const list = listOf(eventOf('again-1'), eventOf('again-2'));
+    const list = encodeEventList(eventOf('again-1'), eventOf('again-2'));
     for (let i = 0; i < 3; i += 1) assert.equal((await send(list)).status, 200);
-    await send(listOf(eventOf('after-again')));
-    await inFile('after-again');
+    await send(encodeEventList(eventOf('after-again')));
+    await waitUntilLogged('after-again');
     const ids = await readIds(sink.logPath);
     assert.equal(ids.filter((id) => id.startsWith('again-')).length, 2);
   });
 
   test('treats events that differ in any way as distinct, even with the same Audit-ID', async () => {
     const stages = ['RequestReceived', 'ResponseStarted', 'ResponseComplete'] as const;
-    await send(listOf(...stages.map((stage) => eventOf('same-id', { stage }))));
-    await send(listOf(eventOf('same-id', { stageTimestamp: '2026-01-31T12:00:01.000000Z' })));
+    await send(encodeEventList(...stages.map((stage) => eventOf('same-id', { stage }))));
+    await send(encodeEventList(eventOf('same-id', { stageTimestamp: '2026-01-31T12:00:01.000000Z' })));
     await waitFor(
       'all four',
       async () => (await readIds(sink.logPath)).filter((id) => id === 'same-id').length === 4,
     );
   });
 
-  const refused: [string, string | Buffer, How, number][] = [
+  const refused: [string, string | Buffer, SendOptions, number][] = [
     ['no JSON', 'nonsense', {}, 400],
     ['invalid UTF-8', Buffer.from([0x7b, 0xff, 0x7d]), {}, 400],
     ['nothing', '', {}, 400],
     ['a single event', JSON.stringify(eventOf('single')), {}, 400],
-    ['another version', listOf(eventOf('x')).replace('audit.k8s.io/v1', 'audit.k8s.io/v1beta1'), {}, 400],
+    [
+      'another version',
+      encodeEventList(eventOf('x')).replace('audit.k8s.io/v1', 'audit.k8s.io/v1beta1'),
+      {},
+      400,
+    ],
     ['items that are not a list', '{"kind":"EventList","apiVersion":"audit.k8s.io/v1","items":7}', {}, 400],
     ['a GET', '', { method: 'GET' }, 405],
-    ['another type', listOf(eventOf('x')), { headers: { 'content-type': 'application/yaml' } }, 415],
-    ['an encoding', listOf(eventOf('x')), { headers: { 'content-encoding': 'gzip' } }, 415],
+    ['another type', encodeEventList(eventOf('x')), { headers: { 'content-type': 'application/yaml' } }, 415],
+    ['an encoding', encodeEventList(eventOf('x')), { headers: { 'content-encoding': 'gzip' } }, 415],
     ['more than the limit', `"${'x'.repeat(9 * 1024 * 1024)}"`, {}, 413],
   ];
-  for (const [name, body, how, status] of refused) {
-    test(`${name} is refused`, async () => assert.equal((await send(body, how)).status, status));
+  for (const [name, body, options, status] of refused) {
+    test(`${name} is refused`, async () => assert.equal((await send(body, options)).status, status));
   }
 
   test('a token holder can add records with any content, but cannot read, change or remove any', async () => {
     const user = { username: 'crypto-kms', groups: ['colonnade:services'] };
-    assert.equal((await send(listOf(eventOf('claimed', { user })))).status, 200);
-    await inFile('claimed');
+    assert.equal((await send(encodeEventList(eventOf('claimed', { user })))).status, 200);
+    await waitUntilLogged('claimed');
     const before = await readLines(sink.logPath);
     for (const method of ['GET', 'PUT', 'PATCH', 'DELETE']) {
-      const answer = await send('', { method });
-      assert.equal(answer.status, 405, method);
-      assert.ok(!answer.body.includes('claimed'));
+      const response = await send('', { method });
+      assert.equal(response.status, 405, method);
+      assert.ok(!response.body.includes('claimed'));
     }
     assert.deepEqual(await readLines(sink.logPath), before);
   });
 
   test('keeps an invalid item as a dead letter, and stores the others', async () => {
     const before = (await sink.deadLetters()).length;
-    const { stage: _stage, ...staged } = eventOf('no-stage');
-    const answer = await send(listOf(eventOf('good-1'), staged, eventOf('good-2')));
-    assert.equal(answer.status, 200);
-    assert.deepEqual(JSON.parse(answer.body), { stored: 2, dead: 1 });
-    await inFile('good-2');
+    const { stage: _stage, ...withoutStage } = eventOf('no-stage');
+    const response = await send(encodeEventList(eventOf('good-1'), withoutStage, eventOf('good-2')));
+    assert.equal(response.status, 200);
+    assert.deepEqual(JSON.parse(response.body), { stored: 2, dead: 1 });
+    await waitUntilLogged('good-2');
     const letters = (await sink.deadLetters()).slice(before);
     assert.deepEqual(
-      letters.map((l) => [l.reason, l.detail]),
+      letters.map((letter) => [letter.reason, letter.detail]),
       [['not_an_event', 'stage is not a valid audit.k8s.io/v1 stage']],
     );
   });
 
   test('drops the bodies of an event that is too large for a message, and marks it truncated', async () => {
     const requestObject = { data: 'x'.repeat(5 * 1024 * 1024) };
-    assert.equal((await send(listOf(eventOf('huge', { level: 'Request', requestObject })))).status, 200);
-    await inFile('huge');
+    assert.equal(
+      (await send(encodeEventList(eventOf('huge', { level: 'Request', requestObject })))).status,
+      200,
+    );
+    await waitUntilLogged('huge');
     const event = (await readLines(sink.logPath))
-      .map((l) => JSON.parse(l) as AuditEvent)
-      .find((e) => e.auditID === 'huge');
+      .map((line) => JSON.parse(line) as AuditEvent)
+      .find((event) => event.auditID === 'huge');
     assert.equal(event?.requestObject, undefined);
     assert.equal(event?.annotations?.['audit.k8s.io/truncated'], 'true');
   });
@@ -216,11 +228,11 @@ describe('the ingest endpoint', () => {
     const body = (bytes: number) =>
       ({ level: 'Request', requestObject: { data: 'x'.repeat(bytes) } }) as const;
     const events = [eventOf('before', body(10)), eventOf('9-MB', body(9 * 1024 * 1024)), eventOf('behind')];
-    const answer = await send(listOf(...events));
-    assert.deepEqual([answer.status, JSON.parse(answer.body)], [200, { stored: 3, dead: 0 }]);
-    await inFile('behind');
-    const stored = (await readLines(sink.logPath)).map((l) => JSON.parse(l) as AuditEvent);
-    const [before, large] = ['before', '9-MB'].map((id) => stored.find((e) => e.auditID === id));
+    const response = await send(encodeEventList(...events));
+    assert.deepEqual([response.status, JSON.parse(response.body)], [200, { stored: 3, dead: 0 }]);
+    await waitUntilLogged('behind');
+    const stored = (await readLines(sink.logPath)).map((line) => JSON.parse(line) as AuditEvent);
+    const [before, large] = ['before', '9-MB'].map((id) => stored.find((event) => event.auditID === id));
     assert.deepEqual(before?.requestObject, { data: 'x'.repeat(10) });
     assert.equal(large?.requestObject, undefined);
     assert.equal(large?.annotations?.['audit.k8s.io/truncated'], 'true');
@@ -229,15 +241,21 @@ describe('the ingest endpoint', () => {
   test('stores a truncated dead letter for an event that is too large even without its bodies', async () => {
     const before = (await sink.deadLetters()).length;
     const userAgent = 'x'.repeat(5 * 1024 * 1024);
-    assert.equal((await send(listOf(eventOf('agent', { userAgent }), eventOf('beside')))).status, 200);
-    await inFile('beside');
+    assert.equal(
+      (await send(encodeEventList(eventOf('agent', { userAgent }), eventOf('beside')))).status,
+      200,
+    );
+    await waitUntilLogged('beside');
     const [letter] = (await sink.deadLetters()).slice(before);
     assert.equal(letter?.reason, 'too_large');
     assert.equal(Buffer.from(letter?.payload_b64 ?? '', 'base64').length, 2 * 1024 * 1024);
   });
 
   test('normalizes bodies that a strict parser rejects instead of dropping them', async () => {
-    const hard = listOf(eventOf('hard', { level: 'Request', requestObject: { x: 'HERE' } }), eventOf('easy'));
+    const hard = encodeEventList(
+      eventOf('hard', { level: 'Request', requestObject: { x: 'HERE' } }),
+      eventOf('easy'),
+    );
     const deep = '['.repeat(600) + ']'.repeat(600);
     for (const [i, body] of [
       '"\\ud800"',
@@ -251,23 +269,23 @@ describe('the ingest endpoint', () => {
         .replaceAll('"hard"', `"hard-${i}"`)
         .replaceAll('"easy"', `"easy-${i}"`);
       assert.equal((await send(list)).status, 200, body.slice(0, 20));
-      await inFile(`hard-${i}`);
-      await inFile(`easy-${i}`);
+      await waitUntilLogged(`hard-${i}`);
+      await waitUntilLogged(`easy-${i}`);
     }
     const marked = (await readLines(sink.logPath))
-      .map((l) => JSON.parse(l) as AuditEvent)
-      .filter((e) => e.annotations?.['colonnade/normalised'] !== undefined)
-      .map((e) => e.auditID);
+      .map((line) => JSON.parse(line) as AuditEvent)
+      .filter((event) => event.annotations?.['colonnade/normalised'] !== undefined)
+      .map((event) => event.auditID);
     assert.deepEqual(marked, ['hard-0', 'hard-1', 'hard-2', 'hard-3', 'hard-4']);
   });
 
   test('responds with 503 while the bus is down, and with 200 once the stream has the events', async () => {
     await sink.bus.nats.kill('SIGKILL');
-    const list = listOf(eventOf('away'));
-    const answer = await send(list);
-    assert.equal(answer.status, 503);
+    const list = encodeEventList(eventOf('away'));
+    const response = await send(list);
+    assert.equal(response.status, 503);
     await sink.bus.nats.restart();
     await waitFor('the bus', async () => (await send(list)).status === 200, { limitMs: 20_000 });
-    await inFile('away');
+    await waitUntilLogged('away');
   });
 });

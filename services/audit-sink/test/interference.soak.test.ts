@@ -25,22 +25,22 @@ describe('while records flow', () => {
    * The logs that were moved or deleted, keyed by inode. The value is a moved log's new path, or a deleted log's
    * contents.
    */
-  const taken = new Map<string, string | Buffer>();
-  const kept = new AsyncDisposableStack();
-  after(() => kept.disposeAsync());
+  const removedLogs = new Map<string, string | Buffer>();
+  const resources = new AsyncDisposableStack();
+  after(() => resources.disposeAsync());
   /**
    * Puts each missing log back next to its journal. Lines past the end of the journal are cut, because the next file
    * has them.
    */
-  const putBack = async () => {
+  const restoreLogs = async () => {
     const names = namesOf(sink.logPath);
     for (const { stamp, log, gz, journal } of await names.list()) {
       if (journal === undefined || log !== undefined || gz !== undefined) continue;
       const [header = '', ...records] = (await readFile(journal, 'utf8')).trimEnd().split('\n');
       const { inode } = parseHeader(header);
-      const what = taken.get(inode);
-      if (what === undefined) continue;
-      const bytes = typeof what === 'string' ? await readFile(what) : what;
+      const source = removedLogs.get(inode);
+      if (source === undefined) continue;
+      const bytes = typeof source === 'string' ? await readFile(source) : source;
       const end = parseRecord(records.at(-1) ?? '')?.end ?? 0;
       // Write to a temporary file first, or the sink could compress the log while it is half written.
       const draft = path.join(sink.dir, 'put-back');
@@ -62,16 +62,16 @@ describe('while records flow', () => {
     await using flow = startFlow(sink, 'moved');
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
-      const elsewhere = path.join(sink.dir, `moved-${i}`);
+      const movedPath = path.join(sink.dir, `moved-${i}`);
       // The sink may lag behind the flow, so the new log may not exist yet.
-      await waitFor('a log to move', () => rename(sink.logPath, elsewhere).then(() => true));
-      const { dev, ino } = await stat(elsewhere, { bigint: true });
-      taken.set(`${dev}:${ino}`, elsewhere);
+      await waitFor('a log to move', () => rename(sink.logPath, movedPath).then(() => true));
+      const { dev, ino } = await stat(movedPath, { bigint: true });
+      removedLogs.set(`${dev}:${ino}`, movedPath);
       if (i % 2 === 0) await sink.service.kill('SIGHUP');
     }
-    assert.equal(taken.size, 20);
+    assert.equal(removedLogs.size, 20);
     await flow.more(20);
-    await sink.expectAll(await flow.stop(), putBack);
+    await sink.expectAll(await flow.stop(), restoreLogs);
   });
 
   /**
@@ -82,10 +82,10 @@ describe('while records flow', () => {
     await sink.service.kill('SIGSTOP');
     try {
       // Keep the file open until the end, so that no other file reuses its inode.
-      const handle = kept.use(await open(sink.logPath));
+      const handle = resources.use(await open(sink.logPath));
       const { ino, dev } = await handle.stat({ bigint: true });
       await rm(sink.logPath);
-      taken.set(`${dev}:${ino}`, await handle.readFile());
+      removedLogs.set(`${dev}:${ino}`, await handle.readFile());
       return true;
     } finally {
       await sink.service.kill('SIGCONT');
@@ -94,17 +94,17 @@ describe('while records flow', () => {
 
   test('the log is deleted', async () => {
     await using flow = startFlow(sink, 'deleted');
-    const before = taken.size;
+    const before = removedLogs.size;
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
       await waitFor('a log to delete', deleteLog);
     }
-    assert.equal(taken.size, before + 20);
+    assert.equal(removedLogs.size, before + 20);
     await flow.more(20);
-    await sink.expectAll(await flow.stop(), putBack);
+    await sink.expectAll(await flow.stop(), restoreLogs);
   });
 
-  const misbehaviours: Record<string, Behaviour> = {
+  const misbehaviors: Record<string, Behaviour> = {
     'answers 500': (_ids, response) => void response.writeHead(500).end(),
     'answers 429': (_ids, response) => void response.writeHead(429, { 'retry-after': '0' }).end(),
     'answers 400 to whole lists': (ids, response) => {
@@ -118,9 +118,9 @@ describe('while records flow', () => {
   };
   test('the webhook is down, slow, and answers 500, 429, 400 and half a response', async () => {
     await using flow = startFlow(sink, 'webhook');
-    for (const behave of Object.values(misbehaviours)) {
+    for (const behavior of Object.values(misbehaviors)) {
       const lists = sink.webhook.lists.length;
-      sink.webhook.behave(behave);
+      sink.webhook.behave(behavior);
       await waitFor('it to be asked', () => sink.webhook.lists.length >= lists + 2, { limitMs: 30_000 });
       sink.webhook.behave(undefined);
       await flow.more(20);
@@ -128,11 +128,11 @@ describe('while records flow', () => {
     await sink.webhook.stop();
     await flow.more(50);
     // While records flow, the log rotates faster than it can be read.
-    const wanted = await flow.stop();
-    const last = wanted.at(-1) as string;
+    const expectedIds = await flow.stop();
+    const last = expectedIds.at(-1) as string;
     await waitFor('the file to catch up', async () => (await readIds(sink.logPath)).includes(last));
     await sink.webhook.start();
-    await sink.expectAll(wanted, putBack);
+    await sink.expectAll(expectedIds, restoreLogs);
   });
 });
 
@@ -146,22 +146,22 @@ test('while records flow, the disk is full for a while', { skip: skipWithoutMoun
     AUDIT_LOG_COMPRESS: 'false',
   });
   await using flow = startFlow(sink, 'full', 4);
-  const status = async () => (await fetch(`${sink.service.url}/readyz`)).status;
+  const fetchReadyStatus = async () => (await fetch(`${sink.service.url}/readyz`)).status;
   for (let i = 0; i < 2; i += 1) {
     const isFull = async () => /ENOSPC/u.test(await (await fetch(`${sink.service.url}/readyz`)).text());
     await waitFor('a full disk', isFull, { limitMs: 60_000 });
-    assert.equal(await status(), 503);
+    assert.equal(await fetchReadyStatus(), 503);
     // Publishing continues in the meantime.
     await flow.more(50);
     await rm(filler);
-    await waitFor('ready', async () => (await status()) === 200, { limitMs: 30_000 });
-    if (i === 0) await fillUp(filler, disk.path);
+    await waitFor('ready', async () => (await fetchReadyStatus()) === 200, { limitMs: 30_000 });
+    if (i === 0) await fillDisk(filler, disk.path);
   }
   await sink.expectAll(await flow.stop());
 });
 
 /** Fills the disk almost completely. The log may use up the remaining space in the meantime. */
-async function fillUp(filler: string, dir: string): Promise<void> {
+async function fillDisk(filler: string, dir: string): Promise<void> {
   const { bavail, bsize } = await statfs(dir);
   await writeFile(filler, Buffer.alloc(Math.max(0, bavail * bsize - 1024 * 1024))).catch(() => {});
 }
@@ -186,10 +186,11 @@ test('while records flow, the log is rotated every few milliseconds', async () =
     { bus, telemetry, wakePruning: () => wakePruning() },
   );
   let wakePruning = () => {};
-  const rotations = async () =>
-    (await readdir(path.dirname(sink.logPath)).catch(() => [])).filter((n) => /^audit-.*\.chain$/u.test(n))
-      .length;
-  const wanted: string[] = [];
+  const countRotations = async () =>
+    (await readdir(path.dirname(sink.logPath)).catch(() => [])).filter((name) =>
+      /^audit-.*\.chain$/u.test(name),
+    ).length;
+  const expectedIds: string[] = [];
   {
     await using _file = { [Symbol.asyncDispose]: file.shutdown };
     const [backlog, alerts] = [{ async measure() {} }, { async publish() {} }];
@@ -198,15 +199,15 @@ test('while records flow, the log is rotated every few milliseconds', async () =
     );
     wakePruning = jobs.pruneLogs.wake;
     for (let i = 0; i < 60; i += 1) {
-      wanted.push(...(await publishMany(sink.publisher, `rotated-${i}`, 5, 'x'.repeat(3000))));
+      expectedIds.push(...(await publishMany(sink.publisher, `rotated-${i}`, 5, 'x'.repeat(3000))));
       // Stay just ahead of the file, so that one event is always being written and another is waiting.
-      const keepsUp = async () => (await rotations()) > wanted.length - 30;
+      const keepsUp = async () => (await countRotations()) > expectedIds.length - 30;
       await waitFor('the file to keep up', keepsUp, { limitMs: 30_000, everyMs: 5 });
     }
-    const last = wanted.at(-1) as string;
+    const last = expectedIds.at(-1) as string;
     await waitFor('the last', async () => (await readIds(sink.logPath)).includes(last), { limitMs: 30_000 });
   }
-  assert.ok((await rotations()) >= wanted.length - 1);
-  assert.deepEqual((await readIds(sink.logPath)).toSorted(), wanted.toSorted());
+  assert.ok((await countRotations()) >= expectedIds.length - 1);
+  assert.deepEqual((await readIds(sink.logPath)).toSorted(), expectedIds.toSorted());
   assert.equal((await verifyLog(sink.logPath, await sink.anchors())).fault, undefined);
 });

@@ -18,26 +18,28 @@ describe('stream sequence numbers', () => {
   });
   after(() => sink[Symbol.asyncDispose]());
 
-  const gaps = async () =>
-    (await readLines(sink.logPath)).map((l) => JSON.parse(l) as AuditEvent).filter((e) => e.verb === 'gap');
-  const all = (wanted: readonly string[]) =>
+  const readGaps = async () =>
+    (await readLines(sink.logPath))
+      .map((line) => JSON.parse(line) as AuditEvent)
+      .filter((event) => event.verb === 'gap');
+  const waitForIds = (expectedIds: readonly string[]) =>
     waitFor('all', async () => {
       const ids = new Set(await readIds(sink.logPath));
-      return wanted.every((id) => ids.has(id));
+      return expectedIds.every((id) => ids.has(id));
     });
-  const ready = async ({ url }: { url: string }) => (await fetch(`${url}/readyz`)).status;
+  const fetchReadyStatus = async ({ url }: { url: string }) => (await fetch(`${url}/readyz`)).status;
 
   test('a restored log does not continue past a hole until the gap is accepted', async () => {
     const dir = path.dirname(sink.logPath);
     const saved = path.join(sink.dir, 'saved');
     {
       await using _running = await sink.start();
-      await all(await publishMany(sink.publisher, 'first', 20));
+      await waitForIds(await publishMany(sink.publisher, 'first', 20));
     }
     await cp(dir, saved, { recursive: true });
     {
       await using _running = await sink.start();
-      await all(await publishMany(sink.publisher, 'lost', 5));
+      await waitForIds(await publishMany(sink.publisher, 'lost', 5));
     }
     await rm(dir, { recursive: true });
     await cp(saved, dir, { recursive: true });
@@ -45,10 +47,10 @@ describe('stream sequence numbers', () => {
     const later = await publishMany(sink.publisher, 'later', 5);
     {
       await using running = await sink.start();
-      const said = async () => (await fetch(`${running.url}/readyz`)).text();
-      await waitFor('the refusal', async () => /records 21 to 25 are gone/u.test(await said()));
-      assert.equal(await ready(running), 503);
-      assert.ok(sink.logLines.some((l) => l.includes('AUDIT_LOG_ACCEPT_GAP_TO')));
+      const fetchReadyText = async () => (await fetch(`${running.url}/readyz`)).text();
+      await waitFor('the refusal', async () => /records 21 to 25 are gone/u.test(await fetchReadyText()));
+      assert.equal(await fetchReadyStatus(running), 503);
+      assert.ok(sink.logLines.some((line) => line.includes('AUDIT_LOG_ACCEPT_GAP_TO')));
       await waitFor('the alert', async () => {
         const [first] = await readStream(sink.bus, EVENTS_STREAM);
         const { data } = decode(zCloudEvent, first ?? Buffer.alloc(0));
@@ -62,9 +64,9 @@ describe('stream sequence numbers', () => {
       assert.ok(!(await readIds(sink.logPath)).includes('later-0'));
     }
     await using running = await sink.start({ AUDIT_LOG_ACCEPT_GAP_TO: '25' });
-    await all(later);
-    await waitFor('ready', async () => (await ready(running)) === 200);
-    const [gap] = await gaps();
+    await waitForIds(later);
+    await waitFor('ready', async () => (await fetchReadyStatus(running)) === 200);
+    const [gap] = await readGaps();
     assert.equal(gap?.responseStatus?.reason, 'lost_from_stream');
     assert.deepEqual(
       [gap?.annotations?.['colonnade/gap-from'], gap?.annotations?.['colonnade/gap-to']],
@@ -77,33 +79,33 @@ describe('stream sequence numbers', () => {
     assert.deepEqual(fault, { file: 'audit.log', line: 0, seq: 25, what: 'anchor_missing', detail });
     assert.equal(lines, 26);
     // A loss that the log declares must not hide an undeclared one.
-    const cut = path.join(sink.dir, 'cut');
-    await cp(dir, cut, { recursive: true });
+    const truncatedDir = path.join(sink.dir, 'cut');
+    await cp(dir, truncatedDir, { recursive: true });
     for (const name of ['audit.log', 'audit.log.chain']) {
-      const file = path.join(cut, name);
-      const kept = (await readFile(file, 'utf8')).split('\n').slice(0, -3);
-      await writeFile(file, `${kept.join('\n')}\n`);
+      const file = path.join(truncatedDir, name);
+      const keptLines = (await readFile(file, 'utf8')).split('\n').slice(0, -3);
+      await writeFile(file, `${keptLines.join('\n')}\n`);
     }
-    const behind = await verifyLog(path.join(cut, 'audit.log'), anchors);
+    const behind = await verifyLog(path.join(truncatedDir, 'audit.log'), anchors);
     assert.equal(behind.fault?.detail, 'the log ends at 28, but an anchor exists for 30');
   });
 
   test('a recreated stream is distinguished from the old one, even though its numbers restart', async () => {
-    const remake = async () => {
-      const witness = await sink.bus.witness();
-      await witness.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
-      await witness.close();
+    const recreateStream = async () => {
+      const observer = await sink.bus.witness();
+      await observer.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
+      await observer.close();
       await (await sink.bus.as('provisioner')).provisionStreams(SIZES);
     };
-    await remake();
+    await recreateStream();
     const stopped = await publishMany(sink.publisher, 'again', 10);
     await using _running = await sink.start();
-    await all(stopped);
-    assert.equal((await gaps()).at(-1)?.responseStatus?.reason, 'stream_recreated');
+    await waitForIds(stopped);
+    assert.equal((await readGaps()).at(-1)?.responseStatus?.reason, 'stream_recreated');
     // Recreate the stream again, this time while the sink is running.
-    await remake();
-    await all(await publishMany(sink.publisher, 'running', 10));
-    assert.equal((await gaps()).at(-1)?.responseStatus?.reason, 'stream_went_back');
+    await recreateStream();
+    await waitForIds(await publishMany(sink.publisher, 'running', 10));
+    assert.equal((await readGaps()).at(-1)?.responseStatus?.reason, 'stream_went_back');
     const ids = await readIds(sink.logPath);
     assert.equal(new Set(ids).size, ids.length);
   });

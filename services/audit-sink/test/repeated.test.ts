@@ -30,10 +30,10 @@ describe('a record that is resent after a NATS restart', () => {
     await sink.bus.nats.kill('SIGKILL');
     await sink.bus.nats.restart();
   };
-  const held = async () => {
-    const witness = await sink.bus.witness();
-    const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
-    await witness.close();
+  const countStreamMessages = async () => {
+    const observer = await sink.bus.witness();
+    const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+    await observer.close();
     return info.json<{ state: { messages: number } }>().state.messages;
   };
 
@@ -41,9 +41,9 @@ describe('a record that is resent after a NATS restart', () => {
     const msgId = randomUUID();
     await send('held', msgId);
     await restart();
-    const again = await sendUntilStored('held', msgId);
-    assert.equal(again.duplicate, true);
-    assert.equal(await held(), 1);
+    const resendAck = await sendUntilStored('held', msgId);
+    assert.equal(resendAck.duplicate, true);
+    assert.equal(await countStreamMessages(), 1);
   });
 
   test('is deduplicated by the sink once the original has moved from the stream to the file', async () => {
@@ -52,10 +52,10 @@ describe('a record that is resent after a NATS restart', () => {
     const msgId = randomUUID();
     await send('taken', msgId);
     await waitFor('it in the file', async () => (await readIds(logPath)).includes('taken'));
-    await waitFor('an empty stream', async () => (await held()) === 0);
+    await waitFor('an empty stream', async () => (await countStreamMessages()) === 0);
     await restart();
-    const again = await sendUntilStored('taken', msgId);
-    assert.equal(again.duplicate, false, 'the stream knows its id still: this test shows nothing');
+    const resendAck = await sendUntilStored('taken', msgId);
+    assert.equal(resendAck.duplicate, false, 'the stream knows its id still: this test shows nothing');
     await sendUntilStored('after', randomUUID());
     await waitFor('the next', async () => (await readIds(logPath)).includes('after'), { limitMs: 20_000 });
     assert.deepEqual(await readIds(logPath), ['held', 'taken', 'after']);

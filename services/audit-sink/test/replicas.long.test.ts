@@ -7,23 +7,23 @@ import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhoo
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { eventOf, type PreparedSink, prepareSink, publish, readLines } from './support.ts';
 
-const LIMIT = { limitMs: 30_000, everyMs: 100 };
+const WAIT_OPTIONS = { limitMs: 30_000, everyMs: 100 };
 const BATCH = 100;
 
 /** Two processes share a consumer and a directory. `hasty` gives up on a dead webhook much sooner than `patient`. */
 let sink: PreparedSink;
 let webhook: Awaited<ReturnType<typeof startWebhook>>;
 let hasty: ServiceProcess;
-const owned = new AsyncDisposableStack();
+const resources = new AsyncDisposableStack();
 const seqs = new Map<string, number>();
 
 before(async () => {
-  sink = owned.use(await prepareSink({ auditWebhook: true }));
-  webhook = owned.use(await startWebhook());
+  sink = resources.use(await prepareSink({ auditWebhook: true }));
+  webhook = resources.use(await startWebhook());
   await webhook.stop();
   const kubeconfig = await writeKubeconfig(sink.dir, { server: webhook.url });
-  const replica = async (name: string, maxBacklog: string) =>
-    owned.use(
+  const startReplica = async (name: string, maxBacklog: string) =>
+    resources.use(
       await startService({
         name: 'audit-sink',
         portVariable: 'OPS_PORT',
@@ -41,11 +41,15 @@ before(async () => {
     );
   // Store these before the replica starts, so that it pulls full batches: one to send now and one to send next.
   await store('early', 3 * BATCH);
-  await replica('patient', '100000');
-  await waitFor('it to hold two lists', async () => (await consumer()).num_ack_pending === 2 * BATCH, LIMIT);
-  hasty = await replica('hasty', '400');
+  await startReplica('patient', '100000');
+  await waitFor(
+    'it to hold two lists',
+    async () => (await fetchConsumerInfo()).num_ack_pending === 2 * BATCH,
+    WAIT_OPTIONS,
+  );
+  hasty = await startReplica('hasty', '400');
 });
-after(() => owned.disposeAsync());
+after(() => resources.disposeAsync());
 
 const store = async (prefix: string, count: number) => {
   for (let i = 0; i < count; i += 1) {
@@ -55,14 +59,14 @@ const store = async (prefix: string, count: number) => {
 };
 
 type Info = { num_pending: number; num_ack_pending: number; delivered: { consumer_seq: number } };
-async function consumer({ stream, durable } = auditWebhookConsumer): Promise<Info> {
-  const witness = await sink.bus.witness();
-  const info = await witness.request(`$JS.API.CONSUMER.INFO.${stream}.${durable}`);
-  await witness.close();
+async function fetchConsumerInfo({ stream, durable } = auditWebhookConsumer): Promise<Info> {
+  const observer = await sink.bus.witness();
+  const info = await observer.request(`$JS.API.CONSUMER.INFO.${stream}.${durable}`);
+  await observer.close();
   return info.json<Info>();
 }
 
-async function gaps(): Promise<{ from: number; to: number; count: number }[]> {
+async function readGaps(): Promise<{ from: number; to: number; count: number }[]> {
   const events = (await readLines(sink.logPath)).map((line) => JSON.parse(line) as AuditEvent);
   const numbers = events
     .filter(({ verb }) => verb === 'gap')
@@ -74,50 +78,59 @@ async function gaps(): Promise<{ from: number; to: number; count: number }[]> {
 
 test('every record is either skipped by one replica or held by the other, exactly once', async () => {
   await store('late', 2000);
-  const waiting = async (reader = auditWebhookConsumer) => {
-    const { num_pending, num_ack_pending } = await consumer(reader);
+  const countPending = async (reader = auditWebhookConsumer) => {
+    const { num_pending, num_ack_pending } = await fetchConsumerInfo(reader);
     return num_pending + num_ack_pending;
   };
   // The hasty replica cannot skip messages that the patient one holds.
-  await waitFor('little to wait', async () => (await waiting()) <= 400 + 2 * BATCH, LIMIT);
+  await waitFor('little to wait', async () => (await countPending()) <= 400 + 2 * BATCH, WAIT_OPTIONS);
   await hasty.kill('SIGKILL');
   await store('meanwhile', 600);
   await hasty.restart();
   // Allow for the 400 messages that the killed replica may have held, and for 40 more, which is the minimum between
   // skips.
-  await waitFor('little to wait again', async () => (await waiting()) <= 400 + 4 * BATCH + 40, LIMIT);
-  const before = (await consumer()).delivered.consumer_seq;
+  await waitFor(
+    'little to wait again',
+    async () => (await countPending()) <= 400 + 4 * BATCH + 40,
+    WAIT_OPTIONS,
+  );
+  const before = (await fetchConsumerInfo()).delivered.consumer_seq;
   await store('quiet', 20);
   const measuredUntil = performance.now() + 5000;
-  await waitFor('the time to be over', () => performance.now() > measuredUntil, LIMIT);
-  const again = (await consumer()).delivered.consumer_seq - before;
-  assert.ok(again < 1500, `${again} deliveries in 5 s while 20 records came: it turns in circles`);
+  await waitFor('the time to be over', () => performance.now() > measuredUntil, WAIT_OPTIONS);
+  const redeliveries = (await fetchConsumerInfo()).delivered.consumer_seq - before;
+  assert.ok(
+    redeliveries < 1500,
+    `${redeliveries} deliveries in 5 s while 20 records came: it turns in circles`,
+  );
   await webhook.start();
   await store('last', 10);
-  await waitFor('nothing to wait', async () => (await waiting()) === 0, { limitMs: 60_000 });
+  await waitFor('nothing to wait', async () => (await countPending()) === 0, { limitMs: 60_000 });
   await waitFor(
     'the gap records to be in the file',
-    async () => (await waiting(auditFileConsumer)) === 0,
-    LIMIT,
+    async () => (await countPending(auditFileConsumer)) === 0,
+    WAIT_OPTIONS,
   );
-  const found = (await gaps()).toSorted((a, b) => a.from - b.from);
-  assert.ok(found.length > 0);
-  for (const [i, gap] of found.entries()) {
+  const sortedGaps = (await readGaps()).toSorted((a, b) => a.from - b.from);
+  assert.ok(sortedGaps.length > 0);
+  for (const [i, gap] of sortedGaps.entries()) {
     assert.equal(gap.count, gap.to - gap.from + 1);
     // If a replica is killed after writing a gap record but before acknowledging the messages, the gap is reported
     // twice.
     if (gap.from < (seqs.get('meanwhile-0') ?? 0)) continue;
-    assert.ok(gap.from > (found[i - 1]?.to ?? 0), 'a record is given up twice');
+    assert.ok(gap.from > (sortedGaps[i - 1]?.to ?? 0), 'a record is given up twice');
   }
-  const there = new Set(webhook.ids());
-  const missed = [...seqs].filter(([, seq]) => found.some(({ from, to }) => seq >= from && seq <= to));
-  const lost = [...seqs.keys()].filter((id) => !there.has(id) && !missed.some(([one]) => one === id));
+  const receivedIds = new Set(webhook.ids());
+  const missed = [...seqs].filter(([, seq]) => sortedGaps.some(({ from, to }) => seq >= from && seq <= to));
+  const lost = [...seqs.keys()].filter(
+    (id) => !receivedIds.has(id) && !missed.some(([missedId]) => missedId === id),
+  );
   assert.deepEqual(lost, []);
   assert.ok(missed.length > 1500, `${missed.length} given up`);
   // Two replicas that take turns reading the stream skip interleaved ranges.
-  assert.ok(found.length < missed.length / 4, `${found.length} gap records of ${missed.length}`);
+  assert.ok(sortedGaps.length < missed.length / 4, `${sortedGaps.length} gap records of ${missed.length}`);
   assert.ok(
-    [...there].some((id) => id.startsWith('early-')),
+    [...receivedIds].some((id) => id.startsWith('early-')),
     'the patient one gave up what it held',
   );
 });

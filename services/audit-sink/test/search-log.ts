@@ -34,7 +34,7 @@ export function timeOf(seq: number): string {
   return new Date(Date.UTC(2026, 0, 1) + seq * 10_000).toISOString();
 }
 
-function eventOf(seq: number, sort: Sort): object {
+function buildEvent(seq: number, kind: Sort): object {
   return {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
@@ -43,14 +43,14 @@ function eventOf(seq: number, sort: Sort): object {
     stage: 'ResponseComplete',
     requestURI: '/',
     stageTimestamp: timeOf(seq),
-    ...SORTS[sort],
+    ...SORTS[kind],
   };
 }
 
-function deliveryOf(seq: number, sorts: Sort | Sort[]): Delivery {
-  const message = Array.isArray(sorts)
-    ? { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items: sorts.map((sort) => eventOf(seq, sort)) }
-    : eventOf(seq, sorts);
+function buildDelivery(seq: number, kinds: Sort | Sort[]): Delivery {
+  const message = Array.isArray(kinds)
+    ? { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items: kinds.map((kind) => buildEvent(seq, kind)) }
+    : buildEvent(seq, kinds);
   const storedAtNs = BigInt(Date.parse(timeOf(seq))) * 1_000_000n;
   return { seq, storedAtNs, payload: Buffer.from(JSON.stringify(message)) } as Partial<Delivery> as Delivery;
 }
@@ -62,13 +62,13 @@ export async function openSearchedLog() {
   const dir = await tempDir('search');
   const file = path.join(dir.path, 'audit.log');
   const names = namesOf(file);
-  const known: KnownStretches = createKnownStretches();
+  const stretchCache: KnownStretches = createKnownStretches();
   const open = async () => {
     const { files } = await recover(file, names, { stream: 'made', seq: 0, storedAtNs: 0n });
     return createWriter(files, {
       path: file,
       names,
-      known,
+      known: stretchCache,
       maxBytes: Number.POSITIVE_INFINITY,
       sync: false,
       onRotated() {},
@@ -80,12 +80,12 @@ export async function openSearchedLog() {
   return {
     file,
     names,
-    known,
+    known: stretchCache,
     lastSeq: () => writer.point().seq,
     /** Writes one batch. A nested array becomes a single message. */
-    async write(sorts: readonly (Sort | Sort[])[], filter?: EventFilter) {
+    async write(kinds: readonly (Sort | Sort[])[], filter?: EventFilter) {
       const point = writer.point();
-      const batch = sorts.map((sort, i) => deliveryOf(point.seq + 1 + i, sort));
+      const batch = kinds.map((kind, i) => buildDelivery(point.seq + 1 + i, kind));
       await writer.append(planBatch(batch, point, { format: 'json', filter }).entries);
     },
     async rotate() {

@@ -17,15 +17,20 @@ import { createKnownStretches, type SearchRequest, searchLog } from '../src/sear
 import { openSearchedLog, type SearchedLog, SORTS, type Sort, timeOf } from './search-log.ts';
 import { prepareSink, publishMany } from './support.ts';
 
-const NO_HURRY_MS = 600_000;
+const GENEROUS_BUDGET_MS = 600_000;
 const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };
 
 const reads = (count: number): Sort[] => Array<Sort>(count).fill('read');
 
-async function readPages(log: SearchedLog, request: SearchRequest, known?: KnownStretches, ms = NO_HURRY_MS) {
-  const pages = [await searchLog(log.file, request, ms, known)];
+async function readPages(
+  log: SearchedLog,
+  request: SearchRequest,
+  cache?: KnownStretches,
+  budgetMs = GENEROUS_BUDGET_MS,
+) {
+  const pages = [await searchLog(log.file, request, budgetMs, cache)];
   for (let after = pages[0]?.next; after !== undefined; after = pages.at(-1)?.next) {
-    const page = await searchLog(log.file, { ...request, after }, ms, known);
+    const page = await searchLog(log.file, { ...request, after }, budgetMs, cache);
     assert.ok(
       pages.every(({ next }) => next !== page.next),
       `the pages go in a circle: ${page.next}`,
@@ -37,26 +42,26 @@ async function readPages(log: SearchedLog, request: SearchRequest, known?: Known
 }
 
 /** Runs the search with each cache and with small and large pages, and compares the results with a full scan. */
-async function assertAsPlainScan(log: SearchedLog, request: SearchRequest, memories: KnownStretches[]) {
-  const plain = await readPages(log, request);
-  for (const known of memories) {
-    assert.deepEqual(await readPages(log, request, known), plain);
+async function assertMatchesFullScan(log: SearchedLog, request: SearchRequest, caches: KnownStretches[]) {
+  const fullScan = await readPages(log, request);
+  for (const cache of caches) {
+    assert.deepEqual(await readPages(log, request, cache), fullScan);
     assert.deepEqual(
-      (await readPages(log, request, known, 0)).flatMap(({ items }) => items),
-      plain.flatMap(({ items }) => items),
+      (await readPages(log, request, cache, 0)).flatMap(({ items }) => items),
+      fullScan.flatMap(({ items }) => items),
     );
   }
 }
 
 /** Counts the events parsed by a search that ignores routine events. */
-async function countParsed(log: SearchedLog, known: KnownStretches, sinceMs?: number): Promise<number> {
+async function countParsed(log: SearchedLog, cache: KnownStretches, sinceMs?: number): Promise<number> {
   let parsed = 0;
   const count = (event: ParsedEvent) => {
     parsed += 1;
     return isRoutine(event);
   };
-  const skip = { known, isRoutine: count };
-  await findNewest(log.file, { pick: () => 1, limit: 50, budgetMs: NO_HURRY_MS, sinceMs, skip });
+  const skip = { known: cache, isRoutine: count };
+  await findNewest(log.file, { pick: () => 1, limit: 50, budgetMs: GENEROUS_BUDGET_MS, sinceMs, skip });
   return parsed;
 }
 
@@ -112,7 +117,7 @@ const anyBatch = fc
     fc.array(fc.constantFrom(...(Object.keys(SORTS) as Sort[])), { maxLength: 3 }),
     fc.constantFrom(0, 1, 20, 45, 45, 70, 150),
   )
-  .map(([sorts, count]) => [...sorts, ...reads(count)]);
+  .map(([kinds, count]) => [...kinds, ...reads(count)]);
 const anyRound = fc.record({
   batches: fc.array(anyBatch, { minLength: 1, maxLength: 4 }),
   mishap: fc.constantFrom(...(Object.keys(MISHAPS) as (keyof typeof MISHAPS)[])),
@@ -129,13 +134,16 @@ const anyRound = fc.record({
 test('a search that skips finds what the plain scan finds, whatever happens to the files', async () => {
   const property = fc.asyncProperty(fc.array(anyRound, { minLength: 2, maxLength: 4 }), async (rounds) => {
     await using log = await openSearchedLog();
-    const replica = createKnownStretches();
+    const replicaCache = createKnownStretches();
     for (const { batches, mishap, share, filter, limit, since } of rounds) {
       for (const batch of batches) await log.write(batch);
-      await assertAsPlainScan(log, NOTABLE, [replica]);
+      await assertMatchesFullScan(log, NOTABLE, [replicaCache]);
       await MISHAPS[mishap](log, share);
       const span = since === null ? {} : { since: timeOf(Math.floor(log.lastSeq() * since)) };
-      await assertAsPlainScan(log, { limit, with_revealed: true, ...filter, ...span }, [log.known, replica]);
+      await assertMatchesFullScan(log, { limit, with_revealed: true, ...filter, ...span }, [
+        log.known,
+        replicaCache,
+      ]);
     }
   });
   await fc.assert(property, { numRuns: generatedCases(300) });
@@ -146,7 +154,7 @@ test('a change is found where the log had only reads before it was rolled back',
   await log.write(reads(100));
   await MISHAPS.setBack(log, 0.5);
   await log.write(['change', ...reads(100)]);
-  assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).items.length, 1);
+  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).items.length, 1);
 });
 
 test('a search skips the reads that the writer has noted, and another replica reads them once', async () => {
@@ -156,10 +164,10 @@ test('a search skips the reads that the writer has noted, and another replica re
   await log.rotate();
   await log.write([...reads(100), 'reveal', ...reads(100)]);
   assert.equal(await countParsed(log, log.known), 3);
-  const replica = createKnownStretches();
-  assert.equal(await countParsed(log, replica), 1804);
-  assert.equal(await countParsed(log, replica), 3);
-  await assertAsPlainScan(log, NOTABLE, [log.known, replica]);
+  const replicaCache = createKnownStretches();
+  assert.equal(await countParsed(log, replicaCache), 1804);
+  assert.equal(await countParsed(log, replicaCache), 3);
+  await assertMatchesFullScan(log, NOTABLE, [log.known, replicaCache]);
   assert.equal(await countParsed(log, log.known, Date.parse(timeOf(log.lastSeq()))), 1);
 });
 
@@ -169,7 +177,7 @@ test('a change is found in a list of events, after reads and filtered events', a
     [[...reads(50), 'begun', 'noEvent', 'change', ...reads(50)], 'begun', ...reads(50)],
     ({ stage }) => (stage === 'RequestReceived' ? 'None' : 'Metadata'),
   );
-  assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).items.length, 1);
+  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).items.length, 1);
   assert.equal(await countParsed(log, log.known), 1);
 });
 
@@ -185,7 +193,7 @@ test('a notable line that was changed between skipped reads is counted', async (
   await using log = await openSearchedLog();
   await log.write([...reads(50), 'change', ...reads(50)]);
   await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('update', 'getget'));
-  assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).unverified, 1);
+  assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).unverified, 1);
 });
 
 test('the first search of a running audit-sink does not verify the reads that it wrote', async () => {
@@ -193,13 +201,13 @@ test('the first search of a running audit-sink does not verify the reads that it
   await sink.start();
   await publishMany(sink.publisher, 'read', 50);
   const search = (request: SearchRequest) => sink.publisher.request(auditSearch, request, startCall(10_000));
-  const all = { kind: 'read', limit: 100 } as const;
-  await waitFor('the reads', async () => (await search(all)).items.length === 50);
+  const allReads = { kind: 'read', limit: 100 } as const;
+  await waitFor('the reads', async () => (await search(allReads)).items.length === 50);
   // The writer updates the cache only after syncing a batch, so write another batch to be sure that the first is
   // cached.
   await publishMany(sink.publisher, 'later', 1);
-  await waitFor('the later read', async () => (await search(all)).items.length === 51);
+  await waitFor('the later read', async () => (await search(allReads)).items.length === 51);
   await writeFile(sink.logPath, (await readFile(sink.logPath, 'utf8')).replace('alice', 'carol'));
   assert.equal((await search(NOTABLE)).unverified, 0);
-  assert.equal((await search(all)).unverified, 1);
+  assert.equal((await search(allReads)).unverified, 1);
 });

@@ -47,10 +47,12 @@ export async function prepareSink(options: RealBusOptions = {}) {
     env,
     logLines,
     publisher: await bus.as('pillar-api'),
-    deadLetters: async () => (await readStream(bus, AUDIT_DEAD_STREAM)).map((m) => decode(zDeadLetter, m)),
-    anchors: async () => (await readStream(bus, AUDIT_ANCHOR_STREAM)).map((m) => decode(zAuditAnchor, m)),
-    async start(changes: Record<string, string | undefined> = {}) {
-      const config = readAuditSinkConfig({ ...env, ...changes });
+    deadLetters: async () =>
+      (await readStream(bus, AUDIT_DEAD_STREAM)).map((message) => decode(zDeadLetter, message)),
+    anchors: async () =>
+      (await readStream(bus, AUDIT_ANCHOR_STREAM)).map((message) => decode(zAuditAnchor, message)),
+    async start(overrides: Record<string, string | undefined> = {}) {
+      const config = readAuditSinkConfig({ ...env, ...overrides });
       return stack.use(await createAuditSink(config, { logger }));
     },
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
@@ -59,20 +61,20 @@ export async function prepareSink(options: RealBusOptions = {}) {
 
 /** Returns every message that is still in a stream. */
 export async function readStream(bus: RealBus, stream: string): Promise<Buffer[]> {
-  const witness = await bus.witness();
-  const info = await witness.request(`$JS.API.STREAM.INFO.${stream}`);
+  const observer = await bus.witness();
+  const info = await observer.request(`$JS.API.STREAM.INFO.${stream}`);
   const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
   const messages: Buffer[] = [];
   for (let seq = Math.max(first_seq, 1); seq <= last_seq; seq += 1) {
-    const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${stream}`, JSON.stringify({ seq }));
-    messages.push(Buffer.from(answer.json<{ message: { data: string } }>().message.data, 'base64'));
+    const reply = await observer.request(`$JS.API.STREAM.MSG.GET.${stream}`, JSON.stringify({ seq }));
+    messages.push(Buffer.from(reply.json<{ message: { data: string } }>().message.data, 'base64'));
   }
-  await witness.close();
+  await observer.close();
   return messages;
 }
 
 /** Builds an event with the given audit ID, so that a test can tell which events arrived. */
-export function eventOf(id: string, changes: Partial<AuditEvent> = {}): AuditEvent {
+export function eventOf(id: string, overrides: Partial<AuditEvent> = {}): AuditEvent {
   return {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
@@ -84,7 +86,7 @@ export function eventOf(id: string, changes: Partial<AuditEvent> = {}): AuditEve
     user: { username: 'alice', groups: ['operators'] },
     requestReceivedTimestamp: '2026-01-31T12:00:00.000100Z',
     stageTimestamp: '2026-01-31T12:00:00.000200Z',
-    ...changes,
+    ...overrides,
   };
 }
 
@@ -92,11 +94,11 @@ export function eventOf(id: string, changes: Partial<AuditEvent> = {}): AuditEve
 export async function publish(
   bus: Bus,
   payload: Uint8Array | AuditEvent,
-  as: BusUser = 'pillar-api',
+  user: BusUser = 'pillar-api',
 ): Promise<number> {
   const bytes = payload instanceof Uint8Array ? payload : encode(zAuditEvent, payload);
   const ack = await bus.publishDurable(
-    { subject: auditSubject(as), msgId: randomUUID(), payload: bytes },
+    { subject: auditSubject(user), msgId: randomUUID(), payload: bytes },
     startCall(5000),
   );
   return ack.seq;
@@ -109,11 +111,11 @@ export async function publishList(bus: Bus, events: readonly AuditEvent[]): Prom
 }
 
 /** Stores `count` events, a few at a time, and returns their IDs. */
-export async function publishMany(bus: Bus, prefix: string, count: number, more = ''): Promise<string[]> {
+export async function publishMany(bus: Bus, prefix: string, count: number, padding = ''): Promise<string[]> {
   const ids = Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
   for (let i = 0; i < count; i += 64) {
-    const part = ids.slice(i, i + 64);
-    await Promise.all(part.map((id) => publish(bus, eventOf(id, more ? { userAgent: more } : {}))));
+    const batch = ids.slice(i, i + 64);
+    await Promise.all(batch.map((id) => publish(bus, eventOf(id, padding ? { userAgent: padding } : {}))));
   }
   return ids;
 }
@@ -136,9 +138,11 @@ async function readListed(
 ): Promise<string[]> {
   const dir = path.dirname(logPath);
   // While a file is being compressed, both versions exist.
-  const whole = names.filter((n) => !n.endsWith('.gz') || !names.includes(n.slice(0, -'.gz'.length)));
-  const rotated = whole.filter((n) => /^audit-.*\.log(\.gz)?$/u.test(n)).sort();
-  const files = [...extra, ...rotated.map((n) => path.join(dir, n)), logPath];
+  const uniqueNames = names.filter(
+    (name) => !name.endsWith('.gz') || !names.includes(name.slice(0, -'.gz'.length)),
+  );
+  const rotated = uniqueNames.filter((name) => /^audit-.*\.log(\.gz)?$/u.test(name)).sort();
+  const files = [...extra, ...rotated.map((name) => path.join(dir, name)), logPath];
   const lines: string[] = [];
   for (const file of files) {
     const bytes = await readFile(file).catch(() => Buffer.alloc(0));

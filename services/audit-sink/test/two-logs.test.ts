@@ -6,19 +6,21 @@ import { fc } from '../../../test/support/property.ts';
 import { type SearchRequest, searchLog } from '../src/search.ts';
 import { openSearchedLog, type SearchedLog, type Sort } from './search-log.ts';
 
-const NO_HURRY_MS = 600_000;
+const GENEROUS_BUDGET_MS = 600_000;
 
-function readPage(log: SearchedLog, request: SearchRequest, budgetMs = NO_HURRY_MS) {
+function readPage(log: SearchedLog, request: SearchRequest, budgetMs = GENEROUS_BUDGET_MS) {
   return searchLog(log.file, { ...request, with_position: true }, budgetMs, log.known);
 }
 
-function cursorOf({ next, position }: { next?: string | undefined; position?: string | undefined }): string {
+function toCursor({ next, position }: { next?: string | undefined; position?: string | undefined }): string {
   return formatAuditCursor({ place: next, position, log: 'first', isLastLog: false });
 }
 
-const anySort = fc.constantFrom<Sort>('read', 'change', 'refused', 'begun', 'noEvent');
+const anyEventKind = fc.constantFrom<Sort>('read', 'change', 'refused', 'begun', 'noEvent');
 const anyBatch = fc.record({
-  messages: fc.array(fc.oneof(anySort, fc.array(anySort, { minLength: 1, maxLength: 5 })), { maxLength: 6 }),
+  messages: fc.array(fc.oneof(anyEventKind, fc.array(anyEventKind, { minLength: 1, maxLength: 5 })), {
+    maxLength: 6,
+  }),
   reads: fc.constantFrom(0, 0, 50),
   rotates: fc.tuple(fc.boolean(), fc.boolean()),
 });
@@ -41,12 +43,12 @@ test('a search that switches logs on every page finds each record once, however 
     }
     const { items: expected } = await readPage(first, { ...request, limit: 500 });
     let page = await readPage(first, request);
-    const found = [...page.items];
-    for (let turn = 1; page.next !== undefined && found.length <= expected.length; turn += 1) {
-      page = await readPage(turn % 2 === 1 ? copy : first, { ...request, after: cursorOf(page) });
-      found.push(...page.items);
+    const actual = [...page.items];
+    for (let pageIndex = 1; page.next !== undefined && actual.length <= expected.length; pageIndex += 1) {
+      page = await readPage(pageIndex % 2 === 1 ? copy : first, { ...request, after: toCursor(page) });
+      actual.push(...page.items);
     }
-    assert.deepEqual(found, expected);
+    assert.deepEqual(actual, expected);
   });
   await fc.assert(property, { numRuns: generatedCases(300) });
 });
@@ -55,7 +57,7 @@ test('a log that has not reached the position refuses to continue, instead of sk
   await using first = await openSearchedLog();
   await using copy = await openSearchedLog();
   await first.write(['change', 'change', 'change']);
-  const request = { limit: 9, after: cursorOf(await readPage(first, { limit: 1 })) };
+  const request = { limit: 9, after: toCursor(await readPage(first, { limit: 1 })) };
   await assert.rejects(readPage(copy, request, 0), { code: 'unavailable' });
   await copy.write(['change']);
   await assert.rejects(readPage(copy, request, 0), { code: 'unavailable' });

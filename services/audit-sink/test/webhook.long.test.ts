@@ -19,7 +19,7 @@ import {
 } from './support.ts';
 
 /** Short delays, so that tests don't have to wait for the production defaults. */
-const FAST = {
+const FAST_WEBHOOK_ENV = {
   AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '20',
   AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '100',
   AUDIT_WEBHOOK_BATCH_THROTTLE_QPS: '1000',
@@ -34,26 +34,26 @@ describe('the webhook', () => {
   });
   afterEach(() => sink[Symbol.asyncDispose]());
 
-  const run = async (webhook: { url: string }, changes: Record<string, string> = {}) => {
+  const startSink = async (webhook: { url: string }, overrides: Record<string, string> = {}) => {
     const config = await writeKubeconfig(sink.dir, { server: webhook.url }, { token: 's3cret' });
-    return sink.start({ ...FAST, AUDIT_WEBHOOK_CONFIG_FILE: config, ...changes });
+    return sink.start({ ...FAST_WEBHOOK_ENV, AUDIT_WEBHOOK_CONFIG_FILE: config, ...overrides });
   };
 
   test('gets every record in stream order, in lists of the configured size', async () => {
     await using webhook = await startWebhook((_ids, _response, request) => {
       assert.equal(request.headers.authorization, 'Bearer s3cret');
     });
-    const wanted = await publishMany(sink.publisher, 'order', 220);
-    await using _running = await run(webhook);
-    await waitFor('all', () => webhook.ids().length >= wanted.length);
-    assert.deepEqual(new Set(webhook.ids()), new Set(wanted));
-    assert.equal(webhook.ids().length, wanted.length);
+    const expectedIds = await publishMany(sink.publisher, 'order', 220);
+    await using _running = await startSink(webhook);
+    await waitFor('all', () => webhook.ids().length >= expectedIds.length);
+    assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds));
+    assert.equal(webhook.ids().length, expectedIds.length);
     assert.ok(webhook.lists.every((list) => list.length <= 50));
-    await waitFor('the file too', async () => (await readIds(sink.logPath)).length >= wanted.length);
-    assert.deepEqual(webhook.ids(), (await readIds(sink.logPath)).slice(-wanted.length));
+    await waitFor('the file too', async () => (await readIds(sink.logPath)).length >= expectedIds.length);
+    assert.deepEqual(webhook.ids(), (await readIds(sink.logPath)).slice(-expectedIds.length));
   });
 
-  const failures: Record<string, (n: number) => Behaviour> = {
+  const failures: Record<string, (attempt: number) => Behaviour> = {
     'that answers 500': () => (_ids, response) => void response.writeHead(500).end(),
     'that answers 429': () => (_ids, response) => void response.writeHead(429, { 'retry-after': '0' }).end(),
     'that answers 404': () => (_ids, response) => void response.writeHead(404).end(),
@@ -68,18 +68,18 @@ describe('the webhook', () => {
     },
     'that hangs up': () => (_ids, response) => void response.destroy(),
   };
-  for (const [name, behave] of Object.entries(failures)) {
+  for (const [name, createBehavior] of Object.entries(failures)) {
     test(`${name} gets every record once it recovers`, async () => {
-      let left = 4;
+      let failuresLeft = 4;
       await using webhook = await startWebhook((ids, response, request) => {
-        left -= 1;
-        if (left >= 0) return behave(left)(ids, response, request);
+        failuresLeft -= 1;
+        if (failuresLeft >= 0) return createBehavior(failuresLeft)(ids, response, request);
       });
-      await using _running = await run(webhook);
-      const wanted = await publishMany(sink.publisher, name, 120);
-      await waitFor('all', () => new Set(webhook.ids()).size >= wanted.length);
-      assert.deepEqual(new Set(webhook.ids()), new Set(wanted));
-      assert.ok(left < 0);
+      await using _running = await startSink(webhook);
+      const expectedIds = await publishMany(sink.publisher, name, 120);
+      await waitFor('all', () => new Set(webhook.ids()).size >= expectedIds.length);
+      assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds));
+      assert.ok(failuresLeft < 0);
     });
   }
 
@@ -88,12 +88,12 @@ describe('the webhook', () => {
       if (request.headers.authorization !== 'Bearer renewed') response.writeHead(400).end();
     });
     const config = await writeKubeconfig(sink.dir, { server: webhook.url }, { token: 'expired' });
-    const wanted = await publishMany(sink.publisher, 'renewal', 20);
-    await using _running = await run(webhook, { AUDIT_WEBHOOK_CONFIG_FILE: config });
+    const expectedIds = await publishMany(sink.publisher, 'renewal', 20);
+    await using _running = await startSink(webhook, { AUDIT_WEBHOOK_CONFIG_FILE: config });
     await waitFor('many rejections', () => webhook.lists.length >= 15);
     await writeFile(config, (await readFile(config, 'utf8')).replace('expired', 'renewed'));
-    await waitFor('all', () => new Set(webhook.ids()).size >= wanted.length);
-    assert.deepEqual(new Set(webhook.ids()), new Set(wanted));
+    await waitFor('all', () => new Set(webhook.ids()).size >= expectedIds.length);
+    assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds));
     assert.deepEqual(await sink.deadLetters(), []);
   });
 
@@ -101,44 +101,44 @@ describe('the webhook', () => {
     await using webhook = await startWebhook((_ids, response) => {
       response.writeHead(200).end(Buffer.alloc(8 * 1024 * 1024, ' '));
     });
-    await using _running = await run(webhook);
-    const wanted = await publishMany(sink.publisher, 'echo', 60);
-    await waitFor('all', () => webhook.lists.flat().length >= wanted.length);
+    await using _running = await startSink(webhook);
+    const expectedIds = await publishMany(sink.publisher, 'echo', 60);
+    await waitFor('all', () => webhook.lists.flat().length >= expectedIds.length);
     await publishMany(sink.publisher, 'after-echo', 1);
     await waitFor('the next', () => webhook.lists.flat().includes('after-echo-0'));
-    assert.equal(webhook.lists.flat().length, wanted.length + 1, 'nothing came twice');
+    assert.equal(webhook.lists.flat().length, expectedIds.length + 1, 'nothing came twice');
   });
 
   test('that hangs does not delay the shutdown of the sink', async () => {
     await neverRedeliver(sink.bus, auditWebhookConsumer);
-    let asked = 0;
+    let requestCount = 0;
     await using webhook = await startWebhook(() => {
-      asked += 1;
+      requestCount += 1;
       return new Promise(() => {});
     });
-    const running = await run(webhook);
+    const running = await startSink(webhook);
     await publishMany(sink.publisher, 'held', 10);
-    await waitFor('a request', () => asked > 0);
+    await waitFor('a request', () => requestCount > 0);
     await running[Symbol.asyncDispose]();
     // The sink released its messages, so the next sink gets them.
-    await using well = await startWebhook();
-    await using _next = await run(well);
-    await waitFor('all', () => well.ids().filter((id) => id.startsWith('held-')).length === 10);
+    await using healthyWebhook = await startWebhook();
+    await using _next = await startSink(healthyWebhook);
+    await waitFor('all', () => healthyWebhook.ids().filter((id) => id.startsWith('held-')).length === 10);
   });
 
   test('that is down does not block the file, and gets every record when it is back', async () => {
     await using webhook = await startWebhook();
     await webhook.stop();
-    await using running = await run(webhook);
-    const wanted = await publishMany(sink.publisher, 'down', 300);
+    await using running = await startSink(webhook);
+    const expectedIds = await publishMany(sink.publisher, 'down', 300);
     await waitFor(
       'the file',
       async () => (await readIds(sink.logPath)).filter((id) => id.startsWith('down')).length >= 300,
     );
     assert.equal((await fetch(`${running.url}/readyz`)).status, 200);
     await webhook.start();
-    await waitFor('all', () => new Set(webhook.ids()).size >= wanted.length);
-    assert.deepEqual(new Set(webhook.ids()), new Set(wanted));
+    await waitFor('all', () => new Set(webhook.ids()).size >= expectedIds.length);
+    assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds));
   });
 
   test('that rejects some records gets the others, and the rejected ones become dead letters with a reason', async () => {
@@ -146,26 +146,30 @@ describe('the webhook', () => {
     await using webhook = await startWebhook((ids, response) => {
       if (ids.some((id) => bad.has(id))) response.writeHead(400).end();
     });
-    await using _running = await run(webhook);
-    const wanted = await publishMany(sink.publisher, 'some', 100);
-    await waitFor('the others', () => webhook.ids().length >= wanted.length - bad.size);
-    assert.deepEqual(new Set(webhook.ids()), new Set(wanted.filter((id) => !bad.has(id))));
+    await using _running = await startSink(webhook);
+    const expectedIds = await publishMany(sink.publisher, 'some', 100);
+    await waitFor('the others', () => webhook.ids().length >= expectedIds.length - bad.size);
+    assert.deepEqual(new Set(webhook.ids()), new Set(expectedIds.filter((id) => !bad.has(id))));
     const letters = await waitFor('the letters', async () => {
-      const all = await sink.deadLetters();
-      return all.filter((l) => l.reason === 'refused_by_webhook').length >= 3 ? all : undefined;
+      const deadLetters = await sink.deadLetters();
+      return deadLetters.filter((letter) => letter.reason === 'refused_by_webhook').length >= 3
+        ? deadLetters
+        : undefined;
     });
     assert.deepEqual(
-      new Set(letters.map((l) => JSON.parse(Buffer.from(l.payload_b64, 'base64').toString()).auditID)),
+      new Set(
+        letters.map((letter) => JSON.parse(Buffer.from(letter.payload_b64, 'base64').toString()).auditID),
+      ),
       bad,
     );
-    assert.ok(letters.every((l) => l.detail === 'HTTP 400'));
+    assert.ok(letters.every((letter) => letter.detail === 'HTTP 400'));
   });
 
   test('splits a batched message into lists of the configured size, and a rejected record affects no others', async () => {
     await using webhook = await startWebhook((ids, response) => {
       if (ids.includes('many-77')) response.writeHead(422).end();
     });
-    await using _running = await run(webhook);
+    await using _running = await startSink(webhook);
     const ids = Array.from({ length: 120 }, (_, i) => `many-${i}`);
     await publishList(
       sink.publisher,
@@ -184,17 +188,17 @@ describe('the webhook', () => {
 
   test('each backend gets the records and level that its policy allows, but never less than the floor', async () => {
     await using webhook = await startWebhook();
-    const policyFile = async (name: string, rules: string) => {
+    const writePolicyFile = async (name: string, rules: string) => {
       const file = path.join(sink.dir, name);
       await writeFile(file, `{"apiVersion":"audit.k8s.io/v1","kind":"Policy","rules":${rules}}`);
       return file;
     };
-    await using _running = await run(webhook, {
-      AUDIT_LOG_POLICY_FILE: await policyFile(
+    await using _running = await startSink(webhook, {
+      AUDIT_LOG_POLICY_FILE: await writePolicyFile(
         'file-policy.json',
         '[{"level":"None","verbs":["watch"]},{"level":"RequestResponse"}]',
       ),
-      AUDIT_WEBHOOK_POLICY_FILE: await policyFile(
+      AUDIT_WEBHOOK_POLICY_FILE: await writePolicyFile(
         'webhook-policy.json',
         '[{"level":"None","verbs":["get"]},{"level":"Metadata","verbs":["create"]},{"level":"RequestResponse"}]',
       ),
@@ -215,9 +219,9 @@ describe('the webhook', () => {
       event.level,
       event.requestObject && toPlain(event.requestObject as Value),
     ]);
-    const kept = { kept: 'in the file' };
+    const requestBody = { kept: 'in the file' };
     assert.deepEqual(bodies, [
-      ['Request', kept],
+      ['Request', requestBody],
       ['Metadata', undefined],
       ['Metadata', undefined],
     ]);
@@ -238,7 +242,7 @@ describe('the webhook', () => {
 
   test('an event over the size limit is truncated as in Kubernetes', async () => {
     await using webhook = await startWebhook();
-    await using _running = await run(webhook, {
+    await using _running = await startSink(webhook, {
       AUDIT_WEBHOOK_TRUNCATE_ENABLED: 'true',
       AUDIT_WEBHOOK_TRUNCATE_MAX_EVENT_SIZE: '4096',
     });
@@ -250,14 +254,17 @@ describe('the webhook', () => {
     await publish(sink.publisher, eventOf('last'));
     await waitFor('the last', () => webhook.ids().includes('last'));
     assert.deepEqual(webhook.ids(), ['fits', 'cut', 'last']);
-    const [fits, cut] = webhook.taken as { requestObject?: unknown; annotations?: Record<string, string> }[];
-    assert.deepEqual({ ...(fits?.requestObject as object) }, { a: 1n, b: 1 });
-    assert.equal(cut?.requestObject, undefined);
-    assert.deepEqual({ ...cut?.annotations }, { 'audit.k8s.io/truncated': 'true' });
+    const [intact, truncated] = webhook.taken as {
+      requestObject?: unknown;
+      annotations?: Record<string, string>;
+    }[];
+    assert.deepEqual({ ...(intact?.requestObject as object) }, { a: 1n, b: 1 });
+    assert.equal(truncated?.requestObject, undefined);
+    assert.deepEqual({ ...truncated?.annotations }, { 'audit.k8s.io/truncated': 'true' });
     // Dead letters are stored after the webhook has responded.
     const letters = await waitFor('the letters', async () => {
-      const found = (await sink.deadLetters()).filter((l) => l.reason === 'too_large');
-      return found.length >= 2 ? found : undefined;
+      const oversized = (await sink.deadLetters()).filter((letter) => letter.reason === 'too_large');
+      return oversized.length >= 2 ? oversized : undefined;
     });
     assert.equal(letters.length, 2);
   });

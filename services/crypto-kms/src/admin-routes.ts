@@ -18,7 +18,7 @@ import type { Revocations } from './spent-tokens.ts';
 import type { HostKeys } from './workloads/host-keys.ts';
 
 /** The maximum lifetime of an identity, which is also how long a revoked jti must be remembered. */
-const LONGEST_LIFE_S = 366 * 86_400 + 60;
+const MAX_LIFETIME_S = 366 * 86_400 + 60;
 
 /** How far ahead pillar-api's clock may be when it gives a token the maximum lifetime. */
 const SKEW_S = 60;
@@ -44,7 +44,7 @@ export function identityRoutes(
       return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, auditedChange, async () => {
         if (message.unless_enrolled && (await hostKeys.has(message.jti)))
           throw new ColonnadeError('conflict', 'a host has a key for this enrollment');
-        await revocations.revoke(message.jti, nowS() + LONGEST_LIFE_S);
+        await revocations.revoke(message.jti, nowS() + MAX_LIFETIME_S);
         return {};
       });
     }),
@@ -52,29 +52,33 @@ export function identityRoutes(
 }
 
 export function readerRoutes(
-  readers: Readers,
+  tokenRegistry: Readers,
   signIns: SignIns,
   settings: SignInSettings | undefined,
   guard: GrantGuard,
 ): Route[] {
   return [
     route(kmsHasBootstrap, async ({ token_id }) => ({
-      registered: (await readers.find(token_id))?.origin === 'bootstrap',
+      registered: (await tokenRegistry.find(token_id))?.origin === 'bootstrap',
     })),
     route(kmsPutReader, (message, call) => {
-      const { grant: _, ...reader } = message;
-      const objectRef = { resource: 'readers', name: reader.token_id };
+      const { grant: _, ...token } = message;
+      const objectRef = { resource: 'readers', name: token.token_id };
       return guard({ endpoint: kmsPutReader, message, call, objectRef }, auditedChange, async () => {
-        const { sub, expires_at_ms: endMs } = reader;
-        checkNewToken(settings, sub, endMs === null ? undefined : (endMs - Date.now()) / 1000 - SKEW_S);
-        await readers.put({ ...reader, origin: 'api' });
+        const { sub, expires_at_ms: expiresAtMs } = token;
+        checkNewToken(
+          settings,
+          sub,
+          expiresAtMs === null ? undefined : (expiresAtMs - Date.now()) / 1000 - SKEW_S,
+        );
+        await tokenRegistry.put({ ...token, origin: 'api' });
         return {};
       });
     }),
     route(kmsDeleteReader, (message, call) => {
       const objectRef = { resource: 'readers', name: message.token_id };
       return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, auditedChange, async () => ({
-        deleted: (await readers.remove(message.token_id)) || (await signIns.end(message.token_id)),
+        deleted: (await tokenRegistry.remove(message.token_id)) || (await signIns.end(message.token_id)),
       }));
     }),
   ];

@@ -18,7 +18,7 @@ import { z } from 'zod';
 const zTokenId = z.string().regex(/^[A-Za-z0-9]{8,32}$/u);
 
 /** An API token as this service knows it: its user, its rights here, and the key that signs its grants. */
-const zReader = z.strictObject({
+const zRegisteredToken = z.strictObject({
   format: z.literal('colonnade-reader/1'),
   token_id: zTokenId,
   sub: z.string().min(1).max(128),
@@ -34,7 +34,7 @@ const zReader = z.strictObject({
    */
   deleted: z.boolean(),
 });
-export type Reader = z.output<typeof zReader>;
+export type Reader = z.output<typeof zRegisteredToken>;
 
 /**
  * The registry of API tokens. Each has its own file, `readers/<token id>.json`, so that processes never overwrite each
@@ -46,7 +46,7 @@ export type Readers = {
    * @param revive whether to restore a deleted token
    * @throws ColonnadeError `conflict` if the token is registered with another key, or was deleted
    */
-  put(reader: Omit<Reader, 'format' | 'deleted'>, revive?: boolean): Promise<void>;
+  put(token: Omit<Reader, 'format' | 'deleted'>, revive?: boolean): Promise<void>;
   /** Whether any unexpired token has admin rights. */
   hasAdmin(nowMs: number): Promise<boolean>;
   /** @returns false if there was no such token */
@@ -61,58 +61,59 @@ export type Readers = {
 export async function openReaders(state: State): Promise<Readers> {
   const dir = 'readers';
   state.open(dir);
-  const fileOf = (tokenId: string) => path.join(dir, `${tokenId}.json`);
-  for (const name of state.list(dir)) await state.read(path.join(dir, name), zReader);
+  const getFilePath = (tokenId: string) => path.join(dir, `${tokenId}.json`);
+  for (const name of state.list(dir)) await state.read(path.join(dir, name), zRegisteredToken);
   const read = async (tokenId: string) => {
     if (!zTokenId.safeParse(tokenId).success) return undefined;
     await state.refresh();
-    return await state.read(fileOf(tokenId), zReader);
+    return await state.read(getFilePath(tokenId), zRegisteredToken);
   };
   return {
     async find(tokenId) {
-      const reader = await read(tokenId);
-      return reader === undefined || reader.deleted ? undefined : reader;
+      const token = await read(tokenId);
+      return token === undefined || token.deleted ? undefined : token;
     },
     async put(entry, revive = false) {
-      const reader: Reader = { format: 'colonnade-reader/1', ...entry, deleted: false };
-      if (await state.create(fileOf(reader.token_id), zReader, reader)) return;
-      const known = await read(reader.token_id);
-      if (known === undefined || (known.deleted && !revive))
+      const token: Reader = { format: 'colonnade-reader/1', ...entry, deleted: false };
+      if (await state.create(getFilePath(token.token_id), zRegisteredToken, token)) return;
+      const existing = await read(token.token_id);
+      if (existing === undefined || (existing.deleted && !revive))
         throw new ColonnadeError('conflict', 'the API token was deleted, and its id cannot be reused');
-      if (known.grant_key_hex !== reader.grant_key_hex)
+      if (existing.grant_key_hex !== token.grant_key_hex)
         throw new ColonnadeError('conflict', 'the API token is registered with another key');
       // Skip an identical write, which could resurrect a token that another process is deleting.
-      if (!isDeepStrictEqual(known, reader)) await state.replace(fileOf(reader.token_id), zReader, reader);
+      if (!isDeepStrictEqual(existing, token))
+        await state.replace(getFilePath(token.token_id), zRegisteredToken, token);
     },
     async hasAdmin(nowMs) {
       for (const name of state.list(dir)) {
-        const reader = await state.read(path.join(dir, name), zReader);
-        if (reader === undefined || reader.deleted || !reader.rights.includes('admin')) continue;
-        if (reader.expires_at_ms === null || reader.expires_at_ms > nowMs) return true;
+        const token = await state.read(path.join(dir, name), zRegisteredToken);
+        if (token === undefined || token.deleted || !token.rights.includes('admin')) continue;
+        if (token.expires_at_ms === null || token.expires_at_ms > nowMs) return true;
       }
       return false;
     },
     async remove(tokenId) {
-      const known = await read(tokenId);
-      if (known === undefined || known.deleted) return false;
-      if (known.origin === 'api') return state.remove(fileOf(tokenId));
-      await state.replace(fileOf(tokenId), zReader, { ...known, deleted: true });
+      const existing = await read(tokenId);
+      if (existing === undefined || existing.deleted) return false;
+      if (existing.origin === 'api') return state.remove(getFilePath(tokenId));
+      await state.replace(getFilePath(tokenId), zRegisteredToken, { ...existing, deleted: true });
       return true;
     },
     async removeExpired(beforeMs) {
       await state.refresh();
-      const isOld = ({ origin, deleted, expires_at_ms: endMs }: Reader) =>
-        origin === 'api' && !deleted && endMs !== null && endMs < beforeMs;
-      await removeExpired(state, dir, zReader, isOld);
+      const isOld = ({ origin, deleted, expires_at_ms: expiresAtMs }: Reader) =>
+        origin === 'api' && !deleted && expiresAtMs !== null && expiresAtMs < beforeMs;
+      await removeExpired(state, dir, zRegisteredToken, isOld);
     },
     async retireBootstrap() {
       await state.refresh();
       for (const name of state.list(dir)) {
-        const known = await state.read(path.join(dir, name), zReader);
-        if (known?.sub !== BOOTSTRAP_SUB || known.expires_at_ms === 0) continue;
+        const existing = await state.read(path.join(dir, name), zRegisteredToken);
+        if (existing?.sub !== BOOTSTRAP_SUB || existing.expires_at_ms === 0) continue;
         // Replace the key too, so that no later start can revive the token, whatever its settings or release.
-        const dead = { deleted: true, expires_at_ms: 0, grant_key_hex: randomBytes(32).toString('hex') };
-        await state.replace(fileOf(known.token_id), zReader, { ...known, ...dead });
+        const tombstone = { deleted: true, expires_at_ms: 0, grant_key_hex: randomBytes(32).toString('hex') };
+        await state.replace(getFilePath(existing.token_id), zRegisteredToken, { ...existing, ...tombstone });
       }
     },
   };
@@ -126,7 +127,7 @@ export async function openReaders(state: State): Promise<Readers> {
  * to another token
  */
 export async function registerBootstrapToken(
-  readers: Readers,
+  tokenRegistry: Readers,
   file: string,
 ): Promise<{ tokenId: string; registered: boolean }> {
   const token = readPrivateText(file, 'BOOTSTRAP_TOKEN_FILE');
@@ -136,7 +137,7 @@ export async function registerBootstrapToken(
       'misconfigured',
       'BOOTSTRAP_TOKEN_FILE does not contain an API token (col_<id>_<secret>)',
     );
-  const reader = {
+  const entry = {
     token_id: tokenId,
     sub: BOOTSTRAP_SUB,
     rights: ['reveal' as const, 'admin' as const],
@@ -144,13 +145,13 @@ export async function registerBootstrapToken(
     expires_at_ms: null,
     origin: 'bootstrap' as const,
   };
-  const revive = !(await readers.hasAdmin(Date.now()));
+  const revive = !(await tokenRegistry.hasAdmin(Date.now()));
   try {
-    await readers.put(reader, revive);
+    await tokenRegistry.put(entry, revive);
     return { tokenId, registered: true };
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'conflict') throw thrown;
-    if ((await readers.find(tokenId)) === undefined) return { tokenId, registered: false };
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.code !== 'conflict') throw error;
+    if ((await tokenRegistry.find(tokenId)) === undefined) return { tokenId, registered: false };
     throw new ColonnadeError(
       'misconfigured',
       'the token in BOOTSTRAP_TOKEN_FILE has the same id as another registered token',

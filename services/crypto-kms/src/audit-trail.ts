@@ -1,5 +1,10 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type AuditOutcome, type Auditor, type AuditSpan, pillarRef as pillarRefOf } from '@colonnade/audit';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import {
+  type AuditOutcome,
+  type Auditor,
+  type AuditSpan,
+  pillarRef as buildPillarRef,
+} from '@colonnade/audit';
 import {
   AUDIT_ON_BEHALF_OF,
   type BusUser,
@@ -30,7 +35,7 @@ type AuditedRequest = {
 export type BeginAs = (user: AuditedRequest['user']) => AuditSpan;
 
 export type Trail = {
-  begin(act: AuditedRequest): AuditSpan;
+  begin(request: AuditedRequest): AuditSpan;
   /**
    * Queues the record, so that the reply doesn't have to wait for the stream.
    * @throws ColonnadeError `overloaded`
@@ -58,7 +63,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
     later(span, outcome, call) {
       const store = async () => {
         // Let the reply go out before building the record.
-        await nextTurn();
+        await yieldToEventLoop();
         await span.completeUntilStored(outcome);
       };
       return queue.add(store, call);
@@ -78,9 +83,9 @@ export async function audited<T>(
   let result: T;
   try {
     result = await work();
-  } catch (thrown) {
-    await span.complete(failure(toColonnadeError(thrown)));
-    throw thrown;
+  } catch (error) {
+    await span.complete(failure(toColonnadeError(error)));
+    throw error;
   }
   await span.complete({ code: 200, ...(annotate === undefined ? {} : { annotations: annotate(result) }) });
   return result;
@@ -93,9 +98,9 @@ export async function audited<T>(
 export async function auditedVerify<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {
   try {
     return await verify();
-  } catch (thrown) {
-    await begin(ANONYMOUS).complete(failure(toColonnadeError(thrown)));
-    throw thrown;
+  } catch (error) {
+    await begin(ANONYMOUS).complete(failure(toColonnadeError(error)));
+    throw error;
   }
 }
 
@@ -111,7 +116,7 @@ export async function auditedChange<T>(
 
 export function failure(error: ColonnadeError, annotations?: Readonly<Record<string, string>>): AuditOutcome {
   return {
-    code: STATUS[error.code] ?? 500,
+    code: STATUS_BY_CODE[error.code] ?? 500,
     reason: error.code,
     ...(annotations === undefined ? {} : { annotations }),
   };
@@ -119,11 +124,11 @@ export function failure(error: ColonnadeError, annotations?: Readonly<Record<str
 
 /** Identifies a pillar in an audit record by its target and name, which aren't secret. */
 export function pillarRef(context: OpenContext): ObjectRef {
-  return pillarRefOf({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
+  return buildPillarRef({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
 }
 
 /** The HTTP status that audit records give each error code. Any other code is recorded as 500. */
-const STATUS: Partial<Record<ErrorCode, number>> = {
+const STATUS_BY_CODE: Partial<Record<ErrorCode, number>> = {
   bad_request: 400,
   unauthorized: 401,
   forbidden: 403,

@@ -4,12 +4,12 @@ import { remainingMs, startCall } from '@colonnade/contracts';
 import { answerEach } from './batch.ts';
 
 test('a batch stops when its caller has stopped waiting', async () => {
-  let worked = 0;
+  let processedCount = 0;
   const call = startCall(200);
-  const untilLate = () => {
-    worked += 1;
+  const blockUntilDeadline = () => {
+    processedCount += 1;
     while (remainingMs(call) > 0);
   };
-  await assert.rejects(answerEach(Array(100).fill(0), call, untilLate), { code: 'expired' });
-  assert.equal(worked, 1);
+  await assert.rejects(answerEach(Array(100).fill(0), call, blockUntilDeadline), { code: 'expired' });
+  assert.equal(processedCount, 1);
 });

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import {
   type Call,
   ColonnadeError,
@@ -24,30 +24,30 @@ const SLICE_MS = 5;
 export async function answerEach<I, R>(
   items: readonly I[],
   call: Call,
-  answer: (item: I) => R | Promise<R>,
+  processItem: (item: I) => R | Promise<R>,
 ): Promise<ItemResult<R>[]> {
   const results: ItemResult<R>[] = [];
-  let sliceMs = performance.now();
+  let sliceStartMs = performance.now();
   for (const item of items) {
-    if (performance.now() - sliceMs > SLICE_MS) {
-      await nextTurn();
-      sliceMs = performance.now();
+    if (performance.now() - sliceStartMs > SLICE_MS) {
+      await yieldToEventLoop();
+      sliceStartMs = performance.now();
     }
     if (remainingMs(call) === 0) throw new ColonnadeError('expired', 'the request ran out of time');
     try {
-      const answered = answer(item);
+      const result = processItem(item);
       // Merges use this path too, so avoid awaiting their synchronous results.
-      results.push({ ok: true, result: answered instanceof Promise ? await answered : answered });
-    } catch (thrown) {
-      results.push(asItemError(thrown));
+      results.push({ ok: true, result: result instanceof Promise ? await result : result });
+    } catch (error) {
+      results.push(toItemError(error));
     }
   }
   return results;
 }
 
-function asItemError(thrown: unknown): ItemResult<never> {
-  const { code, message } = toColonnadeError(thrown);
-  if (code === 'internal') throw thrown;
+function toItemError(error: unknown): ItemResult<never> {
+  const { code, message } = toColonnadeError(error);
+  if (code === 'internal') throw error;
   return { ok: false, error: { code, message } };
 }
 
@@ -70,14 +70,14 @@ export function outcomeAnnotations(results: readonly ItemResult<unknown>[]): Rec
 
 /** @throws ColonnadeError `too_large` if the batch's reply wouldn't fit in a message */
 export function checkBatchBytes(items: readonly { enc: Value }[]): void {
-  const bytes = items.reduce((sum, { enc }) => sum + sealedSize(enc), 0);
+  const bytes = items.reduce((sum, { enc }) => sum + estimateSealedSize(enc), 0);
   if (bytes <= LIMITS.kmsBatchBytes) return;
   throw new ColonnadeError('too_large', `the batch is over ${LIMITS.kmsBatchBytes} bytes; split it`);
 }
 
 /** Estimates a stored value's size in a message by adding up the lengths of its strings. */
-function sealedSize(enc: Value): number {
+function estimateSealedSize(enc: Value): number {
   if (typeof enc === 'string') return enc.length;
   if (typeof enc !== 'object' || enc === null) return 0;
-  return Object.values(enc).reduce<number>((sum, part) => sum + sealedSize(part), 0);
+  return Object.values(enc).reduce<number>((sum, part) => sum + estimateSealedSize(part), 0);
 }

@@ -19,18 +19,18 @@ import { aadOf, checkMergeScope } from './context.ts';
 import { checkRate, type MergerOpenDeps } from './open-routes.ts';
 
 type Deps = MergerOpenDeps & { auditor: Auditor };
-type Release = z.output<typeof kmsRelease.request>;
-type Merge = Release['merges'][number];
+type ReleaseRequest = z.output<typeof kmsRelease.request>;
+type Merge = ReleaseRequest['merges'][number];
 
 /** Routes for pillar-merger, which fetches a bundle once and then asks for its key on every merge. */
 export function bundleRoutes(deps: Deps): Route[] {
   return [
-    route(kmsBundle, (request, call) => makeBundle(request, deps, call)),
+    route(kmsBundle, (request, call) => createBundle(request, deps, call)),
     route(kmsRelease, (request, call) => releaseKeys(request, deps, call)),
   ];
 }
 
-async function makeBundle(
+async function createBundle(
   { token, master, minion_id, items }: z.output<typeof kmsBundle.request>,
   deps: Deps,
   call: Call,
@@ -40,48 +40,48 @@ async function makeBundle(
     checkBatchBytes(items);
     // Use a separate rate limit for bundles, or the first merge would be counted twice.
     checkRate(deps.limit, `bundles of ${master}`, items.length);
-    const opened = await answerEach(items, call, ({ context, enc }) => {
+    const decrypted = await answerEach(items, call, ({ context, enc }) => {
       checkMergeScope(context, master, minion_id);
       return openValue(deps.keys, aadOf(context), enc);
     });
-    deps.telemetry.itemsAnswered('bundle.merger', opened);
-    const values = opened.map((item) => {
+    deps.telemetry.itemsAnswered('bundle.merger', decrypted);
+    const values = decrypted.map((item) => {
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
       return item.result;
     });
     return sealBundle(deps.keys, items, values);
-  } catch (thrown) {
-    throw await recordRefusal(thrown, { endpoint: kmsBundle, call, master, minion_id }, deps);
+  } catch (error) {
+    throw await recordRefusal(error, { endpoint: kmsBundle, call, master, minion_id }, deps);
   }
 }
 
 async function releaseKeys(
-  request: Release,
+  request: ReleaseRequest,
   deps: Deps,
   call: Call,
 ): Promise<z.output<typeof kmsRelease.response>> {
   const verified = await Promise.allSettled(
     request.askers.map(({ token, master }) => deps.tokens.verify(token, master)),
   );
-  const derived: string[] = [];
+  const derivedKeys: string[] = [];
   const keys = request.bundles.map((): string | null => null);
   const release = async (merge: Merge): Promise<ItemResult<null>> => {
     const { minion_id, pillarenv, clock } = merge;
-    const { master } = itemAt(request.askers, merge.asker);
+    const { master } = requireItem(request.askers, merge.asker);
     let secrets = 0;
     try {
-      const check = itemAt(verified, merge.asker);
+      const check = requireItem(verified, merge.asker);
       if (check.status === 'rejected') throw check.reason;
       for (const position of merge.bundles) {
-        const label = itemAt(request.bundles, position);
+        const label = requireItem(request.bundles, position);
         checkMergeScope(label, master, minion_id);
-        derived[position] ??= bundleKey(deps.keys, label).toString('base64');
+        derivedKeys[position] ??= bundleKey(deps.keys, label).toString('base64');
         secrets += label.secrets;
       }
       checkRate(deps.limit, master, secrets);
-    } catch (thrown) {
+    } catch (error) {
       const { code, message } = await recordRefusal(
-        thrown,
+        error,
         { endpoint: kmsRelease, call, master, minion_id },
         deps,
       );
@@ -91,7 +91,7 @@ async function releaseKeys(
       clock,
       secrets,
     });
-    for (const position of merge.bundles) keys[position] = itemAt(derived, position);
+    for (const position of merge.bundles) keys[position] = requireItem(derivedKeys, position);
     return { ok: true, result: null };
   };
   const merges = await Promise.all(
@@ -103,7 +103,7 @@ async function releaseKeys(
   return { merges, keys };
 }
 
-function itemAt<T>(list: readonly T[], position: number): T {
+function requireItem<T>(list: readonly T[], position: number): T {
   const item = list[position];
   if (item === undefined)
     throw new ColonnadeError('bad_request', 'a merge refers to an index that is out of range');
@@ -115,7 +115,7 @@ function itemAt<T>(list: readonly T[], position: number): T {
  * @throws ColonnadeError `bus_unavailable`
  */
 async function recordRefusal(
-  thrown: unknown,
+  cause: unknown,
   {
     endpoint,
     call,
@@ -124,7 +124,7 @@ async function recordRefusal(
   }: { endpoint: Endpoint; call: Call; master: string; minion_id: string },
   { trail }: Deps,
 ): Promise<ColonnadeError> {
-  const error = toColonnadeError(thrown);
+  const error = toColonnadeError(cause);
   const user =
     error.code === 'unauthorized'
       ? ANONYMOUS

@@ -28,20 +28,20 @@ export function sealBundle(
   items: readonly { context: OpenContext; enc: Value }[],
   values: Value[],
 ): { label: BundleLabel; sealed_b64: string } {
-  const places = items.map(({ context: { tgt_type, tgt_id, pillarenv }, enc }) => ({
+  const scopes = items.map(({ context: { tgt_type, tgt_id, pillarenv }, enc }) => ({
     tgt_type,
     tgt_id,
     pillarenv,
     kid: (enc as { $enc: { kid: string } }).$enc.kid,
   }));
-  const [place] = places;
-  if (place === undefined || new Set(places.map((one) => JSON.stringify(one))).size > 1) {
+  const [scope] = scopes;
+  if (scope === undefined || new Set(scopes.map((other) => JSON.stringify(other))).size > 1) {
     throw new ColonnadeError(
       'bad_request',
       'all secrets in a bundle must have the same scope and key version',
     );
   }
-  const label = { ...place, secrets: items.length, id: randomUUID() };
+  const label = { ...scope, secrets: items.length, id: randomUUID() };
   const [key, nonce, plaintext] = [bundleKey(keys, label), randomBytes(NONCE_BYTES), canonicalBytes(values)];
   try {
     // Twelve bytes encode to base64 without padding, so the two strings can be concatenated.

@@ -22,8 +22,8 @@ test('a new key reaches every cache of published keys before it signs, even thro
     readKmsConfig({ ...env, KMS_KEY_PREPUBLISH_S: seconds === undefined ? undefined : `${seconds}` });
   for (const seconds of [undefined, PREPUBLISH_LEAST_S, 3600]) {
     const config = read(seconds);
-    const keptMs = keyPollMs(config) + JWKS_MAX_AGE_MS + JWKS_KEEP_S * 1000;
-    assert.ok(keptMs + WORKLOAD_SKEW_S * 1000 <= config.keyPrepublishS * 1000, `${keptMs} ms`);
+    const maxCacheMs = keyPollMs(config) + JWKS_MAX_AGE_MS + JWKS_KEEP_S * 1000;
+    assert.ok(maxCacheMs + WORKLOAD_SKEW_S * 1000 <= config.keyPrepublishS * 1000, `${maxCacheMs} ms`);
     assert.ok(isPrepublishedLongEnough(config), String(seconds));
   }
   for (const seconds of [0, 1, 54, PREPUBLISH_LEAST_S - 1])

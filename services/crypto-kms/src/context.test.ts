@@ -4,20 +4,20 @@ import { ColonnadeError, type OpenContext } from '@colonnade/contracts';
 import { aadOf, checkMergeScope, checkOpenContext, checkSealContext } from './context.ts';
 
 type Row = [tgt_type: OpenContext['tgt_type'], tgt_id: string, pillarenv: string, name?: string];
-const contextOf = ([tgt_type, tgt_id, pillarenv, name = 'db']: Row): OpenContext => ({
+const toContext = ([tgt_type, tgt_id, pillarenv, name = 'db']: Row): OpenContext => ({
   tgt_type,
   tgt_id,
   pillarenv,
   name,
 });
 
-function codeOf(check: () => void): string {
+function getErrorCode(check: () => void): string {
   try {
     check();
     return 'ok';
-  } catch (thrown) {
-    assert.ok(thrown instanceof ColonnadeError);
-    return thrown.code;
+  } catch (error) {
+    assert.ok(error instanceof ColonnadeError);
+    return error.code;
   }
 }
 
@@ -55,18 +55,18 @@ const table: [Row, seal: boolean, open: boolean, merge: boolean][] = [
 
 describe('which contexts may be encrypted, decrypted for the API, and decrypted for web1 on m1', () => {
   for (const [row, seal, open, merge] of table) {
-    const context = contextOf(row);
+    const context = toContext(row);
     test(aadOf(context), () => {
       assert.equal(
-        codeOf(() => checkSealContext(context)),
+        getErrorCode(() => checkSealContext(context)),
         seal ? 'ok' : 'bad_request',
       );
       assert.equal(
-        codeOf(() => checkOpenContext(context)),
+        getErrorCode(() => checkOpenContext(context)),
         open ? 'ok' : 'bad_request',
       );
       assert.equal(
-        codeOf(() => checkMergeScope(context, 'm1', 'web1')),
+        getErrorCode(() => checkMergeScope(context, 'm1', 'web1')),
         merge ? 'ok' : 'kms_refused',
       );
     });
@@ -94,7 +94,7 @@ test("no scope that a merge may decrypt has another minion's AAD", () => {
       for (const pillarenv of pieces)
         for (const name of pieces) {
           const context: OpenContext = { tgt_type, tgt_id, pillarenv, name };
-          if (codeOf(() => checkMergeScope(context, 'm1', 'web1')) !== 'ok') continue;
+          if (getErrorCode(() => checkMergeScope(context, 'm1', 'web1')) !== 'ok') continue;
           allowed += 1;
           assert.ok(!aadOf(context).startsWith(foreign), aadOf(context));
         }

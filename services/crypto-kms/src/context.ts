@@ -37,9 +37,12 @@ export function aadOf(context: OpenContext): string {
 export function checkSealContext(context: OpenContext): void {
   const name = zPillarName.safeParse(context.name);
   if (!name.success)
-    throw refuse(name.error.issues[0]?.message ?? 'pillar name is not allowed', 'context.name');
+    throw badRequestError(name.error.issues[0]?.message ?? 'pillar name is not allowed', 'context.name');
   if (!isCanonical(context)) {
-    throw refuse(`tgt_type ${context.tgt_type}, tgt_id and pillarenv do not match each other`, 'context');
+    throw badRequestError(
+      `tgt_type ${context.tgt_type}, tgt_id and pillarenv do not match each other`,
+      'context',
+    );
   }
 }
 
@@ -49,8 +52,8 @@ export function checkSealContext(context: OpenContext): void {
  * @throws ColonnadeError `bad_request`
  */
 export function checkOpenContext(context: OpenContext): void {
-  if (envKind(context.pillarenv) !== context.tgt_type) {
-    throw refuse(`pillarenv is not valid for tgt_type ${context.tgt_type}`, 'context.pillarenv');
+  if (inferTargetType(context.pillarenv) !== context.tgt_type) {
+    throw badRequestError(`pillarenv is not valid for tgt_type ${context.tgt_type}`, 'context.pillarenv');
   }
 }
 
@@ -110,7 +113,7 @@ function isCanonical({ tgt_type, tgt_id, pillarenv }: OpenContext): boolean {
 }
 
 /** Infers the target type from a pillarenv's shape alone, because old IDs may contain anything. */
-function envKind(pillarenv: string): TgtType | undefined {
+function inferTargetType(pillarenv: string): TgtType | undefined {
   if (/^collection:./u.test(pillarenv)) return 'collection';
   if (/^task:./u.test(pillarenv)) return 'task';
   if (/^task_tpl:./u.test(pillarenv)) return 'task_tpl';
@@ -118,6 +121,6 @@ function envKind(pillarenv: string): TgtType | undefined {
   return parseEnv(pillarenv).kind === 'plain' ? 'root' : undefined;
 }
 
-function refuse(message: string, field: string): ColonnadeError {
+function badRequestError(message: string, field: string): ColonnadeError {
   return new ColonnadeError('bad_request', message, { field });
 }

@@ -29,23 +29,31 @@ export async function changeFields(
   { context, keep, also, set, generate: recipes }: FieldsChange,
 ): Promise<{ plaintext: Value; made: Value[] }> {
   const fields = objectOf([]);
-  for (const kept of [keep, also])
-    if (kept) Object.assign(fields, pickFields(openValue(keys, aadOf(context), kept.enc), kept.ids));
+  for (const source of [keep, also])
+    if (source) Object.assign(fields, pickFields(openValue(keys, aadOf(context), source.enc), source.ids));
   for (const { id, value } of set) fields[id] = value;
   const seal = (text: string): Value => {
     const id = randomBytes(6).toString('hex');
     fields[id] = text;
     return markerOf('!sealed', id);
   };
-  const made: Value[] = [];
-  for (const recipe of recipes) made.push(outlineOfMade(recipe, await generate(recipe, context), seal));
-  return { plaintext: Object.keys(fields).length === 0 ? null : fields, made };
+  const generated: Value[] = [];
+  for (const recipe of recipes)
+    generated.push(buildGeneratedOutline(recipe, await generate(recipe, context), seal));
+  return { plaintext: Object.keys(fields).length === 0 ? null : fields, made: generated };
 }
 
-function outlineOfMade({ type }: Recipe, made: GeneratedValue, seal: (text: string) => Value): Value {
-  if (typeof made === 'string') return seal(made);
+function buildGeneratedOutline(
+  { type }: Recipe,
+  generated: GeneratedValue,
+  seal: (text: string) => Value,
+): Value {
+  if (typeof generated === 'string') return seal(generated);
   const parts = Object.entries(GENERATED_PARTS[type as keyof typeof GENERATED_PARTS]);
   return objectOf(
-    parts.map(([part, kind]) => [part, kind === 'public' ? String(made[part]) : seal(String(made[part]))]),
+    parts.map(([part, kind]) => [
+      part,
+      kind === 'public' ? String(generated[part]) : seal(String(generated[part])),
+    ]),
   );
 }

@@ -11,10 +11,10 @@ import { openReaders, type Reader, type Readers } from './api-tokens.ts';
 import { createGrants, type Grants, type RevealPlace } from './grants.ts';
 import { openUsedGrants } from './spent-tokens.ts';
 
-const RES = 'minion:web1:minion_id:web1;master:m1:db';
+const RESOURCE = 'minion:web1:minion_id:web1;master:m1:db';
 
 let dir: string;
-let readers: Readers;
+let tokenRegistry: Readers;
 let grants: Grants;
 let now = 1_800_000_000;
 
@@ -25,15 +25,15 @@ let temp: Token;
 
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-grants-'));
-  readers = await openReaders(folderState(path.join(dir, 'state')));
-  grants = createGrants(readers, openUsedGrants(path.join(dir, 'state')), () => now);
-  alice = await addReader('alice', ['reveal']);
-  admin = await addReader('root', ['admin']);
-  temp = await addReader('temp', ['reveal'], (now + 100) * 1000);
+  tokenRegistry = await openReaders(folderState(path.join(dir, 'state')));
+  grants = createGrants(tokenRegistry, openUsedGrants(path.join(dir, 'state')), () => now);
+  alice = await addToken('alice', ['reveal']);
+  admin = await addToken('root', ['admin']);
+  temp = await addToken('temp', ['reveal'], (now + 100) * 1000);
 });
 after(() => rm(dir, { recursive: true }));
 
-async function addReader(
+async function addToken(
   sub: string,
   rights: Reader['rights'],
   expiresAtMs: number | null = null,
@@ -41,7 +41,7 @@ async function addReader(
 ): Promise<Token> {
   const id = randomBytes(8).toString('hex');
   const key = deriveGrantKey(`col_${id}_${randomBytes(32).toString('base64url')}`);
-  await readers.put({
+  await tokenRegistry.put({
     token_id: id,
     sub,
     rights,
@@ -54,28 +54,28 @@ async function addReader(
 }
 
 function sign(
-  by: Token,
-  over: JWTPayload = {},
+  token: Token,
+  overrides: JWTPayload = {},
   header: object = {},
-  key: Uint8Array = by.key,
+  key: Uint8Array = token.key,
 ): Promise<string> {
   const claims = {
     aud: GRANT_AUDIENCE,
-    sub: by.sub,
+    sub: token.sub,
     act: 'reveal',
-    res: RES,
+    res: RESOURCE,
     jti: randomUUID(),
     iat: now,
     exp: now + 30,
-    ...over,
+    ...overrides,
   };
-  return new SignJWT(claims).setProtectedHeader({ alg: 'HS256', kid: by.id, ...header }).sign(key);
+  return new SignJWT(claims).setProtectedHeader({ alg: 'HS256', kid: token.id, ...header }).sign(key);
 }
 
-async function outcome(
+async function tryGrant(
   grant: string,
   act: GrantAct = 'reveal',
-  res = RES,
+  res = RESOURCE,
   reveals: readonly RevealPlace[] = [],
 ): Promise<string> {
   const { holder, refusal } = await grants.use(grant, act, res, reveals);
@@ -85,8 +85,8 @@ async function outcome(
 
 test('a grant can be used only once', async () => {
   const grant = await sign(alice);
-  assert.equal(await outcome(grant), 'good for alice');
-  assert.match(await outcome(grant), /^unauthorized: .* used already/u);
+  assert.equal(await tryGrant(grant), 'good for alice');
+  assert.match(await tryGrant(grant), /^unauthorized: .* used already/u);
 });
 
 test('only one of many concurrent uses across two replicas succeeds', async () => {
@@ -98,7 +98,7 @@ test('only one of many concurrent uses across two replicas succeeds', async () =
   for (let round = 0; round < 10; round += 1) {
     const grant = await sign(alice);
     const uses = await Promise.all(
-      [grants, other, grants, other].map((g) => g.use(grant, 'reveal', RES, [])),
+      [grants, other, grants, other].map((replica) => replica.use(grant, 'reveal', RESOURCE, [])),
     );
     assert.equal(uses.filter((use) => use.refusal === undefined).length, 1);
   }
@@ -106,21 +106,21 @@ test('only one of many concurrent uses across two replicas succeeds', async () =
 
 test('a refusal does not use up the grant', async () => {
   const grant = await sign(alice);
-  assert.match(await outcome(grant, 'reveal', `${RES}x`), /another resource/u);
-  assert.match(await outcome(grant, 'reader.put'), /another act/u);
-  assert.equal(await outcome(grant), 'good for alice');
+  assert.match(await tryGrant(grant, 'reveal', `${RESOURCE}x`), /another resource/u);
+  assert.match(await tryGrant(grant, 'reader.put'), /another act/u);
+  assert.equal(await tryGrant(grant), 'good for alice');
 });
 
 describe('rights', () => {
   const acts: GrantAct[] = ['master.issue', 'master.revoke', 'reader.put', 'reader.delete'];
   for (const act of acts) {
     test(`${act} needs an admin`, async () => {
-      assert.match(await outcome(await sign(alice, { act }), act), /^forbidden: /u);
-      assert.equal(await outcome(await sign(admin, { act }), act), 'good for root');
+      assert.match(await tryGrant(await sign(alice, { act }), act), /^forbidden: /u);
+      assert.equal(await tryGrant(await sign(admin, { act }), act), 'good for root');
     });
   }
   test('the admin right alone does not allow a reveal', async () =>
-    assert.match(await outcome(await sign(admin)), /^forbidden: /u));
+    assert.match(await tryGrant(await sign(admin)), /^forbidden: /u));
 });
 
 test('allows up to five seconds of clock skew', async () => {
@@ -132,22 +132,22 @@ test('allows up to five seconds of clock skew', async () => {
     [36, `unauthorized: the grant has expired${CLOCKS}`],
   ] as const;
   for (const [age, expected] of ages) {
-    const text = await outcome(await sign(alice, { iat: now - age, exp: now - age + 30 }));
+    const text = await tryGrant(await sign(alice, { iat: now - age, exp: now - age + 30 }));
     assert.ok(text.startsWith(expected), `${age}: ${text}`);
   }
 });
 
 test('accepts a grant whose expiry is one second late, without extending its life', async () => {
-  assert.equal(await outcome(await sign(alice, { exp: now + 31 })), 'good for alice');
-  assert.match(await outcome(await sign(alice, { iat: now - 36, exp: now - 5 })), /^unauthorized/u);
+  assert.equal(await tryGrant(await sign(alice, { exp: now + 31 })), 'good for alice');
+  assert.match(await tryGrant(await sign(alice, { iat: now - 36, exp: now - 5 })), /^unauthorized/u);
 });
 
 describe('refuses a grant', () => {
   const table: [string, () => Promise<string> | string, RegExp][] = [
     ['for another act', () => sign(alice, { act: 'master.issue' }), /another act/u],
     ['for an act nobody knows', () => sign(alice, { act: 'everything' }), /wrong or missing claim/u],
-    ['for another resource', () => sign(alice, { res: `${RES}2` }), /another resource/u],
-    ['for a part of the resource', () => sign(alice, { res: RES.slice(0, -1) }), /another resource/u],
+    ['for another resource', () => sign(alice, { res: `${RESOURCE}2` }), /another resource/u],
+    ['for a part of the resource', () => sign(alice, { res: RESOURCE.slice(0, -1) }), /another resource/u],
     ["under another user's name", () => sign(alice, { sub: 'root' }), /a user who does not own/u],
     ['signed with the key of another reader', () => sign(alice, {}, {}, admin.key), /not a grant/u],
     ['by a reader nobody knows', () => sign({ ...alice, id: 'ffffffff' }), /not signed by a known/u],
@@ -183,71 +183,74 @@ describe('refuses a grant', () => {
     ],
     ['no JWT', () => 'grant', /not a grant/u],
   ];
-  for (const [name, make, message] of table) {
+  for (const [name, buildGrant, message] of table) {
     test(name, async () => {
-      const text = await outcome(await make());
+      const text = await tryGrant(await buildGrant());
       assert.match(text, /^unauthorized: /u);
       assert.match(text, message);
     });
   }
   test('signed by an expired token', async () => {
-    assert.equal(await outcome(await sign(temp)), 'good for temp');
+    assert.equal(await tryGrant(await sign(temp)), 'good for temp');
     now += 100;
-    assert.match(await outcome(await sign(temp)), /has expired/u);
+    assert.match(await tryGrant(await sign(temp)), /has expired/u);
   });
   test('signed by a deleted token', async () => {
-    const gone = await addReader('gone', ['reveal']);
-    assert.equal(await outcome(await sign(gone)), 'good for gone');
-    await readers.remove(gone.id);
-    assert.match(await outcome(await sign(gone)), /not signed by a known/u);
+    const deletedToken = await addToken('gone', ['reveal']);
+    assert.equal(await tryGrant(await sign(deletedToken)), 'good for gone');
+    await tokenRegistry.remove(deletedToken.id);
+    assert.match(await tryGrant(await sign(deletedToken)), /not signed by a known/u);
   });
 });
 
 test('forgets used grants once they have expired', async () => {
-  const used = path.join(dir, 'state', 'used-grants');
-  const before = await readdir(used);
+  const usedGrantsDir = path.join(dir, 'state', 'used-grants');
+  const before = await readdir(usedGrantsDir);
   assert.ok(before.length > 10);
-  for (const name of before) await utimes(path.join(used, name), 0, 0);
+  for (const name of before) await utimes(path.join(usedGrantsDir, name), 0, 0);
   const fresh = openUsedGrants(path.join(dir, 'state'));
   assert.equal(await fresh.use('k', 'j'), true);
-  assert.equal((await readdir(used)).length, 1);
+  assert.equal((await readdir(usedGrantsDir)).length, 1);
   assert.equal(await fresh.use('k', 'j'), false);
 });
 
 test('a scoped token reveals only within its scopes, and a refusal does not use up its grant', async () => {
-  const scoped = await addReader('sam', ['reveal', 'task'], null, [
+  const scoped = await addToken('sam', ['reveal', 'task'], null, [
     { tgt_types: ['root'], name_prefixes: ['db-'] },
     { collections: ['c1'] },
   ]);
-  const at = async (place: RevealPlace) => outcome(await sign(scoped), 'reveal', RES, [place]);
-  assert.equal(await at({ tgt_type: 'root', name: 'db-password' }), 'good for sam');
+  const tryReveal = async (target: RevealPlace) => tryGrant(await sign(scoped), 'reveal', RESOURCE, [target]);
+  assert.equal(await tryReveal({ tgt_type: 'root', name: 'db-password' }), 'good for sam');
   // This service doesn't know the collection tree, so any collection is allowed.
-  assert.equal(await at({ tgt_type: 'collection', name: 'any' }), 'good for sam');
+  assert.equal(await tryReveal({ tgt_type: 'collection', name: 'any' }), 'good for sam');
   const refused = /^forbidden: .*not allowed to reveal this target or name/u;
-  for (const place of [
+  for (const target of [
     { tgt_type: 'root', name: 'other' },
     { tgt_type: 'minion', name: 'db-password' },
     { tgt_type: 'task' },
   ] as const)
-    assert.match(await at(place), refused);
+    assert.match(await tryReveal(target), refused);
   const grant = await sign(scoped);
-  const both = [
+  const targets = [
     { tgt_type: 'root', name: 'db-a' },
     { tgt_type: 'task_tpl', name: 'db-a' },
   ] as const;
-  assert.match(await outcome(grant, 'reveal', RES, both), refused);
-  assert.equal(await outcome(grant, 'reveal', RES, both.slice(0, 1)), 'good for sam');
-  assert.equal(await outcome(await sign(alice), 'reveal', RES, both), 'good for alice');
+  assert.match(await tryGrant(grant, 'reveal', RESOURCE, targets), refused);
+  assert.equal(await tryGrant(grant, 'reveal', RESOURCE, targets.slice(0, 1)), 'good for sam');
+  assert.equal(await tryGrant(await sign(alice), 'reveal', RESOURCE, targets), 'good for alice');
 });
 
 test('an action that decrypts secrets needs the reveal right in addition to its own', async () => {
-  const editor = await addReader('eve', ['task']);
+  const editor = await addToken('eve', ['task']);
   const claims = { act: 'task.issue' };
-  const place = [{ tgt_type: 'task' }] as const;
+  const targets = [{ tgt_type: 'task' }] as const;
   assert.match(
-    await outcome(await sign(editor, claims), 'task.issue', RES, place),
+    await tryGrant(await sign(editor, claims), 'task.issue', RESOURCE, targets),
     /^forbidden: .*"reveal"/u,
   );
-  const both = await addReader('ann', ['task', 'reveal']);
-  assert.equal(await outcome(await sign(both, claims), 'task.issue', RES, place), 'good for ann');
+  const taskAndRevealToken = await addToken('ann', ['task', 'reveal']);
+  assert.equal(
+    await tryGrant(await sign(taskAndRevealToken, claims), 'task.issue', RESOURCE, targets),
+    'good for ann',
+  );
 });

@@ -25,7 +25,7 @@ import type { UsedGrants } from './spent-tokens.ts';
 
 /** The parts of an API token or sign-in that are needed to check its grants. */
 export type Holder = Omit<Reader, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
-type Holders = { find(tokenId: string): Promise<Holder | undefined> };
+type HolderLookup = { find(tokenId: string): Promise<Holder | undefined> };
 
 /**
  * The result of using a grant. If there is no refusal, the grant was valid and is now used up. `holder` is set once the
@@ -51,7 +51,7 @@ type Right = (typeof READER_RIGHTS)[number];
  * Any one of the listed rights is enough, although an action that decrypts secrets also needs `reveal`. `task.issue`
  * accepts `admin` because admin tokens that predate task identities lack the `task` right.
  */
-const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
+const RIGHTS_BY_ACTION: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
   reveal: ['reveal'],
   reseal: ['reveal'],
   'master.issue': ['admin'],
@@ -72,19 +72,19 @@ const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
 /** The allowed clock skew between two hosts. */
 const SKEW_S = 5;
 
-export function createGrants(readers: Holders, used: UsedGrants, nowS: () => number): Grants {
+export function createGrants(holders: HolderLookup, usedGrants: UsedGrants, nowS: () => number): Grants {
   return {
     async use(grant, act, resource, reveals) {
       const use: GrantUse = {};
       try {
-        const { reader, claims } = await verifySignature(readers, grant, nowS());
+        const { reader, claims } = await verifySignature(holders, grant, nowS());
         use.holder = { sub: reader.sub, tokenId: reader.token_id };
         checkPurpose(reader, claims, act, resource);
         checkReveals(reader, reveals);
         // Do this last, so that a grant refused for any other reason isn't used up.
-        if (!(await used.use(reader.token_id, claims.jti))) throw refuse('was used already');
-      } catch (thrown) {
-        use.refusal = explain(thrown);
+        if (!(await usedGrants.use(reader.token_id, claims.jti))) throw invalidGrantError('was used already');
+      } catch (error) {
+        use.refusal = toGrantRefusal(error);
       }
       return use;
     },
@@ -93,24 +93,24 @@ export function createGrants(readers: Holders, used: UsedGrants, nowS: () => num
 
 type GrantClaims = z.output<typeof zGrantClaims>;
 
-function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
-  if (claims.sub !== reader.sub) throw refuse('names a user who does not own the API token');
-  if (claims.act !== act) throw refuse('is for another action');
-  if (!constantTimeEqual(claims.res, resource)) throw refuse('is for another resource');
-  if (act === 'reader.delete' && isOwnSignOut(reader, resource)) return;
-  const rights = RIGHTS_FOR[act];
-  if (rights.some((right) => reader.rights.includes(right))) return;
+function checkPurpose(holder: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
+  if (claims.sub !== holder.sub) throw invalidGrantError('names a user who does not own the API token');
+  if (claims.act !== act) throw invalidGrantError('is for another action');
+  if (!constantTimeEqual(claims.res, resource)) throw invalidGrantError('is for another resource');
+  if (act === 'reader.delete' && isOwnSignOut(holder, resource)) return;
+  const rights = RIGHTS_BY_ACTION[act];
+  if (rights.some((right) => holder.rights.includes(right))) return;
   throw new ColonnadeError('forbidden', `the API token does not have the "${rights[0]}" permission`);
 }
 
 /** pillar-api signs each grant just before it sends it, so a wrong time is never the caller's fault. */
-function explain(thrown: unknown): ColonnadeError {
-  const refusal = explainRefusal(thrown, 'the grant', 'is not a grant');
+function toGrantRefusal(error: unknown): ColonnadeError {
+  const refusal = explainRefusal(error, 'the grant', 'is not a grant');
   const isUntimely =
-    thrown instanceof errors.JWTExpired ||
-    (thrown instanceof errors.JWTClaimValidationFailed &&
-      thrown.reason === 'check_failed' &&
-      thrown.claim === 'iat');
+    error instanceof errors.JWTExpired ||
+    (error instanceof errors.JWTClaimValidationFailed &&
+      error.reason === 'check_failed' &&
+      error.claim === 'iat');
   if (!isUntimely) return refusal;
   const advice = "Try again, and check that the clocks of Colonnade's hosts agree";
   return new ColonnadeError(refusal.code, `${refusal.message}. ${advice}`);
@@ -125,25 +125,25 @@ function isOwnSignOut({ isSignIn, token_id }: Holder, resource: string): boolean
  * Checks that the token may reveal secrets in these places. pillar-api checks this too, but repeating the check here
  * keeps someone with only pillar-api's credential from bypassing a token's roles.
  */
-function checkReveals(reader: Holder, reveals: readonly RevealPlace[]): void {
+function checkReveals(holder: Holder, reveals: readonly RevealPlace[]): void {
   if (reveals.length === 0) return;
-  if (!reader.rights.includes('reveal'))
+  if (!holder.rights.includes('reveal'))
     throw new ColonnadeError('forbidden', 'the API token does not have the "reveal" permission');
-  if (reveals.every((place) => mayReveal(reader.reveal_scopes, place))) return;
+  if (reveals.every((target) => canReveal(holder.reveal_scopes, target))) return;
   throw new ColonnadeError('forbidden', 'the API token is not allowed to reveal this target or name');
 }
 
-async function verifySignature(readers: Holders, grant: string, nowS: number) {
-  if (!isCompactToken(grant)) throw refuse('is not a grant');
-  let reader: Holder | undefined;
-  const keyOf = async ({ kid }: { kid?: string }): Promise<KeyObject> => {
-    reader = kid === undefined ? undefined : await readers.find(kid);
-    if (reader === undefined) throw refuse('is not signed by a known API token');
-    if (reader.expires_at_ms !== null && reader.expires_at_ms <= nowS * 1000)
-      throw refuse('is signed by an API token that has expired');
-    return createSecretKey(reader.grant_key_hex, 'hex');
+async function verifySignature(holders: HolderLookup, grant: string, nowS: number) {
+  if (!isCompactToken(grant)) throw invalidGrantError('is not a grant');
+  let holder: Holder | undefined;
+  const resolveKey = async ({ kid }: { kid?: string }): Promise<KeyObject> => {
+    holder = kid === undefined ? undefined : await holders.find(kid);
+    if (holder === undefined) throw invalidGrantError('is not signed by a known API token');
+    if (holder.expires_at_ms !== null && holder.expires_at_ms <= nowS * 1000)
+      throw invalidGrantError('is signed by an API token that has expired');
+    return createSecretKey(holder.grant_key_hex, 'hex');
   };
-  const { payload } = await jwtVerify(grant, keyOf, {
+  const { payload } = await jwtVerify(grant, resolveKey, {
     algorithms: ['HS256'],
     audience: GRANT_AUDIENCE,
     requiredClaims: ['iat', 'exp'],
@@ -153,12 +153,12 @@ async function verifySignature(readers: Holders, grant: string, nowS: number) {
     currentDate: new Date(nowS * 1000),
   });
   const claims = zGrantClaims.safeParse(payload);
-  if (!claims.success || reader === undefined) throw refuse('has a wrong or missing claim');
+  if (!claims.success || holder === undefined) throw invalidGrantError('has a wrong or missing claim');
   // Older versions of pillar-api read the clock separately for `iat` and `exp`, so allow one extra second.
   // `maxTokenAge` still applies.
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
-    throw refuse(`is valid for longer than ${GRANT_LIFETIME_S} s`);
-  return { reader: reader as Holder, claims: claims.data };
+    throw invalidGrantError(`is valid for longer than ${GRANT_LIFETIME_S} s`);
+  return { reader: holder as Holder, claims: claims.data };
 }
 
 function constantTimeEqual(a: string, b: string): boolean {
@@ -166,8 +166,8 @@ function constantTimeEqual(a: string, b: string): boolean {
   return timingSafeEqual(digest(a), digest(b));
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unauthorized', `the grant ${why}`);
+function invalidGrantError(reason: string): ColonnadeError {
+  return new ColonnadeError('unauthorized', `the grant ${reason}`);
 }
 
 /** The location of a secret to reveal. Without a name, it means every secret of that target type. */
@@ -178,7 +178,7 @@ export type RevealPlace = { tgt_type: TgtType; name?: string };
  * tree, so a collection scope covers every collection here, and pillar-api does the exact check.
  * @param scopes undefined if the token is unrestricted
  */
-function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: RevealPlace): boolean {
+function canReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: RevealPlace): boolean {
   if (scopes === undefined) return true;
   return scopes.some(({ tgt_types, collections, name_prefixes }) => {
     if (tgt_types !== undefined && !tgt_types.includes(tgt_type)) return false;
@@ -188,7 +188,7 @@ function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: Rev
 }
 
 /** A request that needs its own grant, and how to describe it in the audit log. */
-type Guarded<Req extends z.ZodType> = {
+type GuardedRequest<Req extends z.ZodType> = {
   endpoint: GrantedEndpoint<Req>;
   message: Ungranted<Req> & { grant: string };
   call: Call;
@@ -204,14 +204,14 @@ type Guarded<Req extends z.ZodType> = {
  * writes an audit record.
  */
 export type GrantGuard = <T, Req extends z.ZodType>(
-  guarded: Guarded<Req>,
+  request: GuardedRequest<Req>,
   record: (span: AuditSpan, work: () => Promise<T>) => Promise<T>,
   work: (holder: { sub: string; tokenId: string }) => Promise<T>,
 ) => Promise<T>;
 
 export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
-  return async (guarded, record, work) => {
-    const { endpoint, message, call, reveals = [] } = guarded;
+  return async (request, record, work) => {
+    const { endpoint, message, call, reveals = [] } = request;
     const act = endpoint.grant;
     const { holder, refusal } = await grants.use(
       message.grant,
@@ -220,7 +220,7 @@ export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
       reveals,
     );
     const span = trail.begin({
-      verb: guarded.verb ?? act,
+      verb: request.verb ?? act,
       endpoint,
       call,
       user:
@@ -228,7 +228,7 @@ export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
           ? ANONYMOUS
           : { username: holder.sub, groups: [`colonnade:api-token:${holder.tokenId}`] },
       caller: 'pillar-api',
-      objectRef: guarded.objectRef,
+      objectRef: request.objectRef,
     });
     return record(span, async () => {
       if (refusal !== undefined) throw refusal;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { KeyVersion } from '@colonnade/keyring';
 import { eventsSince, type PublishedKey } from './key-events.ts';
 
-const version = (number: number, changes: Partial<KeyVersion> = {}): KeyVersion => ({
+const buildVersion = (number: number, overrides: Partial<KeyVersion> = {}): KeyVersion => ({
   version: number,
   kid: `pillars-v${number}`,
   created_at_ms: number * 100,
@@ -12,82 +12,100 @@ const version = (number: number, changes: Partial<KeyVersion> = {}): KeyVersion 
   destroyed_at_ms: null,
   erase_after_ms: null,
   encryptions: 0,
-  ...changes,
+  ...overrides,
 });
-const ringOf = (versions: readonly KeyVersion[], minVersion = 1) => ({
+const fakeKeyring = (versions: readonly KeyVersion[], minVersion = 1) => ({
   name: 'pillars',
   versions: () => versions,
   minVersion: () => minVersion,
 });
-const look = (
+const poll = (
   published: PublishedKey | undefined,
   versions: readonly KeyVersion[],
   minVersion = 1,
   nowMs = 1000,
 ) => {
-  const found = eventsSince(published, ringOf(versions, minVersion), nowMs);
-  return { published: found.published, ids: found.events.map(({ id }) => id), events: found.events };
+  const result = eventsSince(published, fakeKeyring(versions, minVersion), nowMs);
+  return { published: result.published, ids: result.events.map(({ id }) => id), events: result.events };
 };
-const typesOf = ({ events }: ReturnType<typeof look>) => events.map(({ type }) => type.split('.')[2]);
+const getEventTypes = ({ events }: ReturnType<typeof poll>) => events.map(({ type }) => type.split('.')[2]);
 
-const start = look(undefined, [version(1, { state: 'active' })]);
+const start = poll(undefined, [buildVersion(1, { state: 'active' })]);
 
 test('emits no events for a key that has no published state', () => {
   assert.deepEqual(start.ids, []);
-  assert.deepEqual(look(start.published, [version(1, { state: 'active' })]).ids, []);
+  assert.deepEqual(poll(start.published, [buildVersion(1, { state: 'active' })]).ids, []);
 });
 
 test('emits missed events in order, up to the current state', () => {
-  const now = look(start.published, [version(1), version(2), version(3, { state: 'active' })]);
+  const current = poll(start.published, [
+    buildVersion(1),
+    buildVersion(2),
+    buildVersion(3, { state: 'active' }),
+  ]);
   assert.deepEqual(
-    now.events.map(({ type, data }) => `${type.split('.')[2]} ${(data as { version: bigint }).version}`),
+    current.events.map(({ type, data }) => `${type.split('.')[2]} ${(data as { version: bigint }).version}`),
     ['retired 1', 'rotated 2', 'activated 2', 'retired 2', 'rotated 3', 'activated 3'],
   );
-  assert.deepEqual(look(now.published, [version(1), version(2), version(3, { state: 'active' })]).ids, []);
+  assert.deepEqual(
+    poll(current.published, [buildVersion(1), buildVersion(2), buildVersion(3, { state: 'active' })]).ids,
+    [],
+  );
 });
 
 test('concurrent replicas produce the same IDs, and destroying a version again gets a new one', () => {
-  const active = version(2, { state: 'active' });
-  const retired = look(start.published, [version(1), active]);
-  const gone = (at: number) => version(1, { state: 'destroyed', destroyed_at_ms: at, erase_after_ms: 5000 });
-  const destroyed = look(retired.published, [gone(300), active], 2);
-  assert.deepEqual(typesOf(destroyed), ['destroyed', 'barred']);
-  assert.deepEqual(look(retired.published, [gone(300), active], 2).ids, destroyed.ids);
-  const back = look(destroyed.published, [version(1), active], 2);
-  assert.deepEqual(typesOf(back), ['undestroyed']);
-  const again = look(back.published, [gone(400), active], 2);
-  assert.deepEqual(typesOf(again), ['destroyed']);
-  assert.notEqual(again.ids[0], destroyed.ids[0]);
-  assert.deepEqual(typesOf(look(destroyed.published, [gone(400), active], 2)), ['undestroyed', 'destroyed']);
-  assert.deepEqual(eventsSince(again.published, ringOf([gone(400), active], 2), 5000, 0).events, []);
-  const erased = look(again.published, [gone(400), active], 2, 5000);
-  assert.deepEqual(typesOf(erased), ['erased']);
-  assert.deepEqual(look(erased.published, [gone(400), active], 2, 6000).ids, []);
+  const active = buildVersion(2, { state: 'active' });
+  const retired = poll(start.published, [buildVersion(1), active]);
+  const destroyedVersion = (destroyedAtMs: number) =>
+    buildVersion(1, { state: 'destroyed', destroyed_at_ms: destroyedAtMs, erase_after_ms: 5000 });
+  const destroyed = poll(retired.published, [destroyedVersion(300), active], 2);
+  assert.deepEqual(getEventTypes(destroyed), ['destroyed', 'barred']);
+  assert.deepEqual(poll(retired.published, [destroyedVersion(300), active], 2).ids, destroyed.ids);
+  const restored = poll(destroyed.published, [buildVersion(1), active], 2);
+  assert.deepEqual(getEventTypes(restored), ['undestroyed']);
+  const destroyedAgain = poll(restored.published, [destroyedVersion(400), active], 2);
+  assert.deepEqual(getEventTypes(destroyedAgain), ['destroyed']);
+  assert.notEqual(destroyedAgain.ids[0], destroyed.ids[0]);
+  assert.deepEqual(getEventTypes(poll(destroyed.published, [destroyedVersion(400), active], 2)), [
+    'undestroyed',
+    'destroyed',
+  ]);
+  assert.deepEqual(
+    eventsSince(destroyedAgain.published, fakeKeyring([destroyedVersion(400), active], 2), 5000, 0).events,
+    [],
+  );
+  const erased = poll(destroyedAgain.published, [destroyedVersion(400), active], 2, 5000);
+  assert.deepEqual(getEventTypes(erased), ['erased']);
+  assert.deepEqual(poll(erased.published, [destroyedVersion(400), active], 2, 6000).ids, []);
 });
 
 test('raising, lowering and raising the minimum version gives three IDs', () => {
-  const versions = [version(1), version(2, { state: 'active' })];
-  const first = look(undefined, versions);
-  const up = look(first.published, versions, 2);
-  const down = look(up.published, versions, 1);
-  const upAgain = look(down.published, versions, 2);
-  assert.deepEqual([up, down, upAgain].flatMap(typesOf), ['barred', 'unbarred', 'barred']);
-  assert.equal(new Set([up, down, upAgain].flatMap(({ ids }) => ids)).size, 3);
+  const versions = [buildVersion(1), buildVersion(2, { state: 'active' })];
+  const first = poll(undefined, versions);
+  const raised = poll(first.published, versions, 2);
+  const lowered = poll(raised.published, versions, 1);
+  const raisedAgain = poll(lowered.published, versions, 2);
+  assert.deepEqual([raised, lowered, raisedAgain].flatMap(getEventTypes), ['barred', 'unbarred', 'barred']);
+  assert.equal(new Set([raised, lowered, raisedAgain].flatMap(({ ids }) => ids)).size, 3);
 });
 
 test('a slow clock never retracts an event', () => {
-  const ahead = look(start.published, [version(1), version(2, { state: 'active' })]);
-  const behind = look(ahead.published, [
-    version(1, { state: 'active' }),
-    version(2, { state: 'prepublished' }),
+  const ahead = poll(start.published, [buildVersion(1), buildVersion(2, { state: 'active' })]);
+  const behind = poll(ahead.published, [
+    buildVersion(1, { state: 'active' }),
+    buildVersion(2, { state: 'prepublished' }),
   ]);
   assert.deepEqual(behind.ids, []);
-  assert.deepEqual(look(behind.published, [version(1), version(2, { state: 'active' })]).ids, []);
+  assert.deepEqual(poll(behind.published, [buildVersion(1), buildVersion(2, { state: 'active' })]).ids, []);
 });
 
 test('a version that was overtaken is retired without being activated', () => {
-  const overtaken = version(2, { active_from_ms: 5000 });
-  const { events } = look(start.published, [version(1), overtaken, version(3, { state: 'active' })]);
+  const overtaken = buildVersion(2, { active_from_ms: 5000 });
+  const { events } = poll(start.published, [
+    buildVersion(1),
+    overtaken,
+    buildVersion(3, { state: 'active' }),
+  ]);
   const types = events.filter(({ id }) => id.startsWith('pillars.2.')).map(({ type }) => type.split('.')[2]);
   assert.deepEqual(types, ['rotated', 'retired']);
 });

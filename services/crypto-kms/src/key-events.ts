@@ -42,24 +42,24 @@ export async function openKeyEvents(
   const file = path.join(FOLDER, `${keyring.name}.json`);
   const read = () => state.read(file, zPublishedKey);
   const write = (content: PublishedKey) => state.replace(file, zPublishedKey, content);
-  const since = (last: PublishedKey | undefined) =>
+  const computeEvents = (last: PublishedKey | undefined) =>
     eventsSince(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
   let published = await read();
   if (published === undefined) {
-    published = since(undefined).published;
+    published = computeEvents(undefined).published;
     await write(published);
   }
   return async () => {
-    if (since(published).events.length === 0) return;
+    if (computeEvents(published).events.length === 0) return;
     // Another replica may already have published these events, possibly from a newer keyring.
     await state.refresh();
     published = await read();
     if (await keyring.refresh()) telemetry.keysRead(keyring.versions());
-    const now = since(published);
-    for (const event of now.events) await publish(bus, event);
-    if (now.events.length > 0 || published === undefined) await write(now.published);
-    published = now.published;
-    for (const { type, subject } of now.events) telemetry.keyEventPublished(type, subject);
+    const update = computeEvents(published);
+    for (const event of update.events) await publish(bus, event);
+    if (update.events.length > 0 || published === undefined) await write(update.published);
+    published = update.published;
+    for (const { type, subject } of update.events) telemetry.keyEventPublished(type, subject);
   };
 }
 
@@ -78,7 +78,7 @@ const PHASES = ['prepublished', 'active', 'retired', 'destroyed', 'erased'] as c
 type VersionEventType = Exclude<KeyEventType, 'key.barred' | 'key.unbarred'>;
 type Phase = (typeof PHASES)[number];
 
-const REACHED = {
+const EVENT_BY_PHASE = {
   prepublished: 'key.rotated',
   active: 'key.activated',
   retired: 'key.retired',
@@ -119,21 +119,21 @@ export function eventsSince(
   erasedUpToMs: number = nowMs,
 ): { events: CloudEvent[]; published: PublishedKey } {
   const versions = keyring.versions();
-  const before = new Map(published?.versions.map((one) => [one.version, one]));
+  const before = new Map(published?.versions.map((entry) => [entry.version, entry]));
   const events: CloudEvent[] = [];
   const after = versions.map((version) => {
-    const is = publishedStateOf(version, erasedUpToMs);
-    const was = before.get(version.version);
-    const steps = published === undefined ? [] : stepsOf(was, is);
+    const current = toPublishedVersion(version, erasedUpToMs);
+    const previous = before.get(version.version);
+    const steps = published === undefined ? [] : listTransitions(previous, current);
     for (const type of steps)
       if (type !== 'key.activated' || !isOvertaken(version, versions))
-        events.push(versionEvent(type, keyring, version, was, nowMs));
-    return isBehind(was, is) ? was : is;
+        events.push(buildVersionEvent(type, keyring, version, previous, nowMs));
+    return isBehind(previous, current) ? previous : current;
   });
   events.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
   const minVersion = keyring.minVersion();
   if (published !== undefined && minVersion !== published.min_version)
-    events.push(minVersionEvent(keyring, published, minVersion));
+    events.push(buildMinVersionEvent(keyring, published, minVersion));
   const number = (published?.number ?? 0) + (events.length === 0 ? 0 : 1);
   const format = 'colonnade-key-told/1';
   return {
@@ -144,51 +144,61 @@ export function eventsSince(
 
 /** Whether a later version became active first, so that this one never did. */
 function isOvertaken({ version, active_from_ms }: KeyVersion, versions: readonly KeyVersion[]): boolean {
-  return versions.some((one) => one.version > version && one.active_from_ms < active_from_ms);
+  return versions.some((other) => other.version > version && other.active_from_ms < active_from_ms);
 }
 
-function publishedStateOf(
+function toPublishedVersion(
   { version, state, destroyed_at_ms, erase_after_ms }: KeyVersion,
   nowMs: number,
 ): PublishedVersion {
-  const isGone = state === 'destroyed' && (erase_after_ms ?? 0) <= nowMs;
-  return { version, phase: isGone ? 'erased' : state, destroyed_at_ms };
+  const isErased = state === 'destroyed' && (erase_after_ms ?? 0) <= nowMs;
+  return { version, phase: isErased ? 'erased' : state, destroyed_at_ms };
 }
 
-/** Lists, in order, the events that took a version from `was` to `is`. */
-function stepsOf(was: PublishedVersion | undefined, is: PublishedVersion): VersionEventType[] {
-  const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
-  const from = isTakenBack ? 'retired' : was?.phase;
-  const reached = PHASES.slice(placeOf(from) + 1, placeOf(is.phase) + 1).map((phase) => REACHED[phase]);
-  return isTakenBack ? ['key.undestroyed', ...reached] : reached;
+/** Lists, in order, the events that took a version from `previous` to `current`. */
+function listTransitions(
+  previous: PublishedVersion | undefined,
+  current: PublishedVersion,
+): VersionEventType[] {
+  const isRestored = previous?.phase === 'destroyed' && previous.destroyed_at_ms !== current.destroyed_at_ms;
+  const from = isRestored ? 'retired' : previous?.phase;
+  const reached = PHASES.slice(getPhaseIndex(from) + 1, getPhaseIndex(current.phase) + 1).map(
+    (phase) => EVENT_BY_PHASE[phase],
+  );
+  return isRestored ? ['key.undestroyed', ...reached] : reached;
 }
 
 /**
  * Whether this replica's view of a version is older than the published one. A replica with a slow clock must not undo
  * what another has published.
  */
-function isBehind(was: PublishedVersion | undefined, is: PublishedVersion): was is PublishedVersion {
-  const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
-  return was !== undefined && !isTakenBack && placeOf(is.phase) < placeOf(was.phase);
+function isBehind(
+  previous: PublishedVersion | undefined,
+  current: PublishedVersion,
+): previous is PublishedVersion {
+  const isRestored = previous?.phase === 'destroyed' && previous.destroyed_at_ms !== current.destroyed_at_ms;
+  return (
+    previous !== undefined && !isRestored && getPhaseIndex(current.phase) < getPhaseIndex(previous.phase)
+  );
 }
 
-function placeOf(phase: Phase | undefined): number {
+function getPhaseIndex(phase: Phase | undefined): number {
   return phase === undefined ? -1 : PHASES.indexOf(phase);
 }
 
-function versionEvent(
+function buildVersionEvent(
   type: VersionEventType,
   { name, versions }: KeyringView,
-  is: KeyVersion,
-  was: PublishedVersion | undefined,
+  current: KeyVersion,
+  previous: PublishedVersion | undefined,
   nowMs: number,
 ): CloudEvent {
-  const { version, kid, created_at_ms, active_from_ms, destroyed_at_ms, erase_after_ms } = is;
-  const later = versions().filter((one) => one.version > version);
-  const happened: Partial<Record<KeyEventType, number | null>> = {
+  const { version, kid, created_at_ms, active_from_ms, destroyed_at_ms, erase_after_ms } = current;
+  const laterVersions = versions().filter((other) => other.version > version);
+  const eventTimes: Partial<Record<KeyEventType, number | null>> = {
     'key.rotated': created_at_ms,
     'key.activated': active_from_ms,
-    'key.retired': Math.min(nowMs, ...later.map((one) => one.active_from_ms)),
+    'key.retired': Math.min(nowMs, ...laterVersions.map((other) => other.active_from_ms)),
     'key.destroyed': destroyed_at_ms,
     // The exact time of the restore is only in the keyring's change log, so use the time of the next destruction as an
     // upper bound.
@@ -196,31 +206,31 @@ function versionEvent(
     'key.erased': erase_after_ms,
   };
   // A version can be destroyed and restored more than once.
-  const ends = { 'key.destroyed': destroyed_at_ms, 'key.undestroyed': was?.destroyed_at_ms };
-  const end = type === 'key.destroyed' || type === 'key.undestroyed' ? `.${ends[type]}` : '';
+  const idSuffixes = { 'key.destroyed': destroyed_at_ms, 'key.undestroyed': previous?.destroyed_at_ms };
+  const idSuffix = type === 'key.destroyed' || type === 'key.undestroyed' ? `.${idSuffixes[type]}` : '';
   return buildOwnEvent({
     type,
     source: KEYS_SOURCE,
     subject: `/keys/${name}`,
-    incarnation: incarnationOf(versions()),
-    id: `${name}.${version}.${created_at_ms}.${type}${end}`,
-    time: timeOf(happened[type] ?? nowMs),
+    incarnation: getIncarnation(versions()),
+    id: `${name}.${version}.${created_at_ms}.${type}${idSuffix}`,
+    time: toIsoTime(eventTimes[type] ?? nowMs),
     data: {
       key: name,
       version: BigInt(version),
       kid,
-      active_from: timeOf(active_from_ms),
-      erase_after: erase_after_ms === null ? null : timeOf(erase_after_ms),
+      active_from: toIsoTime(active_from_ms),
+      erase_after: erase_after_ms === null ? null : toIsoTime(erase_after_ms),
     },
   });
 }
 
-function minVersionEvent(
+function buildMinVersionEvent(
   { name, versions }: KeyringView,
   published: PublishedKey,
   minVersion: number,
 ): CloudEvent {
-  const incarnation = incarnationOf(versions());
+  const incarnation = getIncarnation(versions());
   return buildOwnEvent({
     type: minVersion > published.min_version ? 'key.barred' : 'key.unbarred',
     source: KEYS_SOURCE,
@@ -232,10 +242,10 @@ function minVersionEvent(
 }
 
 /** Distinguishes a recreated keyring from the original, since both start with the same version numbers. */
-function incarnationOf([first]: readonly KeyVersion[]): string {
+function getIncarnation([first]: readonly KeyVersion[]): string {
   return String(first?.created_at_ms ?? 0);
 }
 
-function timeOf(ms: number): string {
+function toIsoTime(ms: number): string {
   return new Date(ms).toISOString();
 }

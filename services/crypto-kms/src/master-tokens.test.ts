@@ -39,7 +39,7 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true }));
 
-const claims = (): JWTPayload => ({
+const buildClaims = (): JWTPayload => ({
   iss: IDENTITY_ISSUER,
   sub: 'master:m1',
   aud: BRIDGE_AUDIENCE,
@@ -49,11 +49,11 @@ const claims = (): JWTPayload => ({
   jti: 'c0ffee00-0000-4000-8000-000000000000',
 });
 
-function sign(over: { claims?: JWTPayload; header?: object; key?: KeyObject } = {}): Promise<string> {
-  const header = { alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid, ...over.header };
-  return new SignJWT({ ...claims(), ...over.claims })
+function sign(overrides: { claims?: JWTPayload; header?: object; key?: KeyObject } = {}): Promise<string> {
+  const header = { alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid, ...overrides.header };
+  return new SignJWT({ ...buildClaims(), ...overrides.claims })
     .setProtectedHeader(header)
-    .sign(over.key ?? keys.active.privateKey);
+    .sign(overrides.key ?? keys.active.privateKey);
 }
 
 const b64 = (data: object | string) =>
@@ -61,38 +61,42 @@ const b64 = (data: object | string) =>
 
 /** Signs tokens that the library would refuse to sign. */
 function signByHand(header: object): string {
-  const head = `${b64({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid, ...header })}.${b64(claims())}`;
+  const head = `${b64({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid, ...header })}.${b64(buildClaims())}`;
   return `${head}.${signBytes(null, Buffer.from(head), keys.active.privateKey).toString('base64url')}`;
 }
 
-async function outcome(token: string, master = 'm1'): Promise<string> {
+async function tryVerify(token: string, master = 'm1'): Promise<string> {
   try {
     await tokens.verify(token, master);
     return 'good';
-  } catch (thrown) {
-    assert.ok(thrown instanceof ColonnadeError);
-    assert.equal(thrown.code, 'unauthorized');
-    return thrown.message.replace("the master's token ", '');
+  } catch (error) {
+    assert.ok(error instanceof ColonnadeError);
+    assert.equal(error.code, 'unauthorized');
+    return error.message.replace("the master's token ", '');
   }
 }
 
 test('accepts an issued token repeatedly, and only for its own master', async () => {
   const { token } = await tokens.issue('m1', 60);
-  assert.equal(await outcome(token), 'good');
-  assert.equal(await outcome(token), 'good');
-  assert.equal(await outcome(signByHand({})), 'good');
-  assert.equal(await outcome(token, 'm2'), "is another master's");
-  assert.equal(await outcome(token, 'M1'), "is another master's");
+  assert.equal(await tryVerify(token), 'good');
+  assert.equal(await tryVerify(token), 'good');
+  assert.equal(await tryVerify(signByHand({})), 'good');
+  assert.equal(await tryVerify(token, 'm2'), "is another master's");
+  assert.equal(await tryVerify(token, 'M1'), "is another master's");
 });
 
 describe('refuses a forged or invalid token', () => {
   const hmac = (secret: string | Buffer) => {
-    const head = `${b64({ alg: 'HS256', typ: MASTER_TOKEN_TYP, kid: keys.active.kid })}.${b64(claims())}`;
+    const head = `${b64({ alg: 'HS256', typ: MASTER_TOKEN_TYP, kid: keys.active.kid })}.${b64(buildClaims())}`;
     return `${head}.${createHmac('sha256', secret).update(head).digest('base64url')}`;
   };
   const publicKey = () => createPublicKey(keys.active.privateKey);
   const table: [string, () => Promise<string> | string, RegExp][] = [
-    ['alg none', () => `${b64({ alg: 'none', typ: MASTER_TOKEN_TYP })}.${b64(claims())}.`, /not a token/u],
+    [
+      'alg none',
+      () => `${b64({ alg: 'none', typ: MASTER_TOKEN_TYP })}.${b64(buildClaims())}.`,
+      /not a token/u,
+    ],
     [
       'HMAC with the public key as PEM',
       () => hmac(publicKey().export({ format: 'pem', type: 'spki' })),
@@ -151,29 +155,29 @@ describe('refuses a forged or invalid token', () => {
     ],
     ['empty', () => '', /not a token/u],
   ];
-  for (const [name, make, message] of table) {
-    test(name, async () => assert.match(await outcome(await make()), message));
+  for (const [name, buildToken, message] of table) {
+    test(name, async () => assert.match(await tryVerify(await buildToken()), message));
   }
 });
 
 test('refuses a previously accepted token once it expires or is revoked', async () => {
   const first = await tokens.issue('m1', 60);
   const second = await tokens.issue('m1', 600);
-  assert.equal(await outcome(first.token), 'good');
-  assert.equal(await outcome(second.token), 'good');
+  assert.equal(await tryVerify(first.token), 'good');
+  assert.equal(await tryVerify(second.token), 'good');
   now += 64;
-  assert.equal(await outcome(first.token), 'good', 'within the skew of two clocks');
+  assert.equal(await tryVerify(first.token), 'good', 'within the skew of two clocks');
   now += 1;
-  assert.equal(await outcome(first.token), 'has expired');
+  assert.equal(await tryVerify(first.token), 'has expired');
   await revocations.revoke(second.jti, now + 600);
-  assert.equal(await outcome(second.token), 'is revoked');
-  const again = createMasterTokens(
+  assert.equal(await tryVerify(second.token), 'is revoked');
+  const reopened = createMasterTokens(
     await loadIdentityKeys(folderState(path.join(dir, 'state'))),
     await openRevocations(folderState(path.join(dir, 'state')), () => now),
     () => now,
     noIdentity,
   );
-  await assert.rejects(again.verify(second.token, 'm1'), /is revoked/u);
+  await assert.rejects(reopened.verify(second.token, 'm1'), /is revoked/u);
 });
 
 test('forgets a revocation once its token must have expired', async () => {
@@ -187,9 +191,11 @@ test('forgets a revocation once its token must have expired', async () => {
 });
 
 test('does not mistake a missing state folder for "nothing is revoked"', async () => {
-  const lost = path.join(dir, 'lost');
-  const gone = await openRevocations(folderState(lost), () => now);
-  assert.equal(await gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);
-  await rm(lost, { recursive: true });
-  await assert.rejects(gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), { code: 'unavailable' });
+  const lostDir = path.join(dir, 'lost');
+  const lostRevocations = await openRevocations(folderState(lostDir), () => now);
+  assert.equal(await lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);
+  await rm(lostDir, { recursive: true });
+  await assert.rejects(lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), {
+    code: 'unavailable',
+  });
 });

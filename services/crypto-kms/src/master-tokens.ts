@@ -53,7 +53,7 @@ const zKeyFile = z.strictObject({
 export async function loadIdentityKeys(state: State): Promise<IdentityKeys> {
   const file = 'identity-key.json';
   const content = await readOrCreate(state, file, zKeyFile, async () => {
-    const first = await makePrivateJwk();
+    const first = await generatePrivateJwk();
     return { format: 'colonnade-identity-key/1' as const, active: first.kid, keys: [first] };
   });
   return toIdentityKeys(state.place(file), content);
@@ -67,7 +67,7 @@ async function toIdentityKeys(file: string, content: z.output<typeof zKeyFile>):
     const privateKey = toPrivateKey(file, jwk);
     const publicKey = createPublicKey(privateKey);
     const { x } = publicKey.export({ format: 'jwk' });
-    if (x !== jwk.x || (await thumbprint(jwk.x)) !== jwk.kid)
+    if (x !== jwk.x || (await computeThumbprint(jwk.x)) !== jwk.kid)
       throw new ColonnadeError('misconfigured', `${file}: the parts of a key do not match`);
     publicKeys.set(jwk.kid, { alg: 'EdDSA', publicKey });
     keys.push({ kty: 'OKP', crv: 'Ed25519', x: jwk.x, kid: jwk.kid, use: 'sig', alg: 'EdDSA' });
@@ -91,14 +91,14 @@ function toPrivateKey(file: string, jwk: z.output<typeof zPrivateJwk>): KeyObjec
   }
 }
 
-async function makePrivateJwk(): Promise<z.output<typeof zPrivateJwk>> {
+async function generatePrivateJwk(): Promise<z.output<typeof zPrivateJwk>> {
   const { x, d } = generateKeyPairSync('ed25519').privateKey.export({ format: 'jwk' });
   if (x === undefined || d === undefined)
     throw new ColonnadeError('internal', 'the runtime did not generate an Ed25519 key');
-  return { kty: 'OKP', crv: 'Ed25519', x, d, kid: await thumbprint(x) };
+  return { kty: 'OKP', crv: 'Ed25519', x, d, kid: await computeThumbprint(x) };
 }
 
-function thumbprint(x: string): Promise<string> {
+function computeThumbprint(x: string): Promise<string> {
   return calculateJwkThumbprint({ kty: 'OKP', crv: 'Ed25519', x });
 }
 
@@ -127,8 +127,8 @@ export function createMasterTokens(
     issue: (master, lifetimeS) => issue(keys, master, lifetimeS, nowS()),
     async verify(token, master) {
       const { sub, tokenId } = await verify(token);
-      if (sub !== masterSubject(master)) throw refuse("is another master's");
-      if (await revocations.isRevoked(tokenId)) throw refuse('is revoked');
+      if (sub !== masterSubject(master)) throw invalidTokenError("is another master's");
+      if (await revocations.isRevoked(tokenId)) throw invalidTokenError('is revoked');
       return { jti: tokenId };
     },
   };
@@ -150,6 +150,6 @@ async function issue(keys: IdentityKeys, master: string, lifetimeS: number, nowS
   return { token, jti, expiresAtMs: expS * 1000 };
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unauthorized', `the master's token ${why}`);
+function invalidTokenError(reason: string): ColonnadeError {
+  return new ColonnadeError('unauthorized', `the master's token ${reason}`);
 }

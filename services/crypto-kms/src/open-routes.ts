@@ -60,14 +60,14 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
         checkMergeScope(context, master, minion_id);
         return openValue(keys, aadOf(context), enc);
       });
-    } catch (thrown) {
-      await span.complete(failure(toColonnadeError(thrown)));
-      throw thrown;
+    } catch (error) {
+      await span.complete(failure(toColonnadeError(error)));
+      throw error;
     }
     telemetry.itemsAnswered('open.merger', items);
     const outcome = {
       code: 200,
-      annotations: { ...outcomeAnnotations(items), ...refusedScopes(request, items) },
+      annotations: { ...outcomeAnnotations(items), ...buildRefusalAnnotations(request, items) },
     };
     if (items.some((item) => !item.ok && item.error.code === 'kms_refused'))
       await span.complete({ ...outcome, code: 403, reason: 'kms_refused' });
@@ -87,15 +87,18 @@ export function checkRate(limit: RateLimiter, master: string, secrets: number): 
 }
 
 /** Lists the first few refused scopes, so that the audit record shows what was attempted. */
-function refusedScopes(request: Request, items: readonly ItemResult<Value>[]): Record<string, string> {
-  const scopes = request.items.flatMap(({ context }, at) => {
-    const item = items[at];
+function buildRefusalAnnotations(
+  request: Request,
+  items: readonly ItemResult<Value>[],
+): Record<string, string> {
+  const scopes = request.items.flatMap(({ context }, index) => {
+    const item = items[index];
     return item !== undefined && !item.ok && item.error.code === 'kms_refused'
       ? [aadOf(context).slice(0, 512)]
       : [];
   });
   return Object.fromEntries(
-    scopes.slice(0, 5).map((scope, at) => [`colonnade/refused-${at}`, scope.toWellFormed()]),
+    scopes.slice(0, 5).map((scope, index) => [`colonnade/refused-${index}`, scope.toWellFormed()]),
   );
 }
 
@@ -105,20 +108,26 @@ export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
     checkOpenContext(context);
     return openValue(keys, aadOf(context), enc);
   };
-  const what = ({ context }: { context: OpenContext }) => ({
+  const buildGuardTarget = ({ context }: { context: OpenContext }) => ({
     reveals: [context],
     objectRef: pillarRef(context),
   });
   return [
     route(kmsOpenForApi, async (message, call) => {
-      const guarded = { endpoint: kmsOpenForApi, message, call, ...what(message) };
+      const guarded = { endpoint: kmsOpenForApi, message, call, ...buildGuardTarget(message) };
       const { fields } = message;
-      const show = async () =>
+      const reveal = async () =>
         fields === undefined ? open(message) : pickFields(await open(message), fields);
-      return { value: await guard(guarded, audited, show) };
+      return { value: await guard(guarded, audited, reveal) };
     }),
     route(kmsVerifyForApi, async (message, call) => {
-      const guarded = { endpoint: kmsVerifyForApi, message, call, verb: 'verify', ...what(message) };
+      const guarded = {
+        endpoint: kmsVerifyForApi,
+        message,
+        call,
+        verb: 'verify',
+        ...buildGuardTarget(message),
+      };
       await guard(guarded, audited, () => open(message));
       return {};
     }),

@@ -4,24 +4,24 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
 import { createRecordQueue, type QueueWatcher } from './record-queue.ts';
 
-function watch(): QueueWatcher & { pending: number; lost: number; unstorable: string[] } {
-  const seen = {
+function createWatcher(): QueueWatcher & { pending: number; lost: number; unstorable: string[] } {
+  const watcher = {
     pending: 0,
     lost: 0,
     unstorable: [] as string[],
     recordsPending: (count: number) => {
-      seen.pending = count;
+      watcher.pending = count;
     },
     recordsLost: (count: number) => {
-      seen.lost += count;
+      watcher.lost += count;
     },
-    recordUnstorable: (error: ColonnadeError) => void seen.unstorable.push(error.code),
+    recordUnstorable: (error: ColonnadeError) => void watcher.unstorable.push(error.code),
   };
-  return seen;
+  return watcher;
 }
 
 /** A fake stream that stores nothing until its gate is opened. */
-function gatedStream() {
+function createGatedStream() {
   const gate = Promise.withResolvers<void>();
   const stored: number[] = [];
   const publish = (id: number) => async () => {
@@ -32,12 +32,12 @@ function gatedStream() {
 }
 
 test('accepts records without waiting for the stream, up to its limit', async () => {
-  const seen = watch();
-  const queue = createRecordQueue(5, seen);
-  const stream = gatedStream();
+  const watcher = createWatcher();
+  const queue = createRecordQueue(5, watcher);
+  const stream = createGatedStream();
   // 32 records are being published, and 5 are waiting.
   for (let id = 0; id < 37; id += 1) await queue.add(stream.publish(id), startCall(1000));
-  assert.equal(seen.pending, 37);
+  assert.equal(watcher.pending, 37);
   await assert.rejects(queue.add(stream.publish(99), startCall(30)), { code: 'overloaded' });
   const late = queue.add(stream.publish(37), startCall(5000));
   stream.open();
@@ -47,12 +47,12 @@ test('accepts records without waiting for the stream, up to its limit', async ()
     stream.stored.toSorted((a, b) => a - b),
     Array.from({ length: 38 }, (_, id) => id),
   );
-  assert.deepEqual([seen.pending, seen.lost], [0, 0]);
+  assert.deepEqual([watcher.pending, watcher.lost], [0, 0]);
 });
 
 test("a caller that timed out does not take another caller's slot", async () => {
-  const queue = createRecordQueue(1, watch());
-  const stream = gatedStream();
+  const queue = createRecordQueue(1, createWatcher());
+  const stream = createGatedStream();
   for (let id = 0; id < 33; id += 1) await queue.add(stream.publish(id), startCall(1000));
   const results = Promise.allSettled(
     [20, 20, 20, 5000].map((ms, i) => queue.add(stream.publish(100 + i), startCall(ms))),
@@ -60,7 +60,7 @@ test("a caller that timed out does not take another caller's slot", async () => 
   await assert.rejects(queue.add(stream.publish(200), startCall(60)), { code: 'overloaded' });
   stream.open();
   assert.deepEqual(
-    (await results).map((r) => r.status),
+    (await results).map((result) => result.status),
     ['rejected', 'rejected', 'rejected', 'fulfilled'],
   );
   await queue[Symbol.asyncDispose]();
@@ -69,14 +69,14 @@ test("a caller that timed out does not take another caller's slot", async () => 
 
 test('reports how many records it had to drop', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const seen = watch();
-  const queue = createRecordQueue(100, seen);
-  const stream = gatedStream();
+  const watcher = createWatcher();
+  const queue = createRecordQueue(100, watcher);
+  const stream = createGatedStream();
   for (let id = 0; id < 40; id += 1) await queue.add(stream.publish(id), startCall(100));
   const stopped = queue[Symbol.asyncDispose]();
   t.mock.timers.tick(4000);
   await stopped;
-  assert.equal(seen.lost, 40);
+  assert.equal(watcher.lost, 40);
   stream.open();
   await nextTurn();
   assert.equal(stream.stored.length, 32, 'no record is begun after the stop');
@@ -84,26 +84,26 @@ test('reports how many records it had to drop', async (t) => {
 
 test('shutdown finishes after the last record, including one that was still waiting for room', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const seen = watch();
-  const queue = createRecordQueue(1, seen);
-  const stream = gatedStream();
+  const watcher = createWatcher();
+  const queue = createRecordQueue(1, watcher);
+  const stream = createGatedStream();
   const added = Array.from({ length: 40 }, (_, id) => queue.add(stream.publish(id), startCall(60_000)));
   const stopped = queue[Symbol.asyncDispose]();
   stream.open();
   await Promise.all([stopped, ...added]);
-  assert.deepEqual([stream.stored.length, seen.pending, seen.lost], [40, 0, 0]);
+  assert.deepEqual([stream.stored.length, watcher.pending, watcher.lost], [40, 0, 0]);
 });
 
 test('reports a record that can never be stored, without blocking the others', async () => {
-  const seen = watch();
-  const queue = createRecordQueue(5, seen);
-  const stream = gatedStream();
+  const watcher = createWatcher();
+  const queue = createRecordQueue(5, watcher);
+  const stream = createGatedStream();
   stream.open();
   await queue.add(async () => Promise.reject(new ColonnadeError('value_invalid', 'x')), startCall(100));
   await queue.add(async () => Promise.reject(new TypeError('not ours')), startCall(100));
   await queue.add(stream.publish(1), startCall(100));
   await queue[Symbol.asyncDispose]();
-  assert.deepEqual(seen.unstorable.toSorted(), ['internal', 'value_invalid']);
+  assert.deepEqual(watcher.unstorable.toSorted(), ['internal', 'value_invalid']);
   assert.deepEqual(stream.stored, [1]);
-  assert.deepEqual([seen.pending, seen.lost], [0, 0]);
+  assert.deepEqual([watcher.pending, watcher.lost], [0, 0]);
 });

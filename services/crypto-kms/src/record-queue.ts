@@ -29,7 +29,7 @@ const PUBLISHERS = 32;
  * needs most of that.
  */
 const FLUSH_MS = 4000;
-const TOO_SLOW = 'crypto-kms cannot store its audit records fast enough: try again later';
+const OVERLOADED_MESSAGE = 'crypto-kms cannot store its audit records fast enough: try again later';
 
 /**
  * Creates a bounded buffer, drained by publishers that each wait for the stream to acknowledge a record. If the bus is
@@ -45,13 +45,13 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQ
   const publishers = fastq((publish: Publish, done) => {
     publish().then(
       () => done(null),
-      (thrown: unknown) => {
-        watcher.recordUnstorable(toColonnadeError(thrown));
+      (error: unknown) => {
+        watcher.recordUnstorable(toColonnadeError(error));
         done(null);
       },
     );
   }, PUBLISHERS);
-  const take = (publish: Publish): void => {
+  const enqueue = (publish: Publish): void => {
     pending += 1;
     watcher.recordsPending(pending);
     publishers.push(publish, release);
@@ -62,16 +62,16 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQ
     const [admitOldest] = waiting;
     admitOldest?.();
   };
-  const takeWhenThereIsRoom = (publish: Publish, call: Call): Promise<void> =>
+  const waitAndEnqueue = (publish: Publish, call: Call): Promise<void> =>
     new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         waiting.delete(admit);
-        reject(new ColonnadeError('overloaded', TOO_SLOW));
+        reject(new ColonnadeError('overloaded', OVERLOADED_MESSAGE));
       }, remainingMs(call));
       const admit = (): void => {
         clearTimeout(timer);
         waiting.delete(admit);
-        take(publish);
+        enqueue(publish);
         resolve();
       };
       waiting.add(admit);
@@ -79,8 +79,8 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQ
 
   return {
     async add(publish, call) {
-      if (pending < PUBLISHERS + limit) take(publish);
-      else await takeWhenThereIsRoom(publish, call);
+      if (pending < PUBLISHERS + limit) enqueue(publish);
+      else await waitAndEnqueue(publish, call);
     },
     async [Symbol.asyncDispose]() {
       const drained = new AbortController();

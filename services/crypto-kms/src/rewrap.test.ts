@@ -6,41 +6,41 @@ import { type Kek, type Keys, openValue, rewrapDek, sealValue } from '@colonnade
 import { fromPlain } from '@colonnade/value';
 
 const keks: Kek[] = ['k1', 'k2'].map((kid) => ({ kid, key: createSecretKey(randomBytes(32)) }));
-const keysOf = (active: number, known = keks): Keys => ({
+const fakeKeys = (active: number, availableKeks = keks): Keys => ({
   active: () => keks[active] as Kek,
-  find: (kid) => known.find((kek) => kek.kid === kid),
+  find: (kid) => availableKeks.find((kek) => kek.kid === kid),
   prepare: async () => {},
 });
 const AAD = 'root:root:base:db';
 const PLAIN = fromPlain({ password: 's3cret' });
-const codeOf = (act: () => unknown) => {
+const getErrorCode = (action: () => unknown) => {
   try {
-    act();
-  } catch (thrown) {
-    return (thrown as ColonnadeError).code;
+    action();
+  } catch (error) {
+    return (error as ColonnadeError).code;
   }
   return 'ok';
 };
 
-const { $enc } = sealValue(keysOf(0), AAD, PLAIN);
+const { $enc } = sealValue(fakeKeys(0), AAD, PLAIN);
 const { kid, dek_wrap_nonce_b64, dek_wrapped_b64 } = $enc;
 const wrapping = { kid, dek_wrap_nonce_b64, dek_wrapped_b64 };
 
 test('changes only the wrapping, after which the new key alone can decrypt the value', () => {
-  const rewrapped = { $enc: { ...$enc, ...rewrapDek(keysOf(1), AAD, wrapping) } };
+  const rewrapped = { $enc: { ...$enc, ...rewrapDek(fakeKeys(1), AAD, wrapping) } };
   assert.equal(rewrapped.$enc.kid, 'k2');
   assert.equal(rewrapped.$enc.ct_b64, $enc.ct_b64);
-  assert.deepEqual(openValue(keysOf(1, keks.slice(1)), AAD, encodeTree(zEnc, rewrapped)), PLAIN);
+  assert.deepEqual(openValue(fakeKeys(1, keks.slice(1)), AAD, encodeTree(zEnc, rewrapped)), PLAIN);
   assert.equal(
-    codeOf(() => openValue(keysOf(1, keks.slice(1)), AAD, encodeTree(zEnc, { $enc }))),
+    getErrorCode(() => openValue(fakeKeys(1, keks.slice(1)), AAD, encodeTree(zEnc, { $enc }))),
     'kid_unknown',
   );
-  const again = rewrapDek(keysOf(1), AAD, wrapping);
-  assert.notEqual(again.dek_wrap_nonce_b64, rewrapped.$enc.dek_wrap_nonce_b64);
+  const secondWrapping = rewrapDek(fakeKeys(1), AAD, wrapping);
+  assert.notEqual(secondWrapping.dek_wrap_nonce_b64, rewrapped.$enc.dek_wrap_nonce_b64);
 });
 
 test('leaves a value alone if it already uses the active key', () => {
-  assert.deepEqual(rewrapDek(keysOf(0), AAD, wrapping), wrapping);
+  assert.deepEqual(rewrapDek(fakeKeys(0), AAD, wrapping), wrapping);
 });
 
 test('refuses a wrapping that has the wrong context, uses an unknown key or was modified', () => {
@@ -55,7 +55,7 @@ test('refuses a wrapping that has the wrong context, uses an unknown key or was 
     ['value_invalid', { dek_wrap_nonce_b64: ' ' }, AAD],
   ] as const)
     assert.equal(
-      codeOf(() => rewrapDek(keysOf(1), aad, { ...wrapping, ...changed })),
+      getErrorCode(() => rewrapDek(fakeKeys(1), aad, { ...wrapping, ...changed })),
       code,
       JSON.stringify(changed),
     );

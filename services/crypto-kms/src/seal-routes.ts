@@ -30,17 +30,17 @@ import type { Telemetry } from './telemetry.ts';
  * The size of an encrypted item in a reply, excluding its ciphertext: field names, nonces, the wrapped DEK and the
  * longest kid.
  */
-const ITEM_OVERHEAD = 512;
+const ITEM_OVERHEAD_BYTES = 512;
 
 /** Routes that pillar-api uses to maintain its stored values. They don't act on behalf of a user. */
 export function upkeepRoutes(
   keys: Keys,
   trail: Trail,
   telemetry: Telemetry,
-  startGenerating: () => Generate,
+  createGenerator: () => Generate,
 ): Route[] {
   /** Writes one audit record for the whole batch. Each failed item carries its own error. */
-  const answer = async <R>(
+  const handleBatch = async <R>(
     verb: string,
     endpoint: Endpoint,
     call: Call,
@@ -60,22 +60,24 @@ export function upkeepRoutes(
     return { items };
   };
   return [
-    route(kmsSeal, ({ items }, call) => answer('seal', kmsSeal, call, () => sealBatch(keys, items, call))),
+    route(kmsSeal, ({ items }, call) =>
+      handleBatch('seal', kmsSeal, call, () => sealBatch(keys, items, call)),
+    ),
     route(kmsFields, ({ items }, call) =>
-      answer('seal', kmsFields, call, async () => {
+      handleBatch('seal', kmsFields, call, async () => {
         checkBatchBytes(items.flatMap(({ keep, also }) => [keep ?? [], also ?? []].flat()));
         await keys.prepare(items.length);
-        const generate = startGenerating();
+        const generate = createGenerator();
         return answerEach(items, call, async (change) => {
           checkSealContext(change.context);
           const { plaintext, made } = await changeFields(keys, generate, change);
-          return { enc: sealOne(keys, change.context, plaintext), made };
+          return { enc: sealItem(keys, change.context, plaintext), made };
         });
       }),
     ),
     // Checks that stored values still decrypt in their contexts, without returning the plaintext.
     route(kmsCheck, ({ items }, call) =>
-      answer('check', kmsCheck, call, async () => {
+      handleBatch('check', kmsCheck, call, async () => {
         checkBatchBytes(items);
         return answerEach(items, call, ({ context, enc }): Record<string, never> => {
           checkOpenContext(context);
@@ -85,7 +87,7 @@ export function upkeepRoutes(
       }),
     ),
     route(kmsTypes, ({ items }, call) =>
-      answer('check', kmsTypes, call, async () => {
+      handleBatch('check', kmsTypes, call, async () => {
         checkBatchBytes(items);
         return answerEach(items, call, ({ context, enc, field }) => {
           checkOpenContext(context);
@@ -96,7 +98,7 @@ export function upkeepRoutes(
     ),
     // Moves stored values to the active key. Only their wrapping changes.
     route(kmsRewrap, ({ items }, call) =>
-      answer('rewrap', kmsRewrap, call, async () => {
+      handleBatch('rewrap', kmsRewrap, call, async () => {
         await keys.prepare(items.length);
         return answerEach(items, call, ({ context, ...wrapping }) => {
           checkOpenContext(context);
@@ -113,22 +115,22 @@ async function sealBatch(
   call: Call,
 ): Promise<ItemResult<Enc>[]> {
   await keys.prepare(items.length);
-  let answerBytes = 0;
+  let replyBytes = 0;
   const sealed = await answerEach(items, call, ({ context, value }) => {
-    const enc = sealOne(keys, context, value);
-    answerBytes += enc.$enc.ct_b64.length + ITEM_OVERHEAD;
+    const enc = sealItem(keys, context, value);
+    replyBytes += enc.$enc.ct_b64.length + ITEM_OVERHEAD_BYTES;
     return enc;
   });
-  if (answerBytes <= LIMITS.kmsBatchBytes) return sealed;
+  if (replyBytes <= LIMITS.kmsBatchBytes) return sealed;
   throw new ColonnadeError(
     'too_large',
     `the encrypted batch is over ${LIMITS.kmsBatchBytes} bytes; split it`,
   );
 }
 
-function sealOne(keys: Keys, context: OpenContext, value: Value): Enc {
+function sealItem(keys: Keys, context: OpenContext, value: Value): Enc {
   checkSealContext(context);
-  checkPlain(value);
+  assertPlaintext(value);
   const enc = sealValue(keys, aadOf(context), value);
   const sealedBytes = (enc.$enc.ct_b64.length / 4) * 3 - 18;
   if (sealedBytes > LIMITS.valueBytes)
@@ -137,20 +139,20 @@ function sealOne(keys: Keys, context: OpenContext, value: Value): Enc {
 }
 
 /** Rejects a value that is already encrypted, and any nested `$enc`, which would be meaningless. */
-function checkPlain(value: Value): void {
+function assertPlaintext(value: Value): void {
   if (hasEncMarker(value) || hasNestedEncMarker(value)) {
     throw new ColonnadeError('value_invalid', 'the value contains the key "$enc"', { field: 'value' });
   }
   try {
     checkValue(value, { maxDepth: LIMITS.valueDepth });
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('value_invalid', thrown.message, { field: 'value', cause: thrown });
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    throw new ColonnadeError('value_invalid', error.message, { field: 'value', cause: error });
   }
 }
 
 /** The maximum number of moves listed in a batch's audit record. */
-const RECORDED_PLACES = 5;
+const MAX_RECORDED_MOVES = 5;
 
 /**
  * Re-encrypts values for new contexts. That changes who can read a secret, so it has the same requirement as a reveal:
@@ -161,17 +163,17 @@ export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry)
     const { items } = message;
     const moves = items.map(({ from, to }) => ({ from: aadOf(from), to: aadOf(to) }));
     const [first] = items;
-    const isOne = items.length === 1 && first !== undefined;
-    const what = {
+    const isSingleItem = items.length === 1 && first !== undefined;
+    const request = {
       endpoint: kmsReseal,
       message,
       call,
       reveals: items.map(({ from }) => from),
-      objectRef: isOne ? pillarRef(first.from) : { resource: 'pillars' },
+      objectRef: isSingleItem ? pillarRef(first.from) : { resource: 'pillars' },
     };
-    const record = (span: AuditSpan, work: () => Promise<Done>) =>
-      audited(span, work, (done) => ({ ...placesOf(moves), ...outcomeAnnotations(done) }));
-    const done = await guard(what, record, async () => {
+    const record = (span: AuditSpan, work: () => Promise<ResealResults>) =>
+      audited(span, work, (results) => ({ ...buildMoveAnnotations(moves), ...outcomeAnnotations(results) }));
+    const results = await guard(request, record, async () => {
       checkBatchBytes(items);
       await keys.prepare(items.length);
       return await answerEach(items, call, ({ from, to, enc }) => {
@@ -180,17 +182,17 @@ export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry)
         return resealValue(keys, { from: aadOf(from), to: aadOf(to) }, enc);
       });
     });
-    telemetry.itemsAnswered('reseal', done);
-    return { items: done };
+    telemetry.itemsAnswered('reseal', results);
+    return { items: results };
   });
 }
 
-type Done = ItemResult<Enc>[];
+type ResealResults = ItemResult<Enc>[];
 
-function placesOf(moves: readonly { from: string; to: string }[]): Record<string, string> {
-  const named = moves.slice(0, RECORDED_PLACES).flatMap(({ from, to }, i) => [
+function buildMoveAnnotations(moves: readonly { from: string; to: string }[]): Record<string, string> {
+  const entries = moves.slice(0, MAX_RECORDED_MOVES).flatMap(({ from, to }, i) => [
     [`colonnade/from-${i}`, from.slice(0, 512).toWellFormed()],
     [`colonnade/to-${i}`, to.slice(0, 512).toWellFormed()],
   ]);
-  return Object.fromEntries(named);
+  return Object.fromEntries(entries);
 }

@@ -6,10 +6,10 @@ import { auditedChange, auditedVerify, type BeginAs, type Trail } from './audit-
 import type { GrantGuard } from './grants.ts';
 import type { SignIns } from './sign-ins.ts';
 
-type Parts = { check: SignInCheck; signIns: SignIns; readers: Readers; guard: GrantGuard; trail: Trail };
+type Deps = { check: SignInCheck; signIns: SignIns; readers: Readers; guard: GrantGuard; trail: Trail };
 
 /** Routes for the two ways to sign in: with an issuer's token, or with a grant from an API token. */
-export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): Route[] {
+export function signInRoutes({ check, signIns, readers, guard, trail }: Deps): Route[] {
   return [
     route(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex, access_token }, call) => {
       const objectRef = { resource: 'sign-ins', name: token_id };
@@ -17,7 +17,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
         trail.begin({ verb: 'sign-in', endpoint: kmsSignIn, call, user, caller: 'pillar-api', objectRef });
       const signedIn = await auditedVerify(begin, async () => {
         const checked = await check({ token: proof, accessToken: access_token }, rule, Date.now()).catch(
-          blameThisService,
+          rethrowAsKmsError,
         );
         if (checked.tokenId === undefined || checked.tokenId === token_id) return checked;
         throw new ColonnadeError('unauthorized', 'token_id does not match the ID token');
@@ -53,7 +53,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
  * Attributes an error to crypto-kms. pillar-api has already passed the same check, so the problem must be this
  * service's network or settings file.
  */
-function blameThisService(cause: unknown): never {
+function rethrowAsKmsError(cause: unknown): never {
   if (!(cause instanceof ColonnadeError) || !['unavailable', 'conflict'].includes(cause.code)) throw cause;
   const code = cause.code === 'unavailable' ? 'kms_unavailable' : 'conflict';
   throw new ColonnadeError(code, `in crypto-kms, ${cause.message}`, { cause });

@@ -5,7 +5,7 @@ import { LIMITS } from '@colonnade/contracts';
 import type { State } from '@colonnade/keyring';
 import { openSignIns } from './sign-ins.ts';
 
-function stateInMemory(entries: Map<string, unknown>): State {
+function createMemoryState(entries: Map<string, unknown>): State {
   const state = {
     open() {},
     async refresh() {},
@@ -17,7 +17,7 @@ function stateInMemory(entries: Map<string, unknown>): State {
   return state as unknown as State;
 }
 
-const signInOf = (sub: string, expires_at_ms: number) => ({
+const buildSignIn = (sub: string, expires_at_ms: number) => ({
   token_id: randomBytes(16).toString('hex'),
   sub,
   kind: 'ci' as const,
@@ -29,32 +29,36 @@ const signInOf = (sub: string, expires_at_ms: number) => ({
 test('limits sign-ins per name and in total, exempts the root key from the total, and frees expired ones', async () => {
   const entries = new Map<string, unknown>();
   const signIns = openSignIns(
-    stateInMemory(entries),
+    createMemoryState(entries),
     { find: async () => undefined },
     { trustedNowMs: Date.now },
   );
-  for (let count = 0; count < LIMITS.signInsPerName; count += 1) await signIns.add(signInOf('ci/a', 10), 0);
-  await assert.rejects(signIns.add(signInOf('ci/a', 10), 0), { code: 'rate_limited', message: /this name/u });
-  await signIns.add(signInOf('ci/b', 10), 0);
-  while (entries.size < LIMITS.signIns) entries.set(`sign-ins/${entries.size}`, signInOf('ci/c', 10));
-  await assert.rejects(signIns.add(signInOf('ci/b', 10), 0), {
+  for (let count = 0; count < LIMITS.signInsPerName; count += 1)
+    await signIns.add(buildSignIn('ci/a', 10), 0);
+  await assert.rejects(signIns.add(buildSignIn('ci/a', 10), 0), {
+    code: 'rate_limited',
+    message: /this name/u,
+  });
+  await signIns.add(buildSignIn('ci/b', 10), 0);
+  while (entries.size < LIMITS.signIns) entries.set(`sign-ins/${entries.size}`, buildSignIn('ci/c', 10));
+  await assert.rejects(signIns.add(buildSignIn('ci/b', 10), 0), {
     code: 'rate_limited',
     message: /holds 3000/u,
   });
-  await signIns.add(signInOf('ci/root-key', 10), 0);
-  await signIns.add(signInOf('ci/a', 20), 10);
+  await signIns.add(buildSignIn('ci/root-key', 10), 0);
+  await signIns.add(buildSignIn('ci/a', 20), 10);
   assert.equal(entries.size, 1);
 });
 
 test('one person cannot crowd out everyone else by signing in and out', async () => {
   const ended = Array.from({ length: LIMITS.signInsKeptPerName }, (_, i) => {
-    return [`sign-ins/${i}`, { ...signInOf('ann', 10), ended: true }] as const;
+    return [`sign-ins/${i}`, { ...buildSignIn('ann', 10), ended: true }] as const;
   });
   const signIns = openSignIns(
-    stateInMemory(new Map(ended)),
+    createMemoryState(new Map(ended)),
     { find: async () => undefined },
     { trustedNowMs: Date.now },
   );
-  await assert.rejects(signIns.add(signInOf('ann', 10), 0), { message: /has signed in 300 times/u });
-  await signIns.add(signInOf('bob', 10), 0);
+  await assert.rejects(signIns.add(buildSignIn('ann', 10), 0), { message: /has signed in 300 times/u });
+  await signIns.add(buildSignIn('bob', 10), 0);
 });

@@ -41,20 +41,24 @@ export type SignIns = {
   end(tokenId: string): Promise<boolean>;
 };
 
-export function openSignIns(state: State, readers: Pick<Readers, 'find'>, dateGuard: DateGuard): SignIns {
+export function openSignIns(
+  state: State,
+  tokenRegistry: Pick<Readers, 'find'>,
+  dateGuard: DateGuard,
+): SignIns {
   state.open(GROUP);
-  const fileOf = (tokenId: string) => `${GROUP}/${tokenId}.json`;
+  const getFilePath = (tokenId: string) => `${GROUP}/${tokenId}.json`;
   const readLive = async (tokenId: string) => {
     if (!ID.test(tokenId)) return undefined;
     await state.refresh();
-    const signIn = await state.read(fileOf(tokenId), zSignIn);
+    const signIn = await state.read(getFilePath(tokenId), zSignIn);
     return signIn?.ended ? undefined : signIn;
   };
   return {
     async find(tokenId) {
       const signIn = await readLive(tokenId);
       if (signIn?.parent_id === undefined) return signIn && { ...signIn, isSignIn: true };
-      const parent = await readers.find(signIn.parent_id);
+      const parent = await tokenRegistry.find(signIn.parent_id);
       if (parent === undefined) return undefined;
       const expires_at_ms = Math.min(signIn.expires_at_ms, parent.expires_at_ms ?? Number.POSITIVE_INFINITY);
       return {
@@ -66,18 +70,19 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>, dateGu
       };
     },
     async add(signIn, nowMs) {
-      await makeRoom(state, signIn.sub, nowMs, dateGuard);
+      await pruneAndEnforceLimits(state, signIn.sub, nowMs, dateGuard);
       const entry: SignIn = { format: 'colonnade-sign-in/1', ...signIn, ended: false };
-      const isApiToken = (await readers.find(entry.token_id)) !== undefined;
-      if (isApiToken || !(await state.create(fileOf(entry.token_id), zSignIn, entry)))
+      const isApiToken = (await tokenRegistry.find(entry.token_id)) !== undefined;
+      if (isApiToken || !(await state.create(getFilePath(entry.token_id), zSignIn, entry)))
         throw new ColonnadeError('unauthorized', 'this sign-in was used already: sign in again');
     },
     async end(tokenId) {
       const signIn = await readLive(tokenId);
       if (signIn === undefined) return false;
-      if (signIn.kind !== 'person' && signIn.sub !== ROOT_KEY_SUB) return await state.remove(fileOf(tokenId));
+      if (signIn.kind !== 'person' && signIn.sub !== ROOT_KEY_SUB)
+        return await state.remove(getFilePath(tokenId));
       // Keep the entry until it expires, or the proof used to sign in could be replayed.
-      await state.replace(fileOf(tokenId), zSignIn, { ...signIn, ended: true });
+      await state.replace(getFilePath(tokenId), zSignIn, { ...signIn, ended: true });
       return true;
     },
   };
@@ -87,30 +92,35 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>, dateGu
  * Removes expired sign-ins and enforces the limits, because the whole state must fit in one message.
  * @throws ColonnadeError `rate_limited`
  */
-async function makeRoom(state: State, sub: string, nowMs: number, dateGuard: DateGuard): Promise<void> {
+async function pruneAndEnforceLimits(
+  state: State,
+  sub: string,
+  nowMs: number,
+  dateGuard: DateGuard,
+): Promise<void> {
   await state.refresh();
-  const mayRemove = dateGuard.trustedNowMs() !== undefined || state.list(GROUP).length >= LIMITS.signIns;
-  const kept: SignIn[] = [];
+  const canRemove = dateGuard.trustedNowMs() !== undefined || state.list(GROUP).length >= LIMITS.signIns;
+  const unexpired: SignIn[] = [];
   await removeExpired(state, GROUP, zSignIn, (signIn) => {
-    if (signIn.expires_at_ms <= nowMs) return mayRemove;
-    kept.push(signIn);
+    if (signIn.expires_at_ms <= nowMs) return canRemove;
+    unexpired.push(signIn);
     return false;
   });
-  if (kept.filter((one) => one.sub === sub && !one.ended).length >= LIMITS.signInsPerName) {
-    const why = `this name has ${LIMITS.signInsPerName} sign-ins`;
+  if (unexpired.filter((signIn) => signIn.sub === sub && !signIn.ended).length >= LIMITS.signInsPerName) {
+    const reason = `this name has ${LIMITS.signInsPerName} sign-ins`;
     throw new ColonnadeError(
       'rate_limited',
-      `${why}: end one with "colonnade logout", or wait until one expires`,
+      `${reason}: end one with "colonnade logout", or wait until one expires`,
     );
   }
   // Otherwise one person could fill the state by signing in and out, and lock everyone else out.
-  if (kept.filter((one) => one.sub === sub).length >= LIMITS.signInsKeptPerName) {
-    const why = `this name has signed in ${LIMITS.signInsKeptPerName} times`;
-    throw new ColonnadeError('rate_limited', `${why}: wait until one of these sign-ins expires`);
+  if (unexpired.filter((signIn) => signIn.sub === sub).length >= LIMITS.signInsKeptPerName) {
+    const reason = `this name has signed in ${LIMITS.signInsKeptPerName} times`;
+    throw new ColonnadeError('rate_limited', `${reason}: wait until one of these sign-ins expires`);
   }
   // The root key is exempt, so that other sign-ins can never block recovery.
-  if (kept.length >= LIMITS.signIns && sub !== ROOT_KEY_SUB) {
-    const why = `crypto-kms holds ${LIMITS.signIns} sign-ins`;
-    throw new ColonnadeError('rate_limited', `${why}: wait until some expire, and lower life_s`);
+  if (unexpired.length >= LIMITS.signIns && sub !== ROOT_KEY_SUB) {
+    const reason = `crypto-kms holds ${LIMITS.signIns} sign-ins`;
+    throw new ColonnadeError('rate_limited', `${reason}: wait until some expire, and lower life_s`);
   }
 }

@@ -46,31 +46,32 @@ export type UsedGrants = {
   use(kid: string, jti: string): Promise<boolean>;
 };
 
-const PRUNE_EVERY_MS = 30_000;
-const MAX_LIVE = 50_000;
+const PRUNE_INTERVAL_MS = 30_000;
+const MAX_LIVE_GRANTS = 50_000;
 
 /** Stores one empty file per used grant. Files are created with O_EXCL, so the file system settles races. */
 export function openUsedGrants(stateDir: string): UsedGrants {
   const dir = path.join(stateDir, 'used-grants');
   openStateDir(dir);
-  let live = 0;
-  let pruned = Number.NEGATIVE_INFINITY;
+  let liveCount = 0;
+  let prunedAtMs = Number.NEGATIVE_INFINITY;
   return {
     async use(kid, jti) {
-      if (performance.now() - pruned > PRUNE_EVERY_MS) {
-        pruned = performance.now();
-        live = await prune(dir);
+      if (performance.now() - prunedAtMs > PRUNE_INTERVAL_MS) {
+        prunedAtMs = performance.now();
+        liveCount = await prune(dir);
       }
-      if (live >= MAX_LIVE) throw new ColonnadeError('overloaded', 'too many grants in a short time');
-      const name = nameOf(kid, jti);
+      if (liveCount >= MAX_LIVE_GRANTS)
+        throw new ColonnadeError('overloaded', 'too many grants in a short time');
+      const name = hashGrantId(kid, jti);
       try {
         const handle = await open(path.join(dir, name), 'wx', 0o600);
         await handle.close();
-      } catch (thrown) {
-        if ((thrown as NodeJS.ErrnoException).code === 'EEXIST') return false;
-        throw stateFault(thrown);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+        throw stateFault(error);
       }
-      live += 1;
+      liveCount += 1;
       return true;
     },
   };
@@ -83,11 +84,11 @@ export function openUsedGrants(stateDir: string): UsedGrants {
 export function usedGrantsInStream(bus: Pick<Bus, 'putEntry'>): UsedGrants {
   return {
     use: (kid, jti) =>
-      bus.putEntry(`${KMS_USED_PREFIX}.${nameOf(kid, jti)}`, new Uint8Array(), { ifAbsent: true }),
+      bus.putEntry(`${KMS_USED_PREFIX}.${hashGrantId(kid, jti)}`, new Uint8Array(), { ifAbsent: true }),
   };
 }
 
-function nameOf(kid: string, jti: string): string {
+function hashGrantId(kid: string, jti: string): string {
   return createHash('sha256').update(`${kid}\n${jti}`).digest('hex');
 }
 
@@ -96,7 +97,7 @@ function nameOf(kid: string, jti: string): string {
  * @returns how many are left
  */
 async function prune(dir: string): Promise<number> {
-  let live = 0;
+  let liveCount = 0;
   for (const name of listStateDir(dir)) {
     const file = path.join(dir, name);
     const usedMs = await stat(file).then(
@@ -104,7 +105,7 @@ async function prune(dir: string): Promise<number> {
       () => undefined,
     );
     if (usedMs !== undefined && Date.now() - usedMs > KMS_USED_KEEP_MS) await rm(file, { force: true });
-    else live += 1;
+    else liveCount += 1;
   }
-  return live;
+  return liveCount;
 }

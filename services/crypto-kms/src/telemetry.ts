@@ -23,23 +23,23 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'Audit records that cannot be stored, even with retries.',
     [],
   );
-  const keyringFaults = metrics.counter(
+  const keyringFailures = metrics.counter(
     'kms_keyring_faults_total',
     'Failed attempts to read or rotate the keyring',
     [],
   );
-  const keyEventFaults = metrics.counter(
+  const keyEventFailures = metrics.counter(
     'kms_key_events_faults_total',
     'Failed attempts to publish the events of a key',
     [],
   );
-  const encryptionsOf = metrics.gauge(
+  const encryptionsGauge = metrics.gauge(
     'kms_key_encryptions',
     'Upper bound on the number of encryptions with a key, across all replicas. Rotate well before 2^32',
     ['kid'],
   );
-  const warned = new Set<string>();
-  const taskFaults = metrics.counter(
+  const warnedKids = new Set<string>();
+  const taskStateFailures = metrics.counter(
     'kms_task_states_faults_total',
     'Failed attempts to read task states',
     [],
@@ -74,9 +74,9 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     keyErased: ({ kid }: KeyVersion) => logger.warn({ kid }, 'key erased'),
     keysUsed(versions: readonly KeyVersion[], warnAt: number) {
       for (const { kid, encryptions, state } of versions) {
-        encryptionsOf.set({ kid }, encryptions);
-        if (state !== 'active' || encryptions < warnAt || warned.has(kid)) continue;
-        warned.add(kid);
+        encryptionsGauge.set({ kid }, encryptions);
+        if (state !== 'active' || encryptions < warnAt || warnedKids.has(kid)) continue;
+        warnedKids.add(kid);
         logger.warn(
           { kid, encryptions, limit: USES_LIMIT },
           'the key is approaching its encryption limit: rotate it',
@@ -86,19 +86,19 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     keysRead: (versions: readonly KeyVersion[]) =>
       logger.info({ versions: versions.map(({ kid, state }) => `${kid} ${state}`) }, 'keyring read'),
     rootKeyAtRisk: (cause: string) => logger.error({ cause }, 'the root key check found a problem'),
-    rootKeyCheckSkipped: (thrown: unknown) =>
-      logger.warn({ err: thrown }, 'the root key check could not read or write the shared state'),
-    countKeyringFault: () => keyringFaults.inc(),
+    rootKeyCheckSkipped: (error: unknown) =>
+      logger.warn({ err: error }, 'the root key check could not read or write the shared state'),
+    countKeyringFault: () => keyringFailures.inc(),
     keyringFault: (error: Error) => logger.error({ err: error }, 'the keyring cannot be read or rotated'),
     keyEventPublished: (type: string, subject: string) =>
       logger.debug({ type, subject }, 'key event published'),
-    countKeyEventFault: () => keyEventFaults.inc(),
-    keyEventFault: (key: string, thrown: unknown) =>
-      logger.warn({ key, err: thrown }, 'a key event cannot be published; trying again'),
-    countTaskStatesFault: () => taskFaults.inc(),
-    taskStatesFault: (thrown: unknown) =>
-      logger.warn({ err: thrown }, 'the list of active tasks cannot be read'),
-    oldTokensFault: (thrown: unknown) => logger.warn({ err: thrown }, 'expired API tokens cannot be deleted'),
+    countKeyEventFault: () => keyEventFailures.inc(),
+    keyEventFault: (key: string, error: unknown) =>
+      logger.warn({ key, err: error }, 'a key event cannot be published; trying again'),
+    countTaskStatesFault: () => taskStateFailures.inc(),
+    taskStatesFault: (error: unknown) =>
+      logger.warn({ err: error }, 'the list of active tasks cannot be read'),
+    oldTokensFault: (error: unknown) => logger.warn({ err: error }, 'expired API tokens cannot be deleted'),
     prepublishedTooShort: (seconds: number) =>
       logger.warn(
         { seconds, least: PREPUBLISH_LEAST_S },

@@ -46,15 +46,15 @@ const merge = async (budgetMs: number) =>
     { token, master: 'm1', minion_id: 'web1', items: [{ context, enc }] },
     call(budgetMs),
   );
-const merges = async () => (await kms.records()).filter((r) => r.verb === 'open').length;
+const countMerges = async () => (await kms.records()).filter((record) => record.verb === 'open').length;
 
 before(async () => {
   kms = await prepareKms();
   ({ url } = await kms.start({ KMS_AUDIT_BUFFER: String(BUFFER) }));
   api = await kms.bus.as('pillar-api');
   merger = await kms.bus.as('pillar-merger');
-  const asked = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
-  ({ token, jti } = await api.request(kmsIssueMaster, asked, call()));
+  const request = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
+  ({ token, jti } = await api.request(kmsIssueMaster, request, call()));
   const { items } = await api.request(kmsSeal, { items: [{ context, value: 'v' }] }, call());
   assert.ok(items[0]?.ok);
   enc = encodeTree(zEnc, items[0].result);
@@ -62,10 +62,10 @@ before(async () => {
 after(() => kms[Symbol.asyncDispose]());
 
 async function removeStream(): Promise<void> {
-  const witness = await kms.bus.witness();
-  await waitFor('no record under way', async () => (await pending()) === 0);
-  await witness.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
-  await witness.close();
+  const observer = await kms.bus.witness();
+  await waitFor('no record under way', async () => (await countPending()) === 0);
+  await observer.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
+  await observer.close();
 }
 
 async function restoreStream(): Promise<void> {
@@ -77,7 +77,7 @@ async function restoreStream(): Promise<void> {
   });
 }
 
-async function pending(): Promise<number> {
+async function countPending(): Promise<number> {
   const metrics = await (await fetch(`${url}/metrics`)).text();
   return Number(/^colonnade_kms_audit_pending\S* (\d+)$/mu.exec(metrics)?.[1]);
 }
@@ -88,7 +88,7 @@ test('does nothing that needs an audit record while records cannot be stored', a
   await rejects(
     kms
       .granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 })
-      .then((asked) => api.request(kmsIssueMaster, asked, call())),
+      .then((request) => api.request(kmsIssueMaster, request, call())),
     'bus_unavailable',
   );
   const reader = makeApiToken();
@@ -123,8 +123,8 @@ test('merges continue while their records fit in the buffer, and every record is
   await removeStream();
   let answered = 0;
   let refused = 0;
-  const refusals = () => kms.logLines.filter((line) => line.includes('request refused')).length;
-  const refusalsBefore = refusals();
+  const countRefusals = () => kms.logLines.filter((line) => line.includes('request refused')).length;
+  const refusalsBefore = countRefusals();
   // The publishers hold a few records in addition to the buffer.
   for (let i = 0; i < 60 && refused < 3; i += 1) {
     // After the first refusal the buffer is known to be full, so a short timeout is safe.
@@ -137,20 +137,20 @@ test('merges continue while their records fit in the buffer, and every record is
     );
   }
   assert.equal(refused, 3);
-  await waitFor('the service to give them up too', () => refusals() >= refusalsBefore + 3);
+  await waitFor('the service to give them up too', () => countRefusals() >= refusalsBefore + 3);
   assert.ok(answered >= BUFFER, `${answered}`);
   await restoreStream();
-  await waitFor('all records', async () => (await pending()) === 0);
-  assert.equal(await merges(), answered);
+  await waitFor('all records', async () => (await countPending()) === 0);
+  assert.equal(await countMerges(), answered);
   await merge(5000);
 });
 
 test('flushes its queued records on shutdown', async () => {
   const service = await kms.start();
-  await waitFor('no record under way', async () => (await pending()) === 0);
-  const before = await merges();
+  await waitFor('no record under way', async () => (await countPending()) === 0);
+  const before = await countMerges();
   await Promise.all(Array.from({ length: 50 }, () => merge(5000)));
   await service[Symbol.asyncDispose]();
-  await waitFor('the other replica', async () => (await pending()) === 0);
-  assert.equal(await merges(), before + 50);
+  await waitFor('the other replica', async () => (await countPending()) === 0);
+  assert.equal(await countMerges(), before + 50);
 });

@@ -16,25 +16,25 @@ for (const KMS_STATE of ['folder', 'stream'])
     await using kms = await prepareKms({ kmsState: KMS_STATE === 'stream' });
     const api = await kms.bus.as('pillar-api');
     const [oldRoot, newRoot] = [randomBytes(32), randomBytes(32)];
-    const start = (root: Buffer, more = {}) =>
-      kms.start({ KMS_STATE, KMS_ROOT_KEY_B64: root.toString('base64'), ...more });
+    const start = (root: Buffer, overrides = {}) =>
+      kms.start({ KMS_STATE, KMS_ROOT_KEY_B64: root.toString('base64'), ...overrides });
     if (KMS_STATE === 'stream') {
       const root = toRootKey(createSecretKey(oldRoot));
       await moveToStream({ bus: await kms.bus.as('crypto-kms'), root, dir: kms.stateDir }, { isNew: true });
     }
     const first = await start(oldRoot);
     const create = async () => {
-      const asked = await kms.granted(kmsCreateAuthority, {
+      const request = await kms.granted(kmsCreateAuthority, {
         name: 'internal',
         hosts: [],
         names: ['*.example'],
       });
-      return await api.request(kmsCreateAuthority, asked, call(BUDGET_MS));
+      return await api.request(kmsCreateAuthority, request, call(BUDGET_MS));
     };
     const { bundle } = await create();
     const rotate = async () => {
-      const asked = await kms.granted(kmsRotateAuthority, { name: 'internal', step: 1 });
-      return await api.request(kmsRotateAuthority, asked, call(BUDGET_MS));
+      const request = await kms.granted(kmsRotateAuthority, { name: 'internal', step: 1 });
+      return await api.request(kmsRotateAuthority, request, call(BUDGET_MS));
     };
     const steps = await Promise.allSettled([rotate(), rotate()]);
     assert.deepEqual(steps.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);

@@ -27,8 +27,8 @@ before(async () => {
   api = await kms.bus.raw('pillar-api');
   merger = await kms.bus.raw('pillar-merger');
   const bus = await kms.bus.as('pillar-api');
-  const asked = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 });
-  ({ token } = await bus.request(kmsIssueMaster, asked, call()));
+  const request = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 });
+  ({ token } = await bus.request(kmsIssueMaster, request, call()));
 });
 after(() => kms[Symbol.asyncDispose]());
 
@@ -36,7 +36,7 @@ after(() => kms[Symbol.asyncDispose]());
 const replyKey = generateKeyPairSync('x25519').publicKey.export({ format: 'jwk' }).x ?? '';
 
 /** Sends a request and returns the code from the micro error header, or `ok` if there is none. */
-async function ask(
+async function sendRaw(
   connection: NatsConnection,
   subject: string,
   body: string | Uint8Array,
@@ -45,14 +45,14 @@ async function ask(
   const head = headers();
   head.set(HEADER_BUDGET_MS, budgetMs);
   head.set(HEADER_REPLY_KEY, replyKey);
-  const answer = await connection.request(subject, body, { timeout: 5000, headers: head });
-  const code = answer.headers?.get('Nats-Service-Error') || 'ok';
-  return { code, text: code === 'ok' ? '' : answer.json<{ message: string }>().message };
+  const reply = await connection.request(subject, body, { timeout: 5000, headers: head });
+  const code = reply.headers?.get('Nats-Service-Error') || 'ok';
+  return { code, text: code === 'ok' ? '' : reply.json<{ message: string }>().message };
 }
 
 const context = '{"name":"x","pillarenv":"base","tgt_id":"root","tgt_type":"root"}';
-const sealOf = (item: string) => `{"items":[${item}]}`;
-const good = `{"context":${context},"value":1}`;
+const buildSealBody = (item: string) => `{"items":[${item}]}`;
+const validItem = `{"context":${context},"value":1}`;
 
 describe('rejects a malformed request entirely, and says why', () => {
   const table: [string, string | Uint8Array, string, RegExp][] = [
@@ -60,16 +60,21 @@ describe('rejects a malformed request entirely, and says why', () => {
     ['no JSON', '{"items":', 'bad_request', /line 1/u],
     ['invalid UTF-8', Uint8Array.of(0x22, 0xff, 0x22), 'bad_request', /not valid JSON/u],
     ['a duplicate key', '{"items":[],"items":[]}', 'bad_request', /not valid JSON/u],
-    ['a lone surrogate', sealOf(`{"context":${context},"value":"\\ud800"}`), 'bad_request', /surrogate/u],
+    [
+      'a lone surrogate',
+      buildSealBody(`{"context":${context},"value":"\\ud800"}`),
+      'bad_request',
+      /surrogate/u,
+    ],
     [
       'past 64 bits',
-      sealOf(`{"context":${context},"value":9223372036854775808}`),
+      buildSealBody(`{"context":${context},"value":9223372036854775808}`),
       'bad_request',
       /not valid JSON/u,
     ],
     [
       'too deep for any message',
-      sealOf(`{"context":${context},"value":${'['.repeat(60)}${']'.repeat(60)}}`),
+      buildSealBody(`{"context":${context},"value":${'['.repeat(60)}${']'.repeat(60)}}`),
       'bad_request',
       /deeper/u,
     ],
@@ -77,56 +82,56 @@ describe('rejects a malformed request entirely, and says why', () => {
     ['an empty batch', '{"items":[]}', 'bad_request', /items/u],
     [
       'too many items',
-      sealOf(
+      buildSealBody(
         Array(LIMITS.kmsBatchItems + 1)
-          .fill(good)
+          .fill(validItem)
           .join(),
       ),
       'bad_request',
       /items/u,
     ],
-    ['an unknown field', `{"items":[${good}],"aad":"x"}`, 'bad_request', /unknown field "aad"/u],
+    ['an unknown field', `{"items":[${validItem}],"aad":"x"}`, 'bad_request', /unknown field "aad"/u],
     [
       'an unknown field in an item',
-      sealOf(`{"context":${context},"value":1,"x":1}`),
+      buildSealBody(`{"context":${context},"value":1,"x":1}`),
       'bad_request',
       /unknown field "x"/u,
     ],
     [
       'a ready-made AAD instead of a context',
-      sealOf('{"context":"root:root:base:x","value":1}'),
+      buildSealBody('{"context":"root:root:base:x","value":1}'),
       'bad_request',
       /context/u,
     ],
     [
       'an unknown tgt_type',
-      sealOf(good.replace('"tgt_type":"root"', '"tgt_type":"grain"')),
+      buildSealBody(validItem.replace('"tgt_type":"root"', '"tgt_type":"grain"')),
       'bad_request',
       /tgt_type/u,
     ],
     [
       'a pillarenv too long',
-      sealOf(good.replace('"base"', `"${'b'.repeat(1025)}"`)),
+      buildSealBody(validItem.replace('"base"', `"${'b'.repeat(1025)}"`)),
       'bad_request',
       /pillarenv/u,
     ],
   ];
   for (const [name, body, code, reason] of table) {
     test(name, async () => {
-      const answer = await ask(api, kmsSeal.subject, body);
-      assert.equal(answer.code, code);
-      assert.match(answer.text, reason);
+      const reply = await sendRaw(api, kmsSeal.subject, body);
+      assert.equal(reply.code, code);
+      assert.match(reply.text, reason);
     });
   }
   test('and records none of them as encrypted', async () => {
     assert.equal((await kms.records()).filter((record) => record.verb === 'seal').length, 0);
-    assert.equal((await ask(api, kmsSeal.subject, sealOf(good))).code, 'ok');
+    assert.equal((await sendRaw(api, kmsSeal.subject, buildSealBody(validItem))).code, 'ok');
   });
 });
 
 describe('other endpoints', () => {
-  const open = (over: object) =>
-    JSON.stringify({ token, master: 'm1', minion_id: 'web1', items: [], ...over }).replace(
+  const open = (overrides: object) =>
+    JSON.stringify({ token, master: 'm1', minion_id: 'web1', items: [], ...overrides }).replace(
       '"items":[]',
       `"items":[{"context":${context},"enc":1}]`,
     );
@@ -185,7 +190,7 @@ describe('other endpoints', () => {
   for (const [name, subject, body, code] of table) {
     test(name, async () => {
       const connection = subject === kmsOpenForMerger.subject ? merger : api;
-      assert.equal((await ask(connection, subject, body())).code, code);
+      assert.equal((await sendRaw(connection, subject, body())).code, code);
     });
   }
 });
@@ -194,7 +199,7 @@ test('does no work after the time budget runs out', async () => {
   const value = '"'.padEnd(100_000, 'x');
   const items = Array(25).fill(`{"context":${context},"value":${value}"}`).join();
   // The deadline has already passed, so the bus drops the request before the batch starts.
-  assert.equal((await ask(api, kmsSeal.subject, sealOf(items), '1')).code, 'unavailable');
+  assert.equal((await sendRaw(api, kmsSeal.subject, buildSealBody(items), '1')).code, 'unavailable');
 });
 
 test('rate-limits and audits a master that asks for too much, without affecting others', async () => {
@@ -212,10 +217,11 @@ test('rate-limits and audits a master that asks for too much, without affecting 
   const work = [1, 2, 3].map(() => bus.request(kmsOpenForMerger, request(500), call()));
   const results = await Promise.allSettled(work);
   assert.equal(
-    results.filter((r) => r.status === 'rejected' && r.reason.code === 'rate_limited').length >= 2,
+    results.filter((result) => result.status === 'rejected' && result.reason.code === 'rate_limited')
+      .length >= 2,
     true,
   );
-  const records = (await kms.records()).filter((r) => r.responseStatus?.reason === 'rate_limited');
+  const records = (await kms.records()).filter((record) => record.responseStatus?.reason === 'rate_limited');
   assert.equal(records.length >= 2, true);
   assert.equal(records[0]?.user.username, 'master:m1');
 });

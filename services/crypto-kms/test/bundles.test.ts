@@ -22,7 +22,7 @@ after(() => kms[Symbol.asyncDispose]());
 await kms.start();
 const [api, merger] = [await kms.bus.as('pillar-api'), await kms.bus.as('pillar-merger')];
 
-async function asker(master: string) {
+async function issueMasterToken(master: string) {
   const { token } = await api.request(
     kmsIssueMaster,
     await kms.granted(kmsIssueMaster, { master, lifetime_s: 3600 }),
@@ -40,9 +40,9 @@ async function seal({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string)
   return { context, enc: encodeTree(zEnc, item.result) };
 }
 
-const [m1, m2] = [await asker('m1'), await asker('m2')];
+const [m1, m2] = [await issueMasterToken('m1'), await issueMasterToken('m2')];
 const items = [await seal(minionTarget('db', 'm2'), 'a'), await seal(minionTarget('db', 'm2'), 'b')];
-const ofRoot = await seal(rootTarget, 'a');
+const rootItem = await seal(rootTarget, 'a');
 const { label, sealed_b64 } = await merger.request(kmsBundle, { ...m2, minion_id: 'db', items }, call());
 const merge = { asker: 0, bundles: [0], minion_id: 'db', pillarenv: 'auto', clock: 7 };
 
@@ -56,10 +56,14 @@ function open(key: string | null | undefined): string {
   ).toString();
 }
 
-const release = (who: typeof m1, bundle: BundleLabel, minion_id = 'db') =>
-  merger.request(kmsRelease, { askers: [who], bundles: [bundle], merges: [{ ...merge, minion_id }] }, call());
-const codesOf = ({ merges }: Awaited<ReturnType<typeof release>>) =>
-  merges.map((one) => (one.ok ? 'ok' : one.error.code));
+const release = (caller: typeof m1, bundle: BundleLabel, minion_id = 'db') =>
+  merger.request(
+    kmsRelease,
+    { askers: [caller], bundles: [bundle], merges: [{ ...merge, minion_id }] },
+    call(),
+  );
+const getCodes = ({ merges }: Awaited<ReturnType<typeof release>>) =>
+  merges.map((result) => (result.ok ? 'ok' : result.error.code));
 
 test('a key decrypts its bundle, and the merge is audited before the key is returned', async () => {
   assert.equal(open((await release(m2, label)).keys[0]), '["a of minion","b of minion"]');
@@ -76,62 +80,64 @@ test('a key decrypts its bundle, and the merge is audited before the key is retu
 });
 
 test("a compromised merger gets no key for a cached bundle without the master's token", async () => {
-  const refusals = async () =>
+  const countRefusals = async () =>
     (await kms.records()).filter(({ responseStatus }) => responseStatus?.status === 'Failure').length;
-  const before = await refusals();
-  for (const [who, minion, code] of [
+  const before = await countRefusals();
+  for (const [caller, minion, code] of [
     [m1, 'db', 'kms_refused'],
     [m2, 'web', 'kms_refused'],
     [{ ...m1, master: 'm2' }, 'db', 'unauthorized'],
     [{ ...m2, token: 'x' }, 'db', 'unauthorized'],
   ] as const) {
-    const answer = await release(who, label, minion);
-    assert.deepEqual([codesOf(answer), answer.keys], [[code], [null]]);
-    await assert.rejects(merger.request(kmsBundle, { ...who, minion_id: minion, items }, call()), { code });
+    const reply = await release(caller, label, minion);
+    assert.deepEqual([getCodes(reply), reply.keys], [[code], [null]]);
+    await assert.rejects(merger.request(kmsBundle, { ...caller, minion_id: minion, items }, call()), {
+      code,
+    });
   }
-  assert.equal(await refusals(), before + 8);
+  assert.equal(await countRefusals(), before + 8);
 });
 
 test('a forged label gets a key that decrypts nothing', async () => {
-  const { name: _, ...root } = ofRoot.context;
-  for (const [who, lie] of [
+  const { name: _, ...root } = rootItem.context;
+  for (const [caller, forgedFields] of [
     [m1, root],
     [m1, { pillarenv: minionTarget('db', 'm1').pillarenv }],
     [m2, { secrets: 1 }],
     [m2, { id: 'other' }],
   ] as const) {
-    const { keys } = await release(who, { ...label, ...lie });
+    const { keys } = await release(caller, { ...label, ...forgedFields });
     assert.throws(() => open(keys[0]), { code: 'decrypt_failed' });
   }
 });
 
 test("a minion's secret cannot be put in a bundle for all minions", async () => {
   await assert.rejects(
-    merger.request(kmsBundle, { ...m2, minion_id: 'db', items: [ofRoot, ...items] }, call()),
+    merger.request(kmsBundle, { ...m2, minion_id: 'db', items: [rootItem, ...items] }, call()),
     { code: 'bad_request' },
   );
 });
 
 test('a refused merge neither affects the others in its group nor benefits from them', async () => {
-  const shared = await merger.request(kmsBundle, { ...m1, minion_id: 'db', items: [ofRoot] }, call());
+  const shared = await merger.request(kmsBundle, { ...m1, minion_id: 'db', items: [rootItem] }, call());
   const merges = [merge, { ...merge, bundles: [0, 1] }, { ...merge, bundles: [9] }];
-  const answer = await merger.request(
+  const reply = await merger.request(
     kmsRelease,
     { askers: [m1], bundles: [shared.label, label], merges },
     call(),
   );
-  assert.deepEqual(codesOf(answer), ['ok', 'kms_refused', 'bad_request']);
+  assert.deepEqual(getCodes(reply), ['ok', 'kms_refused', 'bad_request']);
   assert.deepEqual(
-    answer.keys.map((key) => key !== null),
+    reply.keys.map((key) => key !== null),
     [true, false],
   );
 });
 
 test("a bundle's key depends only on the key version, and is lost with it", () => {
-  const keysWith = (bytes?: Buffer) =>
+  const fakeKeys = (bytes?: Buffer) =>
     ({ find: (kid) => bytes && { kid, key: createSecretKey(bytes) } }) as Keys;
   const bytes = randomBytes(32);
-  assert.deepEqual(bundleKey(keysWith(bytes), label), bundleKey(keysWith(bytes), label));
-  assert.notDeepEqual(bundleKey(keysWith(bytes), label), bundleKey(keysWith(randomBytes(32)), label));
-  assert.throws(() => bundleKey(keysWith(), label), { code: 'kid_unknown' });
+  assert.deepEqual(bundleKey(fakeKeys(bytes), label), bundleKey(fakeKeys(bytes), label));
+  assert.notDeepEqual(bundleKey(fakeKeys(bytes), label), bundleKey(fakeKeys(randomBytes(32)), label));
+  assert.throws(() => bundleKey(fakeKeys(), label), { code: 'kid_unknown' });
 });

@@ -12,25 +12,25 @@ const keks: Kek[] = ['pillars-v1', 'pillars-v2'].map((kid) => ({
   kid,
   key: createSecretKey(randomBytes(32)),
 }));
-const keysOf = (active: number): Keys => ({
+const fakeKeys = (active: number): Keys => ({
   active: () => keks[active] as Kek,
   find: (kid) => keks.find((kek) => kek.kid === kid),
   prepare: async () => {},
 });
-const KEYS = keysOf(0);
+const KEYS = fakeKeys(0);
 const AAD = 'minion:web1:minion_id:web1;master:m1:db.password';
 const OTHER = 'minion:web2:minion_id:web2;master:m1:db.password';
 const SECRET = 'correct horse battery staple';
 
 const seal = (keys: Keys, aad: string, value: string): Value => encodeTree(zEnc, sealValue(keys, aad, value));
 /** The values that decrypt here, with their plaintext. The one value left out was encrypted for a different context. */
-const good = [
+const validValues = [
   { sealed: seal(KEYS, AAD, SECRET), plain: SECRET },
   { sealed: seal(KEYS, AAD, 'another'), plain: 'another' },
-  { sealed: seal(keysOf(1), AAD, `${SECRET}!`), plain: `${SECRET}!` },
+  { sealed: seal(fakeKeys(1), AAD, `${SECRET}!`), plain: `${SECRET}!` },
 ];
-const fieldsOf = (sealed: Value) => (toPlain(sealed) as { $enc: Record<string, string | number> }).$enc;
-const genuine = [...good.map(({ sealed }) => sealed), seal(KEYS, OTHER, SECRET)].map(fieldsOf);
+const getEncFields = (sealed: Value) => (toPlain(sealed) as { $enc: Record<string, string | number> }).$enc;
+const genuine = [...validValues.map(({ sealed }) => sealed), seal(KEYS, OTHER, SECRET)].map(getEncFields);
 const refusal = {
   codes: ['value_invalid', 'kid_unknown', 'decrypt_failed'],
   secrets: [
@@ -43,8 +43,8 @@ const refusal = {
 function parse(text: string): Value | undefined {
   try {
     return parseValue(Buffer.from(text));
-  } catch (thrown) {
-    assert.ok(thrown instanceof ValueError, String(thrown));
+  } catch (error) {
+    assert.ok(error instanceof ValueError, String(error));
     return undefined;
   }
 }
@@ -58,15 +58,15 @@ test('a mutated value decrypts only if it is equivalent to one that was encrypte
       const value = parse(text);
       if (value === undefined) return;
       read += 1;
-      const same = good.find(({ sealed }) => valuesEqual(sealed, value));
-      if (same === undefined) {
+      const match = validValues.find(({ sealed }) => valuesEqual(sealed, value));
+      if (match === undefined) {
         await assertRefused(() => openValue(KEYS, AAD, value), refusal);
         await assertRefused(() => resealValue(KEYS, { from: AAD, to: OTHER }, value), refusal);
       } else {
         opened += 1;
-        assert.equal(openValue(KEYS, AAD, value), same.plain);
+        assert.equal(openValue(KEYS, AAD, value), match.plain);
         const moved = encodeTree(zEnc, resealValue(KEYS, { from: AAD, to: OTHER }, value));
-        assert.equal(openValue(KEYS, OTHER, moved), same.plain);
+        assert.equal(openValue(KEYS, OTHER, moved), match.plain);
       }
     }),
     runs,
@@ -80,7 +80,7 @@ test('a mutated wrapping is rewrapped only if it is equivalent to one that was c
   const names = ['kid', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'] as const;
   const pick = (fields: Record<string, unknown>) =>
     Object.fromEntries(names.map((name) => [name, fields[name]])) as Wrapping;
-  const here = good.map(({ sealed }) => pick(fieldsOf(sealed)));
+  const validWrappings = validValues.map(({ sealed }) => pick(getEncFields(sealed)));
   const texts = genuine.flatMap((fields) => names.map((name) => String(fields[name])));
   const changed = fc.tuple(fc.constantFrom(...genuine), fc.constantFrom(...genuine), fc.subarray([...names]));
   await fc.assert(
@@ -89,15 +89,15 @@ test('a mutated wrapping is rewrapped only if it is equivalent to one that was c
       fc.constantFrom(...names),
       textChanges(texts),
       fc.boolean(),
-      async (...asked) => {
-        const [[one, other, swapped], name, change, isChanged] = asked;
-        const mixed = pick({ ...one, ...Object.fromEntries(swapped.map((field) => [field, other[field]])) });
+      async (...args) => {
+        const [[base, other, swapped], name, change, isChanged] = args;
+        const mixed = pick({ ...base, ...Object.fromEntries(swapped.map((field) => [field, other[field]])) });
         const wrapping = isChanged ? { ...mixed, [name]: change(mixed[name]) } : mixed;
-        if (here.some((known) => names.every((field) => known[field] === wrapping[field]))) {
-          assert.equal(rewrapDek(keysOf(1), AAD, wrapping).kid, 'pillars-v2');
+        if (validWrappings.some((valid) => names.every((field) => valid[field] === wrapping[field]))) {
+          assert.equal(rewrapDek(fakeKeys(1), AAD, wrapping).kid, 'pillars-v2');
           return;
         }
-        await assertRefused(() => rewrapDek(keysOf(1), AAD, wrapping), refusal);
+        await assertRefused(() => rewrapDek(fakeKeys(1), AAD, wrapping), refusal);
       },
     ),
     fuzzRuns(1500),
@@ -106,7 +106,7 @@ test('a mutated wrapping is rewrapped only if it is equivalent to one that was c
 
 test('nothing decrypts in a context that differs in any way', async () => {
   await fc.assert(
-    fc.asyncProperty(mutantsOf([AAD, OTHER]), fc.constantFrom(...good), async (aad, { sealed }) => {
+    fc.asyncProperty(mutantsOf([AAD, OTHER]), fc.constantFrom(...validValues), async (aad, { sealed }) => {
       if (Buffer.from(aad).equals(Buffer.from(AAD))) return;
       await assertRefused(() => openValue(KEYS, aad, sealed), refusal);
     }),

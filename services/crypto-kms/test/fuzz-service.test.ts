@@ -49,33 +49,33 @@ describe('fuzzing a running KMS', () => {
     });
     [api, merger] = [await kms.bus.as('pillar-api'), await kms.bus.as('pillar-merger')];
     [rawApi, rawMerger] = [await kms.bus.raw('pillar-api'), await kms.bus.raw('pillar-merger')];
-    const issuing = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
-    ({ token: master } = await api.request(kmsIssueMaster, issuing, call()));
-    const asked = [SECRET, 'another'].map((value) => ({ context, value }));
-    const { items } = await api.request(kmsSeal, { items: asked }, call());
+    const issueRequest = await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 600 });
+    ({ token: master } = await api.request(kmsIssueMaster, issueRequest, call()));
+    const plainItems = [SECRET, 'another'].map((value) => ({ context, value }));
+    const { items } = await api.request(kmsSeal, { items: plainItems }, call());
     sealed = items.map((item) => (item.ok ? encodeTree(zEnc, item.result) : assert.fail()));
   });
   after(() => kms[Symbol.asyncDispose]());
 
   /** Sends a raw request and returns the reply's code and text. */
-  async function ask(connection: NatsConnection, subject: string, body: string) {
+  async function sendRaw(connection: NatsConnection, subject: string, body: string) {
     const head = headers();
     head.set(HEADER_BUDGET_MS, '5000');
     head.set(HEADER_REPLY_KEY, replyKey);
-    const answer = await connection.request(subject, body, { timeout: 5000, headers: head });
-    return { code: answer.headers?.get('Nats-Service-Error') || 'ok', text: answer.string() };
+    const reply = await connection.request(subject, body, { timeout: 5000, headers: head });
+    return { code: reply.headers?.get('Nats-Service-Error') || 'ok', text: reply.string() };
   }
 
   /** Asserts that an endpoint refuses mutated tokens. */
-  async function refuses(
+  async function assertRefusesMutants(
     connection: NatsConnection,
     subject: string,
     genuine: readonly string[],
-    bodyOf: (token: string) => object,
+    buildBody: (token: string) => object,
   ) {
     const property = fc.asyncProperty(mutantsOf(genuine), async (token) => {
       if (genuine.includes(token)) return;
-      const { code, text } = await ask(connection, subject, JSON.stringify(bodyOf(token)));
+      const { code, text } = await sendRaw(connection, subject, JSON.stringify(buildBody(token)));
       assert.ok(['unauthorized', 'bad_request'].includes(code), `${code}: ${text}`);
       assertNoSecretIn(text, [...genuine, SECRET]);
     });
@@ -89,31 +89,37 @@ describe('fuzzing a running KMS', () => {
       minion_id: 'web1',
       items: [{ context, enc: sealed[0] as Value }],
     });
-    await refuses(rawMerger, kmsOpenForMerger.subject, [master], (token) => {
+    await assertRefusesMutants(rawMerger, kmsOpenForMerger.subject, [master], (token) => {
       return { ...open(token), items: [{ context, enc: toPlain(sealed[0] as Value) }] };
     });
     const [opened] = (await merger.request(kmsOpenForMerger, open(master), call())).items;
     assert.ok(opened?.ok && opened.result === SECRET);
 
     const reveal = (grant: string) => ({ grant, context, enc: toPlain(sealed[0] as Value) });
-    const revealing = { context, enc: sealed[0] as Value };
-    const { grant: own } = await kms.granted(kmsOpenForApi, revealing);
-    const elsewhere = { ...revealing, context: { ...context, name: `${context.name}x` } };
-    const { grant: other } = await kms.granted(kmsOpenForApi, elsewhere);
-    await refuses(rawApi, kmsOpenForApi.subject, [own, other], reveal);
-    const revealed = await api.request(kmsOpenForApi, { ...reveal(own), enc: sealed[0] as Value }, call());
+    const revealRequest = { context, enc: sealed[0] as Value };
+    const { grant: validGrant } = await kms.granted(kmsOpenForApi, revealRequest);
+    const otherRequest = { ...revealRequest, context: { ...context, name: `${context.name}x` } };
+    const { grant: otherGrant } = await kms.granted(kmsOpenForApi, otherRequest);
+    await assertRefusesMutants(rawApi, kmsOpenForApi.subject, [validGrant, otherGrant], reveal);
+    const revealed = await api.request(
+      kmsOpenForApi,
+      { ...reveal(validGrant), enc: sealed[0] as Value },
+      call(),
+    );
     assert.equal(revealed.value, SECRET);
 
     const workload = { kind: 'service', service: 'shop' } as const;
     const sid = randomUUID();
-    const enrolling = await kms.granted(kmsMakeEnrolment, { workload, sid, lifetime_s: 600 });
-    const { token: once } = await api.request(kmsMakeEnrolment, enrolling, call());
-    await refuses(rawApi, kmsEnrol.subject, [once], (token) => ({ token }));
-    const { token: service } = await api.request(kmsEnrol, { token: once }, call());
+    const enrollRequest = await kms.granted(kmsMakeEnrolment, { workload, sid, lifetime_s: 600 });
+    const { token: oneTimeToken } = await api.request(kmsMakeEnrolment, enrollRequest, call());
+    await assertRefusesMutants(rawApi, kmsEnrol.subject, [oneTimeToken], (token) => ({ token }));
+    const { token: service } = await api.request(kmsEnrol, { token: oneTimeToken }, call());
 
-    const ofTask = await kms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
-    const task = await api.request(kmsIssueTask, ofTask, call());
-    await refuses(rawApi, kmsRenewWorkload.subject, [service, task.token], (token) => ({ token }));
+    const taskRequest = await kms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
+    const task = await api.request(kmsIssueTask, taskRequest, call());
+    await assertRefusesMutants(rawApi, kmsRenewWorkload.subject, [service, task.token], (token) => ({
+      token,
+    }));
     assert.match((await api.request(kmsRenewWorkload, { token: service }, call())).token, /^eyJ/u);
   });
 
@@ -136,17 +142,17 @@ describe('fuzzing a running KMS', () => {
         if (small.length === 0) return;
         const values = small.map((text) => parseValue(text));
         const body = `{"items":[${small.map((text) => `{"context":${contextText},"enc":${text}}`).join(',')}]}`;
-        const checked = await ask(rawApi, kmsCheck.subject, body);
+        const checked = await sendRaw(rawApi, kmsCheck.subject, body);
         assert.equal(checked.code, 'ok', checked.text);
         assertNoSecretIn(checked.text, [SECRET]);
         const opened = await open(values);
         for (const [i, { ok }] of (
           JSON.parse(checked.text) as { items: { ok: boolean }[] }
         ).items.entries()) {
-          const at = sealed.findIndex((one) => valuesEqual(one, values[i] as Value));
-          assert.equal(ok, at >= 0, small[i]);
+          const index = sealed.findIndex((candidate) => valuesEqual(candidate, values[i] as Value));
+          assert.equal(ok, index >= 0, small[i]);
           const item = opened[i];
-          if (item?.ok) assert.equal(item.result, [SECRET, 'another'][at], small[i]);
+          if (item?.ok) assert.equal(item.result, [SECRET, 'another'][index], small[i]);
           else assert.match(String(item?.error.code), /^(?:value_invalid|kid_unknown|decrypt_failed)$/u);
           assert.equal(item?.ok, ok, small[i]);
         }
@@ -170,9 +176,9 @@ describe('fuzzing a running KMS', () => {
     const codes = ['ok', 'bad_request', 'unauthorized', 'too_large'];
     await fc.assert(
       fc.asyncProperty(mutant, async (text) => {
-        const answer = await ask(rawMerger, kmsOpenForMerger.subject, text);
-        assert.ok(codes.includes(answer.code), `${answer.code}: ${answer.text}`);
-        assertNoSecretIn(answer.text, [SECRET, master]);
+        const reply = await sendRaw(rawMerger, kmsOpenForMerger.subject, text);
+        assert.ok(codes.includes(reply.code), `${reply.code}: ${reply.text}`);
+        assertNoSecretIn(reply.text, [SECRET, master]);
       }),
       fuzzRuns(400),
     );
@@ -184,8 +190,8 @@ function isMessage(text: string): boolean {
   try {
     parseValue(text, { maxDepth: 40 });
     return true;
-  } catch (thrown) {
-    assert.ok(thrown instanceof ValueError, String(thrown));
+  } catch (error) {
+    assert.ok(error instanceof ValueError, String(error));
     return false;
   }
 }

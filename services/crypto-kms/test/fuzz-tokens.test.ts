@@ -63,7 +63,9 @@ function changedClaims(claims: Readonly<Record<string, unknown>>) {
 describe('master tokens', () => {
   test('refuses mutated tokens', async () => {
     const tokens = createMasterTokens(identity, revocations, nowS, () => assert.fail());
-    const genuine = await Promise.all(['m1', 'm1', 'm2'].map(async (m) => (await tokens.issue(m, 60)).token));
+    const genuine = await Promise.all(
+      ['m1', 'm1', 'm2'].map(async (master) => (await tokens.issue(master, 60)).token),
+    );
     for (const token of genuine.slice(0, 2)) await tokens.verify(token, 'm1');
     await assertMutantsRefused(genuine, (token) => tokens.verify(token, 'm1'));
     await assert.rejects(tokens.verify(genuine[2] as string, 'm1'), { code: 'unauthorized' });
@@ -84,7 +86,7 @@ describe('master tokens', () => {
       fc.asyncProperty(changedClaims(claims), async ({ text, says }) => {
         const tokens = createMasterTokens(identity, revocations, nowS, () => assert.fail());
         const token = signByHand(header, text, sign);
-        const outcome = await tokens.verify(token, 'm1').catch((thrown: ColonnadeError) => thrown);
+        const outcome = await tokens.verify(token, 'm1').catch((error: ColonnadeError) => error);
         if (outcome instanceof Error)
           return assert.equal(outcome.code, 'unauthorized', `${text}: ${outcome.message}`);
         assert.deepEqual(
@@ -99,13 +101,13 @@ describe('master tokens', () => {
 });
 
 describe('grants for every action', () => {
-  const RES = 'root:root:base:db';
+  const RESOURCE = 'root:root:base:db';
   const api = makeApiToken();
   const key = deriveGrantKey(api.token);
   let grants: Grants;
   before(async () => {
-    const readers = await openReaders(folderState(dir.path));
-    await readers.put({
+    const tokenRegistry = await openReaders(folderState(dir.path));
+    await tokenRegistry.put({
       token_id: api.id,
       sub: 'alice',
       rights: ['reveal', 'admin', 'task'],
@@ -113,10 +115,10 @@ describe('grants for every action', () => {
       expires_at_ms: null,
       origin: 'api',
     });
-    grants = createGrants(readers, openUsedGrants(dir.path), nowS);
+    grants = createGrants(tokenRegistry, openUsedGrants(dir.path), nowS);
   });
-  const claimsOf = (act: string) => {
-    const purpose = { aud: GRANT_AUDIENCE, sub: 'alice', act, res: RES, jti: randomUUID() };
+  const buildClaims = (act: string) => {
+    const purpose = { aud: GRANT_AUDIENCE, sub: 'alice', act, res: RESOURCE, jti: randomUUID() };
     return { ...purpose, iat: nowS(), exp: nowS() + 30 };
   };
   const sign = (payload: string) =>
@@ -124,32 +126,35 @@ describe('grants for every action', () => {
       createHmac('sha256', key).update(data).digest(),
     );
   const use = async (grant: string, act: (typeof GRANT_ACTS)[number]) => {
-    const { refusal } = await grants.use(grant, act, RES, []);
+    const { refusal } = await grants.use(grant, act, RESOURCE, []);
     if (refusal !== undefined) throw refusal;
   };
 
   for (const act of GRANT_ACTS)
     test(`mutated grants for ${act} are refused, and neither they nor other actions use up the original`, async () => {
-      const own = sign(JSON.stringify(claimsOf(act)));
-      const others = GRANT_ACTS.filter((one) => one !== act);
-      const genuine = [own, ...others.slice(0, 2).map((one) => sign(JSON.stringify(claimsOf(one))))];
+      const validGrant = sign(JSON.stringify(buildClaims(act)));
+      const others = GRANT_ACTS.filter((otherAct) => otherAct !== act);
+      const genuine = [
+        validGrant,
+        ...others.slice(0, 2).map((otherAct) => sign(JSON.stringify(buildClaims(otherAct)))),
+      ];
       await assertMutantsRefused(genuine, (grant) => use(grant, act), 400);
-      for (const other of others) await assert.rejects(use(own, other), { code: 'unauthorized' });
-      await use(own, act);
-      await assert.rejects(use(own, act), { code: 'unauthorized' });
+      for (const other of others) await assert.rejects(use(validGrant, other), { code: 'unauthorized' });
+      await use(validGrant, act);
+      await assert.rejects(use(validGrant, act), { code: 'unauthorized' });
     });
 
   test('accepts a signed grant with arbitrary claims only for what it names', async () => {
-    const { act, sub, aud } = claimsOf('reveal');
+    const { act, sub, aud } = buildClaims('reveal');
     await fc.assert(
-      fc.asyncProperty(changedClaims(claimsOf('reveal')), fc.uuid(), async ({ text, says }, jti) => {
+      fc.asyncProperty(changedClaims(buildClaims('reveal')), fc.uuid(), async ({ text, says }, jti) => {
         // Give each grant a unique ID, unless the ID is the claim that was changed.
         const isUuid = typeof says.jti === 'string' && says.jti.length === jti.length;
         const payload = isUuid ? text.replaceAll(String(says.jti), jti) : text;
-        const { refusal } = await grants.use(sign(payload), 'reveal', RES, []);
+        const { refusal } = await grants.use(sign(payload), 'reveal', RESOURCE, []);
         if (refusal !== undefined)
           return assert.equal(refusal.code, 'unauthorized', `${text}: ${refusal.message}`);
-        assert.deepEqual([says.act, says.sub, says.aud, says.res], [act, sub, aud, RES]);
+        assert.deepEqual([says.act, says.sub, says.aud, says.res], [act, sub, aud, RESOURCE]);
       }),
       fuzzRuns(1500),
     );
@@ -190,18 +195,18 @@ describe('workload identities', () => {
 
 describe('one-time tokens', () => {
   test('refuses mutated tokens without using up the original, which works once', async () => {
-    const enrolments = await openEnrolments(folderState(dir.path), Date.now);
+    const enrollments = await openEnrolments(folderState(dir.path), Date.now);
     const workloads: Workload[] = [
       { kind: 'master', master: 'm1' },
       { kind: 'service', service: 'shop' },
     ];
     const genuine: string[] = [];
     for (const workload of workloads)
-      genuine.push((await enrolments.make(workload, randomUUID(), 600)).token);
-    await assertMutantsRefused(genuine, (token) => enrolments.use(token));
+      genuine.push((await enrollments.make(workload, randomUUID(), 600)).token);
+    await assertMutantsRefused(genuine, (token) => enrollments.use(token));
     for (const [i, token] of genuine.entries()) {
-      assert.deepEqual((await enrolments.use(token)).workload, workloads[i]);
-      await assert.rejects(enrolments.use(token), { code: 'unauthorized' });
+      assert.deepEqual((await enrollments.use(token)).workload, workloads[i]);
+      await assert.rejects(enrollments.use(token), { code: 'unauthorized' });
     }
   });
 });

@@ -116,8 +116,10 @@ describe('a grant', () => {
   after(() => kms[Symbol.asyncDispose]());
 
   test('is required by exactly the endpoints in the table', () => {
-    const all = ENDPOINTS.filter((one) => one.grant !== undefined).map(({ subject }) => subject);
-    assert.deepEqual(REQUESTS.map(([{ subject }]) => subject).sort(), all.sort());
+    const grantedSubjects = ENDPOINTS.filter((endpoint) => endpoint.grant !== undefined).map(
+      ({ subject }) => subject,
+    );
+    assert.deepEqual(REQUESTS.map(([{ subject }]) => subject).sort(), grantedSubjects.sort());
     for (const [{ subject }, message, changes] of REQUESTS) {
       const changed = new Set(changes.flatMap((change) => Object.keys(change)));
       assert.deepEqual([...changed].sort(), Object.keys(message).sort(), subject);
@@ -129,9 +131,9 @@ describe('a grant', () => {
       const { grant } = (await kms.granted(endpoint, message)) as { grant: string };
       for (const change of changes)
         await rejects(thief.request(endpoint, { ...message, ...change, grant }, call()), 'unauthorized');
-      for (const [another, asked] of REQUESTS)
-        if (another !== endpoint)
-          await rejects(thief.request(another, { ...asked, grant }, call()), 'unauthorized');
+      for (const [otherEndpoint, otherMessage] of REQUESTS)
+        if (otherEndpoint !== endpoint)
+          await rejects(thief.request(otherEndpoint, { ...otherMessage, grant }, call()), 'unauthorized');
     });
 
   test('changes nothing when it is refused', async () => {

@@ -53,8 +53,8 @@ async function openWith(token: string, master = 'm1'): Promise<string> {
   try {
     await merger.request(kmsOpenForMerger, request, call());
     return 'let in';
-  } catch (thrown) {
-    return (thrown as { code: string }).code;
+  } catch (error) {
+    return (error as { code: string }).code;
   }
 }
 
@@ -104,22 +104,31 @@ describe('master tokens', () => {
   });
 
   test('can be issued or revoked only with an admin grant for that exact request', async () => {
-    const asked = { master: 'm1', lifetime_s: 600 };
+    const issueMessage = { master: 'm1', lifetime_s: 600 };
     const request = async ({ grant }: { grant: string }) =>
-      api.request(kmsIssueMaster, { grant, ...asked }, call());
+      api.request(kmsIssueMaster, { grant, ...issueMessage }, call());
     const jti = randomUUID();
-    const revoking = await kms.granted(kmsRevokeIdentity, { jti });
-    await rejects(request(await kms.granted(kmsIssueMaster, { ...asked, master: 'm2' })), 'unauthorized');
-    await rejects(request(revoking), 'unauthorized');
+    const revokeRequest = await kms.granted(kmsRevokeIdentity, { jti });
+    await rejects(
+      request(await kms.granted(kmsIssueMaster, { ...issueMessage, master: 'm2' })),
+      'unauthorized',
+    );
+    await rejects(request(revokeRequest), 'unauthorized');
     await rejects(request({ grant: 'not a grant' }), 'unauthorized');
     const reader = await putReader(['reveal'], 'alice');
-    await rejects(request(await withGrant(reader, kmsIssueMaster, asked)), 'forbidden');
-    await rejects(api.request(kmsRevokeIdentity, { ...revoking, jti: randomUUID() }, call()), 'unauthorized');
+    await rejects(request(await withGrant(reader, kmsIssueMaster, issueMessage)), 'forbidden');
+    await rejects(
+      api.request(kmsRevokeIdentity, { ...revokeRequest, jti: randomUUID() }, call()),
+      'unauthorized',
+    );
     const failed = (await kms.records()).filter(
-      (r) => r.verb === 'master.issue' && r.stage === 'ResponseComplete' && r.responseStatus?.code !== 200,
+      (record) =>
+        record.verb === 'master.issue' &&
+        record.stage === 'ResponseComplete' &&
+        record.responseStatus?.code !== 200,
     );
     assert.deepEqual(
-      failed.slice(-4).map((r) => [r.user.username, r.responseStatus?.code]),
+      failed.slice(-4).map((record) => [record.user.username, record.responseStatus?.code]),
       [
         [BOOTSTRAP_SUB, 401],
         [BOOTSTRAP_SUB, 401],
@@ -132,7 +141,9 @@ describe('master tokens', () => {
   test('a change is audited before it is made', async () => {
     const { jti } = await issue('m7');
     await revoke(jti);
-    const stages = (await kms.records()).filter((r) => r.objectRef?.name === jti).map((r) => r.stage);
+    const stages = (await kms.records())
+      .filter((record) => record.objectRef?.name === jti)
+      .map((record) => record.stage);
     assert.deepEqual(stages, ['RequestReceived', 'ResponseComplete']);
   });
 });
@@ -140,8 +151,9 @@ describe('master tokens', () => {
 describe('readers', () => {
   test('a registered reader can use its rights, and a deleted one cannot', async () => {
     const bob = await putReader(['admin'], 'bob');
-    const asked = { master: 'm3', lifetime_s: 60 };
-    const use = async () => api.request(kmsIssueMaster, await withGrant(bob, kmsIssueMaster, asked), call());
+    const request = { master: 'm3', lifetime_s: 60 };
+    const use = async () =>
+      api.request(kmsIssueMaster, await withGrant(bob, kmsIssueMaster, request), call());
     for (let i = 0; i < 4; i += 1) await use();
     const remove = async () =>
       api.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: bob.id }), call());
@@ -155,8 +167,11 @@ describe('readers', () => {
     await api.request(kmsPutReader, await kms.granted(kmsPutReader, carol.message), call());
     const stolen = { ...carol.message, grant_key_hex: randomBytes(32).toString('hex') };
     await rejects(api.request(kmsPutReader, await kms.granted(kmsPutReader, stolen), call()), 'conflict');
-    const own = { ...carol.message, rights: ['admin' as const] };
-    await rejects(api.request(kmsPutReader, await withGrant(carol, kmsPutReader, own), call()), 'forbidden');
+    const escalated = { ...carol.message, rights: ['admin' as const] };
+    await rejects(
+      api.request(kmsPutReader, await withGrant(carol, kmsPutReader, escalated), call()),
+      'forbidden',
+    );
   });
 
   test('are not accessible to other users of the machine', async () => {
@@ -175,43 +190,43 @@ test('a deleted bootstrap token stays deleted after a restart, but a new one is 
   await writeFile(file, second.token, { mode: 0o600 });
   const start = () => kms.start({ BOOTSTRAP_TOKEN_FILE: file });
   const use = async () => {
-    const asked = { master: 'm1', lifetime_s: 60 };
+    const request = { master: 'm1', lifetime_s: 60 };
     const holder = { token: second.token, sub: BOOTSTRAP_SUB };
-    return api.request(kmsIssueMaster, await withGrant(holder, kmsIssueMaster, asked), call());
+    return api.request(kmsIssueMaster, await withGrant(holder, kmsIssueMaster, request), call());
   };
   await rejects(use(), 'unauthorized');
   await (await start())[Symbol.asyncDispose]();
   await use();
-  const asked = await kms.granted(kmsDeleteReader, { token_id: second.id });
-  assert.equal((await api.request(kmsDeleteReader, asked, call())).deleted, true);
+  const request = await kms.granted(kmsDeleteReader, { token_id: second.id });
+  assert.equal((await api.request(kmsDeleteReader, request, call())).deleted, true);
   await (await start())[Symbol.asyncDispose]();
   await rejects(use(), 'unauthorized');
 });
 
 test('the bootstrap token is restored when no other admin is left', async () => {
-  await using own = await prepareKms();
-  const first = await own.start();
-  const ownApi = await own.bus.as('pillar-api');
-  await ownApi.request(
+  await using isolatedKms = await prepareKms();
+  const first = await isolatedKms.start();
+  const isolatedApi = await isolatedKms.bus.as('pillar-api');
+  await isolatedApi.request(
     kmsDeleteReader,
-    await own.granted(kmsDeleteReader, { token_id: own.admin.id }),
+    await isolatedKms.granted(kmsDeleteReader, { token_id: isolatedKms.admin.id }),
     call(),
   );
   const use = async () => {
-    const asked = { master: 'm1', lifetime_s: 60 };
-    return ownApi.request(kmsIssueMaster, await own.granted(kmsIssueMaster, asked), call());
+    const request = { master: 'm1', lifetime_s: 60 };
+    return isolatedApi.request(kmsIssueMaster, await isolatedKms.granted(kmsIssueMaster, request), call());
   };
   await rejects(use(), 'unauthorized');
   await first[Symbol.asyncDispose]();
-  await own.start();
+  await isolatedKms.start();
   await use();
 });
 
 test('the fingerprint is the same on every replica and depends on the key', async () => {
-  const ask = async (hex: string) => (await api.request(kmsMac, { sha256_hex: hex }, call())).mac_hex;
-  const macs = new Set(await Promise.all(Array.from({ length: 10 }, () => ask('ab'.repeat(32)))));
+  const requestMac = async (hex: string) => (await api.request(kmsMac, { sha256_hex: hex }, call())).mac_hex;
+  const macs = new Set(await Promise.all(Array.from({ length: 10 }, () => requestMac('ab'.repeat(32)))));
   assert.equal(macs.size, 1);
-  assert.ok(!macs.has(await ask('ac'.repeat(32))));
+  assert.ok(!macs.has(await requestMac('ac'.repeat(32))));
   const file = await readFile(path.join(kms.stateDir, 'mac-key.json'), 'utf8');
   assert.ok(!file.includes([...macs][0] as string));
 });

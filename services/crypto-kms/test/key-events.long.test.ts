@@ -28,67 +28,71 @@ before(async () => {
 after(() => kms[Symbol.asyncDispose]());
 
 const ROOT = { KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' };
-const LIMIT = { limitMs: 20_000 };
+const WAIT_OPTIONS = { limitMs: 20_000 };
 const rotate = async () =>
   api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name: 'pillars' }), call());
-type KeyDecision = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
-const asked = (endpoint: KeyDecision, version: number) => kms.granted(endpoint, { name: 'pillars', version });
+type VersionEndpoint = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
+const buildRequest = (endpoint: VersionEndpoint, version: number) =>
+  kms.granted(endpoint, { name: 'pillars', version });
 const setMinVersion = async (version: number) =>
-  api.request(kmsSetMinVersion, await asked(kmsSetMinVersion, version), call());
+  api.request(kmsSetMinVersion, await buildRequest(kmsSetMinVersion, version), call());
 
 /** Every event in the stream, with its subject. */
-async function stored(): Promise<{ subject: string; event: CloudEvent }[]> {
-  const witness = await kms.bus.witness();
-  const info = await witness.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`);
+async function readStoredEvents(): Promise<{ subject: string; event: CloudEvent }[]> {
+  const observer = await kms.bus.witness();
+  const info = await observer.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`);
   const { messages } = info.json<{ state: { messages: number } }>().state;
-  const found: { subject: string; event: CloudEvent }[] = [];
+  const events: { subject: string; event: CloudEvent }[] = [];
   for (let seq = 1; seq <= messages; seq += 1) {
-    const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${EVENTS_STREAM}`, JSON.stringify({ seq }));
-    const { subject, data } = answer.json<{ message: { subject: string; data: string } }>().message;
-    found.push({ subject, event: decode(zCloudEvent, Buffer.from(data, 'base64')) });
+    const reply = await observer.request(`$JS.API.STREAM.MSG.GET.${EVENTS_STREAM}`, JSON.stringify({ seq }));
+    const { subject, data } = reply.json<{ message: { subject: string; data: string } }>().message;
+    events.push({ subject, event: decode(zCloudEvent, Buffer.from(data, 'base64')) });
   }
-  await witness.close();
-  return found;
+  await observer.close();
+  return events;
 }
 
-const short = ({ type, data }: CloudEvent) => {
+const summarize = ({ type, data }: CloudEvent) => {
   const { version, min_version } = data as { version?: bigint; min_version?: bigint };
   return `${type.split('.')[2]} ${version ?? min_version}`;
 };
-const told = async () => (await stored()).map(({ event }) => short(event));
-const untilTold = (what: string) => waitFor(what, async () => (await told()).includes(what), LIMIT);
+const readSummaries = async () => (await readStoredEvents()).map(({ event }) => summarize(event));
+const waitForEvent = (summary: string) =>
+  waitFor(summary, async () => (await readSummaries()).includes(summary), WAIT_OPTIONS);
 
 /** Waits for an event's log line, which a replica writes only after marking the event as published. */
-const untilKept = (type: string) =>
-  waitFor(type, () => kms.logLines.some((l) => l.includes('key event published') && l.includes(type)));
+const waitUntilMarkedPublished = (type: string) =>
+  waitFor(type, () =>
+    kms.logLines.some((line) => line.includes('key event published') && line.includes(type)),
+  );
 
 test("two replicas publish each event in a version's lifecycle exactly once", async () => {
-  await using _one = await kms.start(ROOT);
-  await using _two = await kms.start(ROOT);
+  await using _first = await kms.start(ROOT);
+  await using _second = await kms.start(ROOT);
   const { version } = await rotate();
-  await untilTold('rotated 2');
-  await untilTold('activated 2');
-  await untilKept('key.activated');
+  await waitForEvent('rotated 2');
+  await waitForEvent('activated 2');
+  await waitUntilMarkedPublished('key.activated');
   await setMinVersion(2);
-  await untilTold('barred 2');
-  await api.request(kmsDestroyKey, await asked(kmsDestroyKey, 1), call());
-  await untilTold('destroyed 1');
-  await api.request(kmsUndestroyKey, await asked(kmsUndestroyKey, 1), call());
-  await untilTold('undestroyed 1');
-  await untilKept('key.undestroyed');
+  await waitForEvent('barred 2');
+  await api.request(kmsDestroyKey, await buildRequest(kmsDestroyKey, 1), call());
+  await waitForEvent('destroyed 1');
+  await api.request(kmsUndestroyKey, await buildRequest(kmsUndestroyKey, 1), call());
+  await waitForEvent('undestroyed 1');
+  await waitUntilMarkedPublished('key.undestroyed');
   await setMinVersion(1);
-  await untilTold('unbarred 1');
+  await waitForEvent('unbarred 1');
   await rotate();
-  await untilTold('activated 3');
-  assert.deepEqual(await told(), [
+  await waitForEvent('activated 3');
+  assert.deepEqual(await readSummaries(), [
     ...['rotated 2', 'retired 1', 'activated 2', 'barred 2', 'destroyed 1', 'undestroyed 1', 'unbarred 1'],
     ...['rotated 3', 'retired 2', 'activated 3'],
   ]);
-  for (const { subject, event } of await stored()) {
+  for (const { subject, event } of await readStoredEvents()) {
     assert.equal(subject, subjectOfEvent(event));
     assert.deepEqual([event.subject, event.clock], ['/keys/pillars', '0']);
   }
-  const activated = (await stored()).find(({ event }) => short(event) === 'activated 2')?.event;
+  const activated = (await readStoredEvents()).find(({ event }) => summarize(event) === 'activated 2')?.event;
   assert.equal(activated?.time, new Date(version.active_from_ms).toISOString());
   assert.deepEqual(
     { ...(activated?.data as object) },
@@ -103,10 +107,10 @@ test("two replicas publish each event in a version's lifecycle exactly once", as
 });
 
 test('publishes nothing twice after a restart, and publishes automatic rotations', async () => {
-  const before = await told();
+  const before = await readSummaries();
   await using _service = await kms.start({ ...ROOT, KMS_KEY_MAX_AGE_S: '1' });
-  await untilTold('rotated 4');
-  assert.deepEqual((await told()).slice(0, before.length + 1), [...before, 'rotated 4']);
+  await waitForEvent('rotated 4');
+  assert.deepEqual((await readSummaries()).slice(0, before.length + 1), [...before, 'rotated 4']);
 });
 
 test('retries a rejected event, even after a restart, without delaying the change', async () => {
@@ -114,15 +118,15 @@ test('retries a rejected event, even after a restart, without delaying the chang
     await using _service = await kms.start(ROOT);
     // Wait for the version from the previous test to become active.
     const { keys } = await api.request(kmsListKeys, {}, call());
-    await untilTold(`activated ${keys.find(({ name }) => name === 'pillars')?.versions.at(-1)?.version}`);
-    const witness = await kms.bus.witness();
-    await witness.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
-    await witness.close();
+    await waitForEvent(`activated ${keys.find(({ name }) => name === 'pillars')?.versions.at(-1)?.version}`);
+    const observer = await kms.bus.witness();
+    await observer.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
+    await observer.close();
     const { version } = await rotate();
     await waitFor(
       'the fault',
       () => kms.logLines.some((line) => line.includes('cannot be published')),
-      LIMIT,
+      WAIT_OPTIONS,
     );
     return version.version;
   })();
@@ -130,8 +134,8 @@ test('retries a rejected event, even after a restart, without delaying the chang
   const provisioner = await kms.bus.as('provisioner');
   await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1 });
   await using _service = await kms.start(ROOT);
-  await untilTold(`activated ${next}`);
-  assert.deepEqual(await told(), [`rotated ${next}`, `retired ${next - 1}`, `activated ${next}`]);
+  await waitForEvent(`activated ${next}`);
+  assert.deepEqual(await readSummaries(), [`rotated ${next}`, `retired ${next - 1}`, `activated ${next}`]);
 });
 
 test('refuses to start if the file of published events is corrupt, and leaves it untouched', async () => {

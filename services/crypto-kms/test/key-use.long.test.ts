@@ -25,21 +25,23 @@ test('warns about a heavily used key well before its limit, and exposes the coun
   const api = await kms.bus.as('pillar-api');
   const items = Array.from({ length: BATCH }, () => ({ context, value: 1 }));
   const seal = () => api.request(kmsSeal, { items }, call());
-  const gauge = async () => {
+  const readGauge = async () => {
     const text = await (await fetch(`${url}/metrics`)).text();
     return Number(/^colonnade_kms_key_encryptions\{.*kid="core-kek-v1".*\} (\d+)$/mu.exec(text)?.[1]);
   };
-  const warnings = () =>
+  const listWarnings = () =>
     kms.logLines
       .map((line) => JSON.parse(line) as { level: string; msg: string; kid: string; limit: number })
       .filter(({ msg }) => msg.includes('approaching its encryption limit'));
 
   await seal();
-  await waitFor('the first block in the metric', async () => (await gauge()) === USES_PER_BYTE);
-  assert.deepEqual(warnings(), []);
+  await waitFor('the first block in the metric', async () => (await readGauge()) === USES_PER_BYTE);
+  assert.deepEqual(listWarnings(), []);
   for (let done = BATCH; done <= USES_PER_BYTE; done += BATCH) await seal();
-  await waitFor('the second block in the metric', async () => (await gauge()) === 2 * USES_PER_BYTE);
-  const [warning] = await waitFor('the warning', () => (warnings().length > 0 ? warnings() : undefined));
+  await waitFor('the second block in the metric', async () => (await readGauge()) === 2 * USES_PER_BYTE);
+  const [warning] = await waitFor('the warning', () =>
+    listWarnings().length > 0 ? listWarnings() : undefined,
+  );
   assert.deepEqual(
     [warning?.level, warning?.kid, warning?.limit, USES_LIMIT],
     ['warn', 'core-kek-v1', 2 ** 32, 2 ** 32],
@@ -48,5 +50,5 @@ test('warns about a heavily used key well before its limit, and exposes the coun
   const { keys } = await api.request(kmsListKeys, {}, call());
   const pillars = keys.find(({ name }) => name === 'pillars');
   assert.equal(pillars?.versions[0]?.encryptions, 2 * USES_PER_BYTE);
-  assert.equal(warnings().length, 1);
+  assert.equal(listWarnings().length, 1);
 });

@@ -18,7 +18,7 @@ const rootKey = (hex: string) => toRootKey(createSecretKey(Buffer.from(hex, 'hex
 const AAD = 'root:root:base:db';
 const START_MS = 1_700_000_000_000;
 /** If an action makes fewer changes than this, the test isn't observing all of its steps. */
-const FEWEST = 3;
+const MIN_CHANGES = 3;
 
 type Name = ActName | (typeof OPENINGS)[number];
 type Case = {
@@ -43,7 +43,7 @@ const CASES: readonly Case[] = [
   { name: 'root-key', given: [], ends: '1 retired, 2 active; 1' },
 ];
 
-const viewOf = (ring: Keyring) =>
+const describeKeyring = (ring: Keyring) =>
   `${ring
     .versions()
     .map(({ version, state }) => `${version} ${state}`)
@@ -82,13 +82,13 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     await ring.rotate();
     clock.ms += 1000;
     seal();
-    for (const one of given) await ACTS[one](ring);
+    for (const action of given) await ACTS[action](ring);
     clock.ms += laterMs;
     return { stateDir, nowMs: clock.ms, sealed };
   }
 
   type World = Awaited<ReturnType<typeof prepare>> & { root: string; oldRoot: string };
-  const optionsOf = (world: World, stateDir: string) => ({
+  const buildOptions = (world: World, stateDir: string) => ({
     state: folderState(stateDir),
     name: 'pillars',
     prepublishMs: 1000,
@@ -98,75 +98,84 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
   });
 
   /** Checks that every replica can decrypt with each usable version, and encrypts with the active one. */
-  async function checkReplicas(rings: readonly Keyring[], { sealed }: World, what: string): Promise<void> {
+  async function checkReplicas(rings: readonly Keyring[], { sealed }: World, label: string): Promise<void> {
     for (const ring of rings) {
       await ring.prepare(1);
       const versions = ring.versions();
       const minVersion = ring.minVersion();
       const { kid: active } = ring.active();
-      assert.equal(versions.findLast(({ state }) => state === 'active')?.kid, active, what);
-      assert.equal(openValue(ring, AAD, encodeTree(zEnc, sealValue(ring, AAD, 'new'))), 'new', what);
+      assert.equal(versions.findLast(({ state }) => state === 'active')?.kid, active, label);
+      assert.equal(openValue(ring, AAD, encodeTree(zEnc, sealValue(ring, AAD, 'new'))), 'new', label);
       for (const { kid, value } of sealed) {
         const { version, state } =
-          versions.find((one) => one.kid === kid) ?? assert.fail(`${what}: ${kid} is gone`);
-        const mayOpen = version >= minVersion && state !== 'destroyed';
-        if (mayOpen) assert.equal(openValue(ring, AAD, value), `under ${kid}`, what);
-        else assert.throws(() => openValue(ring, AAD, value), { code: 'kid_unknown' }, what);
+          versions.find((candidate) => candidate.kid === kid) ?? assert.fail(`${label}: ${kid} is gone`);
+        const canOpen = version >= minVersion && state !== 'destroyed';
+        if (canOpen) assert.equal(openValue(ring, AAD, value), `under ${kid}`, label);
+        else assert.throws(() => openValue(ring, AAD, value), { code: 'kid_unknown' }, label);
       }
     }
-    const [one, other] = rings.map(viewOf);
-    assert.equal(one, other ?? one, what);
+    const [first, second] = rings.map(describeKeyring);
+    assert.equal(first, second ?? first, label);
   }
 
   /**
    * Runs the action and kills it at one step.
    * @returns whether the action finished first
    */
-  async function dieAt(one: Case, world: World, step: number, when: DeathOrder['when']): Promise<boolean> {
+  async function killAtStep(
+    testCase: Case,
+    world: World,
+    step: number,
+    when: DeathOrder['when'],
+  ): Promise<boolean> {
     runs += 1;
-    const what = `${one.name}, killed ${when} change ${step}`;
+    const label = `${testCase.name}, killed ${when} change ${step}`;
     const stateDir = path.join(dir.path, `run-${runs}`);
-    if (one.name !== 'first') await cp(world.stateDir, stateDir, { recursive: true });
+    if (testCase.name !== 'first') await cp(world.stateDir, stateDir, { recursive: true });
     // A second replica that was already running. If the root key changes, it keeps using the keys that it has loaded.
-    const beside =
-      one.name === 'first'
+    const otherReplica =
+      testCase.name === 'first'
         ? undefined
-        : await openKeyring(optionsOf({ ...world, root: ROOT, oldRoot: '' }, stateDir));
+        : await openKeyring(buildOptions({ ...world, root: ROOT, oldRoot: '' }, stateDir));
     const order = JSON.stringify({ step, when, below: stateDir });
-    const args = [order, one.name, stateDir, world.root, world.oldRoot, String(world.nowMs)];
+    const args = [order, testCase.name, stateDir, world.root, world.oldRoot, String(world.nowMs)];
     const isDone = await runKillable(program, path.join(dir.path, 'order'), args);
 
     const copy = `${stateDir}-backup`;
     await cp(stateDir, copy, { recursive: true }).catch(ignoreMissing);
-    const next = await openKeyring(optionsOf(world, stateDir));
-    await beside?.refresh();
-    await checkReplicas(beside === undefined ? [next] : [next, beside], world, what);
+    const next = await openKeyring(buildOptions(world, stateDir));
+    await otherReplica?.refresh();
+    await checkReplicas(otherReplica === undefined ? [next] : [next, otherReplica], world, label);
     // A copy taken at that moment must work as a backup.
-    await checkReplicas([await openKeyring(optionsOf(world, copy))], world, `${what}, the backup`);
+    await checkReplicas([await openKeyring(buildOptions(world, copy))], world, `${label}, the backup`);
 
-    await act(one.name, optionsOf(world, stateDir)).catch((thrown: ColonnadeError) => {
+    await act(testCase.name, buildOptions(world, stateDir)).catch((error: ColonnadeError) => {
       // The action had already completed, so repeating it is a conflict.
-      assert.ok(thrown instanceof ColonnadeError && thrown.code === 'conflict', `${what}: ${String(thrown)}`);
+      assert.ok(error instanceof ColonnadeError && error.code === 'conflict', `${label}: ${String(error)}`);
     });
-    await Promise.all([next.refresh(), beside?.refresh()]);
-    const rings = beside === undefined ? [next] : [next, beside];
-    await checkReplicas(rings, world, `${what}, done again`);
+    await Promise.all([next.refresh(), otherReplica?.refresh()]);
+    const rings = otherReplica === undefined ? [next] : [next, otherReplica];
+    await checkReplicas(rings, world, `${label}, done again`);
     // The keyring must also open without the old root key.
-    rings.push(await openKeyring(optionsOf({ ...world, oldRoot: '' }, stateDir)));
+    rings.push(await openKeyring(buildOptions({ ...world, oldRoot: '' }, stateDir)));
     assert.deepEqual(
-      rings.map(viewOf),
-      rings.map(() => one.ends),
-      `${what}, done again`,
+      rings.map(describeKeyring),
+      rings.map(() => testCase.ends),
+      `${label}, done again`,
     );
     return isDone;
   }
 
-  for (const one of CASES)
-    test(`${one.name}: the keyring opens, nothing is lost, and the action can be repeated`, async () => {
-      const isMove = one.name === 'root-key';
-      const world = { ...(await prepare(one)), root: isMove ? NEXT_ROOT : ROOT, oldRoot: isMove ? ROOT : '' };
-      const changes = await killAtEachStep((step, when) => dieAt(one, world, step, when));
-      assert.ok(changes >= FEWEST, `${one.name} makes ${changes} changes`);
+  for (const testCase of CASES)
+    test(`${testCase.name}: the keyring opens, nothing is lost, and the action can be repeated`, async () => {
+      const isMove = testCase.name === 'root-key';
+      const world = {
+        ...(await prepare(testCase)),
+        root: isMove ? NEXT_ROOT : ROOT,
+        oldRoot: isMove ? ROOT : '',
+      };
+      const changes = await killAtEachStep((step, when) => killAtStep(testCase, world, step, when));
+      assert.ok(changes >= MIN_CHANGES, `${testCase.name} makes ${changes} changes`);
     });
 });
 

@@ -43,28 +43,28 @@ async function seal(): Promise<Enc> {
 }
 
 async function open(enc: Enc): Promise<unknown> {
-  const asked = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
-  return (await api.request(kmsOpenForApi, asked, call())).value;
+  const request = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
+  return (await api.request(kmsOpenForApi, request, call())).value;
 }
 
 const rotate = async (name = 'pillars') =>
   api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name }), call());
 
-const versions = async (key = 'pillars') =>
+const listVersions = async (key = 'pillars') =>
   (await api.request(kmsListKeys, {}, call())).keys.find(({ name }) => name === key)?.versions ?? [];
 
 /**
  * Freezes the wall clock so that a new version stays prepublished.
  * @returns a function that resumes the clock
  */
-function holdClock(t: TestContext): () => void {
+function freezeClock(t: TestContext): () => void {
   const { now } = Date;
-  const heldMs = now();
+  const frozenMs = now();
   let behindMs: number | undefined;
-  t.mock.method(Date, 'now', () => (behindMs === undefined ? heldMs : now() - behindMs));
+  t.mock.method(Date, 'now', () => (behindMs === undefined ? frozenMs : now() - behindMs));
   // Resume from the frozen time, because a jump would skip the period in which replicas load the version.
   return () => {
-    behindMs = now() - heldMs;
+    behindMs = now() - frozenMs;
   };
 }
 
@@ -75,16 +75,16 @@ test('reports that there is no keyring without a root key', async () => {
 });
 
 test('adopts the configured KEK as version 1, and both replicas decrypt its values after a rotation', async (t) => {
-  const releaseClock = holdClock(t);
+  const releaseClock = freezeClock(t);
   const before = await (async () => {
     await using _service = await kms.start();
     return await seal();
   })();
-  await using _one = await kms.start(ROOT);
-  await using _two = await kms.start(ROOT);
+  await using _first = await kms.start(ROOT);
+  await using _second = await kms.start(ROOT);
   assert.equal((await seal()).$enc.kid, 'core-kek-v1');
-  const made = await rotate();
-  assert.equal(made.version.state, 'prepublished');
+  const rotated = await rotate();
+  assert.equal(rotated.version.state, 'prepublished');
   await rejects(rotate(), 'conflict');
   releaseClock();
   // The replicas take turns answering, so a value that one encrypts with the new key is decrypted by the other.
@@ -94,7 +94,7 @@ test('adopts the configured KEK as version 1, and both replicas decrypt its valu
   });
   for (let i = 0; i < 20; i += 1) for (const enc of [before, sealed]) assert.equal(await open(enc), 'kept');
   assert.deepEqual(
-    (await versions()).map(({ kid, state }) => `${kid} ${state}`),
+    (await listVersions()).map(({ kid, state }) => `${kid} ${state}`),
     ['core-kek-v1 retired', 'pillars-v2 active'],
   );
   const record = (await kms.records()).find(({ verb }) => verb === 'key.rotate');
@@ -112,12 +112,12 @@ test('the KEK can be unset once it is in the keyring, but a different root key i
 
 test('only an admin can rotate a key, and only one that exists', async () => {
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
-  const count = (await versions()).length;
+  const count = (await listVersions()).length;
   await rejects(api.request(kmsRotateKey, { grant: 'x', name: 'pillars' }, call()), 'unauthorized');
   await rejects(rotate('other'), 'not_found');
-  const forAnother = await kms.granted(kmsRotateKey, { name: 'other' });
-  await rejects(api.request(kmsRotateKey, { ...forAnother, name: 'pillars' }, call()), 'unauthorized');
-  assert.equal((await versions()).length, count);
+  const otherKeyRequest = await kms.granted(kmsRotateKey, { name: 'other' });
+  await rejects(api.request(kmsRotateKey, { ...otherKeyRequest, name: 'pillars' }, call()), 'unauthorized');
+  assert.equal((await listVersions()).length, count);
 });
 
 test('rotates old keys and erases destroyed ones automatically, and audits both under its own name', async () => {
@@ -127,12 +127,14 @@ test('rotates old keys and erases destroyed ones automatically, and audits both 
     KMS_KEY_MAX_AGE_S: '1',
     KMS_KEY_UNDO_S: '0',
   });
-  const count = (await versions()).length;
-  await waitFor('two more versions', async () => (await versions()).length >= count + 2, { limitMs: 20_000 });
+  const count = (await listVersions()).length;
+  await waitFor('two more versions', async () => (await listVersions()).length >= count + 2, {
+    limitMs: 20_000,
+  });
   const barred = await kms.granted(kmsSetMinVersion, { name: 'pillars', version: 2 });
   await api.request(kmsSetMinVersion, barred, call());
   await api.request(kmsDestroyKey, await kms.granted(kmsDestroyKey, { name: 'pillars', version: 1 }), call());
-  const ownActs = async () =>
+  const listAutomaticActions = async () =>
     (await kms.records())
       .filter(({ user, objectRef }) => user.username === 'crypto-kms' && objectRef?.resource === 'keys')
       .map(({ verb, objectRef, stage, responseStatus }) =>
@@ -140,48 +142,52 @@ test('rotates old keys and erases destroyed ones automatically, and audits both 
       );
   const erased = 'key.erase pillars:1 ResponseComplete 200';
   const records = await waitFor('the record of the erasure', async () => {
-    const acts = await ownActs();
-    return acts.includes(erased) ? acts : undefined;
+    const actions = await listAutomaticActions();
+    return actions.includes(erased) ? actions : undefined;
   });
   assert.equal(records[records.indexOf(erased) - 1], 'key.erase pillars:1 RequestReceived ');
   for (const stage of ['RequestReceived ', 'ResponseComplete 200'])
-    assert.ok(records.filter((one) => one === `key.rotate pillars ${stage}`).length >= 2, String(records));
+    assert.ok(
+      records.filter((record) => record === `key.rotate pillars ${stage}`).length >= 2,
+      String(records),
+    );
 });
 
 test('warns at startup if the prepublish delay is too short', async () => {
-  const said = () => kms.logLines.filter((line) => line.includes('KMS_KEY_PREPUBLISH_S is short')).length;
-  const before = said();
+  const countWarnings = () =>
+    kms.logLines.filter((line) => line.includes('KMS_KEY_PREPUBLISH_S is short')).length;
+  const before = countWarnings();
   {
     await using _short = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   }
-  assert.equal(said(), before + 1);
+  assert.equal(countWarnings(), before + 1);
   await using _long = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined, KMS_KEY_PREPUBLISH_S: '60' });
-  assert.equal(said(), before + 1);
+  assert.equal(countWarnings(), before + 1);
 });
 
 test('the identity key is listed, can be rotated manually, and is published before it signs', async (t) => {
-  const releaseClock = holdClock(t);
+  const releaseClock = freezeClock(t);
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
-  const published = async () => (await api.request(kmsJwks, {}, call())).keys.length;
-  const signer = async (task: string) => {
-    const asked = await kms.granted(kmsIssueTask, { task, template: 'deploy' });
-    return decodeProtectedHeader((await api.request(kmsIssueTask, asked, call())).token).kid;
+  const countPublished = async () => (await api.request(kmsJwks, {}, call())).keys.length;
+  const getSignerKid = async (task: string) => {
+    const request = await kms.granted(kmsIssueTask, { task, template: 'deploy' });
+    return decodeProtectedHeader((await api.request(kmsIssueTask, request, call())).token).kid;
   };
   assert.deepEqual(
-    (await versions('identity')).map(({ kid, state }) => `${kid} ${state}`),
+    (await listVersions('identity')).map(({ kid, state }) => `${kid} ${state}`),
     ['identity-v1 active'],
   );
-  const [count, first] = [await published(), await signer('t1')];
+  const [count, first] = [await countPublished(), await getSignerKid('t1')];
   assert.equal((await rotate('identity')).version.state, 'prepublished');
-  assert.deepEqual([await published(), await signer('t2')], [count + 2, first]);
+  assert.deepEqual([await countPublished(), await getSignerKid('t2')], [count + 2, first]);
   await rejects(rotate('identity'), 'conflict');
   releaseClock();
-  await waitFor('the next key to sign', async () => (await signer('t3')) !== first);
+  await waitFor('the next key to sign', async () => (await getSignerKid('t3')) !== first);
   assert.deepEqual(
-    (await versions('identity')).map(({ kid, state }) => `${kid} ${state}`),
+    (await listVersions('identity')).map(({ kid, state }) => `${kid} ${state}`),
     ['identity-v1 retired', 'identity-v2 active'],
   );
-  assert.equal(await published(), count + 2);
+  assert.equal(await countPublished(), count + 2);
   const records = (await kms.records()).filter(({ verb }) => verb === 'key.rotate');
   assert.ok(records.some(({ objectRef, user }) => objectRef?.name === 'identity' && user.username !== ''));
 });

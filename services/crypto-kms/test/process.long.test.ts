@@ -16,22 +16,23 @@ before(async () => {
 after(() => kms[Symbol.asyncDispose]());
 
 /** Starts the service as a separate process that doesn't inherit this one's environment. */
-function startProcess(changes: Record<string, string> = {}) {
+function startProcess(overrides: Record<string, string> = {}) {
   const child: ChildProcess = spawn(process.execPath, [programOf('crypto-kms')], {
-    env: { ...kms.env, ...changes },
+    env: { ...kms.env, ...overrides },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const seen = { output: '' };
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => (seen.output += chunk));
+  const captured = { output: '' };
+  for (const stream of [child.stdout, child.stderr])
+    stream?.on('data', (chunk) => (captured.output += chunk));
   const exited = once(child, 'exit').then(([code]) => code as number | null);
-  return { child, seen, exited };
+  return { child, seen: captured, exited };
 }
 
-const readyUrl = (output: string) => /"url":"(http:[^"]+)".*"msg":"ready"/u.exec(output)?.[1];
+const findReadyUrl = (output: string) => /"url":"(http:[^"]+)".*"msg":"ready"/u.exec(output)?.[1];
 
 test('reports readiness, serves requests and shuts down cleanly', async () => {
   const { child, seen, exited } = startProcess();
-  const url = await waitFor('the ready line', () => readyUrl(seen.output));
+  const url = await waitFor('the ready line', () => findReadyUrl(seen.output));
   assert.equal((await fetch(`${url}/readyz`)).status, 200);
   const api = await kms.bus.as('pillar-api');
   const context = { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', name: 'x' };
@@ -62,7 +63,7 @@ test('restarts with one intact key after being killed at any point in its first 
     await exited;
   }
   const { child, seen, exited } = startProcess({ KMS_STATE_DIR: stateDir });
-  await waitFor('the ready line', () => readyUrl(seen.output));
+  await waitFor('the ready line', () => findReadyUrl(seen.output));
   child.kill('SIGTERM');
   assert.equal(await exited, 0);
 });

@@ -42,19 +42,24 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-const contextOf = (target: ResolvedTarget, name: string): OpenContext => ({
+const buildContext = (target: ResolvedTarget, name: string): OpenContext => ({
   tgt_type: target.tgtType,
   tgt_id: target.tgtId,
   pillarenv: target.pillarenv,
   name,
 });
-const aadOf = (c: OpenContext) =>
-  pillarAad({ tgtType: c.tgt_type, tgtId: c.tgt_id, pillarenv: c.pillarenv, name: c.name });
+const buildAad = (context: OpenContext) =>
+  pillarAad({
+    tgtType: context.tgt_type,
+    tgtId: context.tgt_id,
+    pillarenv: context.pillarenv,
+    name: context.name,
+  });
 
 const SECRET = fromPlain({ password: 'hunter2', port: 5432, ratio: 0.5 });
-const own = contextOf(minionTarget('web1', 'm1'), 'db');
-const base = contextOf(rootTarget, 'db');
-const shared = contextOf(collectionTarget('c1', 'alice'), 'db');
+const minionContext = buildContext(minionTarget('web1', 'm1'), 'db');
+const base = buildContext(rootTarget, 'db');
+const shared = buildContext(collectionTarget('c1', 'alice'), 'db');
 
 async function seal(context: OpenContext, value: Value): Promise<Value> {
   const { items } = await api.request(kmsSeal, { items: [{ context, value }] }, call());
@@ -68,52 +73,54 @@ async function reveal(context: OpenContext, enc: Value): Promise<Value> {
 
 type Move = { from: OpenContext; to: OpenContext; enc: Value };
 
-async function reseal(items: Move[], over: { grantFor?: Move[]; token?: string; sub?: string } = {}) {
-  const { grantFor = items, token = kms.admin.token, sub = BOOTSTRAP_SUB } = over;
+async function reseal(items: Move[], overrides: { grantFor?: Move[]; token?: string; sub?: string } = {}) {
+  const { grantFor = items, token = kms.admin.token, sub = BOOTSTRAP_SUB } = overrides;
   const { grant } = await withGrant({ token, sub }, kmsReseal, { items: grantFor });
   return (await api.request(kmsReseal, { grant, items }, call())).items;
 }
 
-const recordsOf = async (verb: string, failed = false) =>
-  (await kms.records()).filter((r) => r.verb === verb && (r.responseStatus?.status === 'Failure') === failed);
+const listRecords = async (verb: string, failed = false) =>
+  (await kms.records()).filter(
+    (record) => record.verb === verb && (record.responseStatus?.status === 'Failure') === failed,
+  );
 
 test('re-encrypts a value with a new DEK so that it decrypts only in its new context', async () => {
-  const enc = await seal(own, SECRET);
-  const [item] = await reseal([{ from: own, to: base, enc }]);
+  const enc = await seal(minionContext, SECRET);
+  const [item] = await reseal([{ from: minionContext, to: base, enc }]);
   assert.ok(item?.ok, JSON.stringify(item));
   const moved = encodeTree(zEnc, item.result);
   assert.ok(valuesEqual(await reveal(base, moved), SECRET));
-  await rejects(reveal(own, moved), 'decrypt_failed');
+  await rejects(reveal(minionContext, moved), 'decrypt_failed');
   const { $enc: before } = enc as { $enc: Record<string, unknown> };
   const { $enc: after } = moved as { $enc: Record<string, unknown> };
   for (const field of ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'])
     assert.notEqual(after[field], before[field], field);
-  const record = (await recordsOf('reseal')).at(-1);
+  const record = (await listRecords('reseal')).at(-1);
   assert.deepEqual(
     [record?.user.username, record?.objectRef?.name, record?.annotations?.['colonnade/to-0']],
-    [BOOTSTRAP_SUB, 'db', aadOf(base)],
+    [BOOTSTRAP_SUB, 'db', buildAad(base)],
   );
 });
 
 test('a stolen pillar-api credential moves nothing without a grant for that exact request', async () => {
-  const enc = await seal(own, SECRET);
-  const move = { from: own, to: base, enc };
+  const enc = await seal(minionContext, SECRET);
+  const move = { from: minionContext, to: base, enc };
   await rejects(api.request(kmsReseal, { grant: 'x.y.z', items: [move] }, call()), 'unauthorized');
   const others = {
     'another place to go': [{ ...move, to: shared }],
-    'the way back': [{ ...move, from: base, to: own }],
+    'the way back': [{ ...move, from: base, to: minionContext }],
     'a longer list': [move, move],
-    'another sealed value': [{ ...move, enc: await seal(own, SECRET) }],
+    'another sealed value': [{ ...move, enc: await seal(minionContext, SECRET) }],
   };
   for (const [label, grantFor] of Object.entries(others))
     await assert.rejects(reseal([move], { grantFor }), { code: 'unauthorized' }, label);
   const res = grantResource(kmsReseal, { items: [move] });
-  const revealing = await signGrant(kms.admin.token, { sub: BOOTSTRAP_SUB, act: 'reveal', res });
-  await rejects(api.request(kmsReseal, { grant: revealing, items: [move] }, call()), 'unauthorized');
-  const once = await kms.granted(kmsReseal, { items: [move] });
-  await api.request(kmsReseal, once, call());
-  await rejects(api.request(kmsReseal, once, call()), 'unauthorized');
-  assert.ok((await recordsOf('reseal', true)).length >= 7);
+  const revealGrant = await signGrant(kms.admin.token, { sub: BOOTSTRAP_SUB, act: 'reveal', res });
+  await rejects(api.request(kmsReseal, { grant: revealGrant, items: [move] }, call()), 'unauthorized');
+  const request = await kms.granted(kmsReseal, { items: [move] });
+  await api.request(kmsReseal, request, call());
+  await rejects(api.request(kmsReseal, request, call()), 'unauthorized');
+  assert.ok((await listRecords('reseal', true)).length >= 7);
 });
 
 test('a user who may not read secrets cannot move them, even as an admin', async () => {
@@ -121,42 +128,42 @@ test('a user who may not read secrets cannot move them, even as an admin', async
   const grant_key_hex = deriveGrantKey(token).toString('hex');
   const reader = { token_id: id, sub: 'ann', rights: ['admin' as const], grant_key_hex, expires_at_ms: null };
   await api.request(kmsPutReader, await kms.granted(kmsPutReader, reader), call());
-  const move = { from: own, to: base, enc: await seal(own, SECRET) };
+  const move = { from: minionContext, to: base, enc: await seal(minionContext, SECRET) };
   await rejects(reseal([move], { token, sub: 'ann' }), 'forbidden');
 });
 
 test('each bad item in a batch gets its own error, and an oversized batch is refused entirely', async () => {
-  const enc = await seal(own, SECRET);
-  const done = await reseal([
-    { from: own, to: base, enc },
-    { from: base, to: own, enc },
-    { from: own, to: { ...base, pillarenv: 'task:prod' }, enc },
-    { from: own, to: { ...base, name: '_errors' }, enc },
-    { from: { ...own, tgt_type: 'root' }, to: base, enc },
-    { from: own, to: base, enc: 'plain' },
-    { from: own, to: shared, enc },
+  const enc = await seal(minionContext, SECRET);
+  const results = await reseal([
+    { from: minionContext, to: base, enc },
+    { from: base, to: minionContext, enc },
+    { from: minionContext, to: { ...base, pillarenv: 'task:prod' }, enc },
+    { from: minionContext, to: { ...base, name: '_errors' }, enc },
+    { from: { ...minionContext, tgt_type: 'root' }, to: base, enc },
+    { from: minionContext, to: base, enc: 'plain' },
+    { from: minionContext, to: shared, enc },
   ]);
   assert.deepEqual(
-    done.map((item) => (item.ok ? 'ok' : item.error.code)),
+    results.map((item) => (item.ok ? 'ok' : item.error.code)),
     ['ok', 'decrypt_failed', 'bad_request', 'bad_request', 'bad_request', 'value_invalid', 'ok'],
   );
-  const large = await seal(own, 'x'.repeat(250 * 1024));
-  const items = Array.from({ length: 10 }, () => ({ from: own, to: base, enc: large }));
+  const large = await seal(minionContext, 'x'.repeat(250 * 1024));
+  const items = Array.from({ length: 10 }, () => ({ from: minionContext, to: base, enc: large }));
   await rejects(reseal(items), 'too_large');
 });
 
 test('a check reports whether each stored value decrypts in its context, without revealing it', async () => {
-  const enc = (await seal(own, SECRET)) as { $enc: { [key: string]: Value } };
+  const enc = (await seal(minionContext, SECRET)) as { $enc: { [key: string]: Value } };
   const old = { $enc: { ...enc.$enc, kid: 'old' } };
   const items = [
-    { context: own, enc },
+    { context: minionContext, enc },
     { context: base, enc },
-    { context: own, enc: old },
-    { context: own, enc: 'plain' },
+    { context: minionContext, enc: old },
+    { context: minionContext, enc: 'plain' },
   ];
-  const answer = await api.request(kmsCheck, { items }, call());
+  const reply = await api.request(kmsCheck, { items }, call());
   assert.deepEqual(
-    answer.items.map((item) => (item.ok ? { ...item.result } : item.error.code)),
+    reply.items.map((item) => (item.ok ? { ...item.result } : item.error.code)),
     [{}, 'decrypt_failed', 'kid_unknown', 'value_invalid'],
   );
 });

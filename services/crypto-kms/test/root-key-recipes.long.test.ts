@@ -23,7 +23,7 @@ import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type PreparedKms, prepareKms } from './support.ts';
 
-const PATIENT = { limitMs: 120_000, everyMs: 200 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 200 };
 const KEY = randomBytes(32).toString('base64');
 const skipWithoutTpm =
   skipWithoutPrograms('swtpm', 'systemd-creds') || (process.getuid?.() !== 0 && 'systemd-creds needs root');
@@ -57,20 +57,23 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
   test('crypto-kms starts from a TPM, even after a Secure Boot update, and from age once the TPM is lost', {
     skip: skipWithoutTpm,
   }, async () => {
-    const through = (tpm: string) =>
+    const buildTpmExports = (tpm: string) =>
       `export SYSTEMD_CREDENTIAL_SECRET=${kms.dir}/host-secret ${tpmVariable(path.join(kms.dir, tpm))};`;
     const decrypt = 'systemd-creds decrypt credential -';
     await using _tpm = await startSwtpm(path.join(kms.dir, 'tpm'));
-    await sh(`${through('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh credential`);
-    await assert.rejects(sh(`${through('none')} echo other | sh '${RECIPES}'/tpm.sh credential`), /TPM2/u);
+    await sh(`${buildTpmExports('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh credential`);
+    await assert.rejects(
+      sh(`${buildTpmExports('none')} echo other | sh '${RECIPES}'/tpm.sh credential`),
+      /TPM2/u,
+    );
     await flushTpm(path.join(kms.dir, 'tpm'));
-    await sh(`${through('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh bound 7`);
+    await sh(`${buildTpmExports('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh bound 7`);
     await flushTpm(path.join(kms.dir, 'tpm'));
     await changeSecureBootState(path.join(kms.dir, 'tpm'));
-    await start(`${through('tpm')} ${decrypt}`);
-    await assert.rejects(sh(`${through('tpm')} systemd-creds decrypt bound -`), /polic/iu);
+    await start(`${buildTpmExports('tpm')} ${decrypt}`);
+    await assert.rejects(sh(`${buildTpmExports('tpm')} systemd-creds decrypt bound -`), /polic/iu);
     await using _other = await startSwtpm(path.join(kms.dir, 'other'));
-    await assert.rejects(start(`${through('other')} ${decrypt}`), /COMMAND failed.*TPM/u);
+    await assert.rejects(start(`${buildTpmExports('other')} ${decrypt}`), /COMMAND failed.*TPM/u);
     await assertRecoversWithoutPlainCopy();
   });
 
@@ -184,38 +187,41 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
       await bao.call('sys/policies/acl/unwrap', {
         policy: 'path "transit/decrypt/pillars" { capabilities = ["update"] }',
       });
-      async function giveToken(terms: object): Promise<string> {
-        const { auth } = await bao.call('auth/token/create-orphan', { policies: ['unwrap'], ...terms });
+      async function issueToken(tokenOptions: object): Promise<string> {
+        const { auth } = await bao.call('auth/token/create-orphan', {
+          policies: ['unwrap'],
+          ...tokenOptions,
+        });
         const token = (auth as { client_token: string }).client_token;
         await sh(`echo ${token} >token.new; mv token.new token`);
         return token;
       }
-      async function expiryOf(token: string): Promise<number> {
+      async function fetchExpiry(token: string): Promise<number> {
         const { data } = await bao.call('auth/token/lookup', { token });
         return Date.parse((data as { expire_time: string }).expire_time);
       }
-      const untilHealthy = () =>
-        waitFor('a passed check', async () => !(await health.lines()).includes('root key'), PATIENT);
+      const waitUntilHealthy = () =>
+        waitFor('a passed check', async () => !(await health.lines()).includes('root key'), LONG_WAIT);
       await writeFile(path.join(kms.dir, 'wrapped'), String(await bao.seal([btoa(KEY)])));
-      const periodic = await giveToken({ period: '1h' });
+      const periodic = await issueToken({ period: '1h' });
       await using _running = await startChecking(
         `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token '${process.execPath}' '${RECIPES}'/transit.mjs unwrap transit/pillars <wrapped`,
       );
-      const atStart = await expiryOf(periodic);
-      await waitFor('a renewal', async () => (await expiryOf(periodic)) > atStart, PATIENT);
+      const initialExpiry = await fetchExpiry(periodic);
+      await waitFor('a renewal', async () => (await fetchExpiry(periodic)) > initialExpiry, LONG_WAIT);
 
       await bao.call('auth/token/revoke', { token: periodic });
       await health.untilNamed(
         'root_key',
         /can no longer decrypt its root key.*transit\/decrypt\/pillars answered 403/u,
       );
-      await giveToken({ ttl: '30m', explicit_max_ttl: '2h' });
+      await issueToken({ ttl: '30m', explicit_max_ttl: '2h' });
       await health.untilNamed(
         'root_key',
         /may lose access to its root key.*token expires at .* periodic token/u,
       );
-      await giveToken({ period: '1h' });
-      await untilHealthy();
+      await issueToken({ period: '1h' });
+      await waitUntilHealthy();
       await bao[Symbol.asyncDispose]();
       await health.untilNamed('root_key', /can no longer decrypt its root key.*did not answer/u);
       assert.ok(!kms.logLines.join().includes(KEY));

@@ -38,18 +38,23 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-const contextOf = (target: ResolvedTarget, name: string): OpenContext => ({
+const buildContext = (target: ResolvedTarget, name: string): OpenContext => ({
   tgt_type: target.tgtType,
   tgt_id: target.tgtId,
   pillarenv: target.pillarenv,
   name,
 });
-const aadOf = (c: OpenContext) =>
-  pillarAad({ tgtType: c.tgt_type, tgtId: c.tgt_id, pillarenv: c.pillarenv, name: c.name });
+const buildAad = (context: OpenContext) =>
+  pillarAad({
+    tgtType: context.tgt_type,
+    tgtId: context.tgt_id,
+    pillarenv: context.pillarenv,
+    name: context.name,
+  });
 
 async function issueToken(master: string): Promise<string> {
-  const asked = await kms.granted(kmsIssueMaster, { master, lifetime_s: 3600 });
-  return (await api.request(kmsIssueMaster, asked, call())).token;
+  const request = await kms.granted(kmsIssueMaster, { master, lifetime_s: 3600 });
+  return (await api.request(kmsIssueMaster, request, call())).token;
 }
 
 async function seal(context: OpenContext, value: Value): Promise<Value> {
@@ -61,33 +66,36 @@ async function seal(context: OpenContext, value: Value): Promise<Value> {
 
 async function open(
   items: { context: OpenContext; enc: Value }[],
-  over: { token?: string; master?: string; minion_id?: string } = {},
+  overrides: { token?: string; master?: string; minion_id?: string } = {},
 ) {
-  const request = { token, master: 'm1', minion_id: 'web1', items, ...over };
+  const request = { token, master: 'm1', minion_id: 'web1', items, ...overrides };
   return (await merger.request(kmsOpenForMerger, request, call())).items.map((item) =>
     item.ok ? item.result : item.error.code,
   );
 }
 
 /** Returns the successful audit records for this verb, or the failed ones. */
-const recordsOf = async (verb: string, failed = false) =>
-  (await kms.records()).filter((r) => r.verb === verb && (r.responseStatus?.status === 'Failure') === failed);
+const listRecords = async (verb: string, failed = false) =>
+  (await kms.records()).filter(
+    (record) => record.verb === verb && (record.responseStatus?.status === 'Failure') === failed,
+  );
 
 const SECRET = fromPlain({ password: 'hunter2', port: 5432, ratio: 0.5 });
-const own = contextOf(minionTarget('web1', 'm1'), 'db');
-const base = contextOf(rootTarget, 'db');
-const shared = contextOf(collectionTarget('c1', 'alice'), 'db');
+const minionContext = buildContext(minionTarget('web1', 'm1'), 'db');
+const base = buildContext(rootTarget, 'db');
+const shared = buildContext(collectionTarget('c1', 'alice'), 'db');
 
 test('decrypts a value for a merge of its own master and minion', async () => {
   const items = [];
-  for (const context of [own, base, shared]) items.push({ context, enc: await seal(context, SECRET) });
+  for (const context of [minionContext, base, shared])
+    items.push({ context, enc: await seal(context, SECRET) });
   const opened = await open(items);
   assert.equal(opened.length, 3);
   for (const value of opened) assert.ok(valuesEqual(value, SECRET));
 });
 
 test('each bad item in a batch gets its own error, and the good ones decrypt', async () => {
-  const enc = (await seal(own, SECRET)) as { $enc: { [key: string]: Value } };
+  const enc = (await seal(minionContext, SECRET)) as { $enc: { [key: string]: Value } };
   const change = (fields: { [key: string]: Value }) => ({ $enc: { ...enc.$enc, ...fields } });
   const template: OpenContext = {
     tgt_type: 'task_tpl',
@@ -96,16 +104,16 @@ test('each bad item in a batch gets its own error, and the good ones decrypt', a
     name: 'db',
   };
   const opened = await open([
-    { context: own, enc },
-    { context: contextOf(minionTarget('web2', 'm1'), 'db'), enc },
-    { context: contextOf(minionTarget('web1', 'm2'), 'db'), enc },
+    { context: minionContext, enc },
+    { context: buildContext(minionTarget('web2', 'm1'), 'db'), enc },
+    { context: buildContext(minionTarget('web1', 'm2'), 'db'), enc },
     { context: template, enc },
-    { context: own, enc: 'plain' },
-    { context: own, enc: change({ v: 2n }) },
-    { context: own, enc: change({ kid: 'old' }) },
-    { context: own, enc: change({ extra: 1n }) },
-    { context: { ...own, name: 'other' }, enc },
-    { context: own, enc },
+    { context: minionContext, enc: 'plain' },
+    { context: minionContext, enc: change({ v: 2n }) },
+    { context: minionContext, enc: change({ kid: 'old' }) },
+    { context: minionContext, enc: change({ extra: 1n }) },
+    { context: { ...minionContext, name: 'other' }, enc },
+    { context: minionContext, enc },
   ]);
   assert.deepEqual(opened.slice(1, -1), [
     'kms_refused',
@@ -117,27 +125,27 @@ test('each bad item in a batch gets its own error, and the good ones decrypt', a
     'value_invalid',
     'decrypt_failed',
   ]);
-  for (const at of [0, -1]) assert.ok(valuesEqual(opened.at(at) ?? null, SECRET));
+  for (const index of [0, -1]) assert.ok(valuesEqual(opened.at(index) ?? null, SECRET));
 });
 
 test('audits a refused scope before replying, including what was attempted', async () => {
-  const enc = await seal(own, SECRET);
-  await open([{ context: contextOf(minionTarget('web2', 'm1'), 'db'), enc }]);
-  const record = (await recordsOf('open', true)).at(-1);
+  const enc = await seal(minionContext, SECRET);
+  await open([{ context: buildContext(minionTarget('web2', 'm1'), 'db'), enc }]);
+  const record = (await listRecords('open', true)).at(-1);
   assert.equal(record?.responseStatus?.reason, 'kms_refused');
   assert.equal(record?.annotations?.['colonnade/refused-0'], 'minion:web2:minion_id:web2;master:m1:db');
   assert.equal(record?.user.username, 'master:m1');
 });
 
 test("trusts the master's token rather than what the request claims", async () => {
-  const enc = await seal(own, SECRET);
-  const before = (await recordsOf('open', true)).length;
-  await rejects(open([{ context: own, enc }], { token: 'x.y.z' }), 'unauthorized');
-  await rejects(open([{ context: own, enc }], { token: await issueToken('m2') }), 'unauthorized');
-  await rejects(open([{ context: own, enc }], { token: `${token}${token}` }), 'unauthorized');
-  const refusals = (await recordsOf('open', true)).slice(before);
+  const enc = await seal(minionContext, SECRET);
+  const before = (await listRecords('open', true)).length;
+  await rejects(open([{ context: minionContext, enc }], { token: 'x.y.z' }), 'unauthorized');
+  await rejects(open([{ context: minionContext, enc }], { token: await issueToken('m2') }), 'unauthorized');
+  await rejects(open([{ context: minionContext, enc }], { token: `${token}${token}` }), 'unauthorized');
+  const refusals = (await listRecords('open', true)).slice(before);
   assert.deepEqual(
-    refusals.map((r) => [r.user.username, r.responseStatus?.code]),
+    refusals.map((record) => [record.user.username, record.responseStatus?.code]),
     Array(3).fill(['system:anonymous', 401]),
   );
 });
@@ -147,10 +155,10 @@ describe('encryption rejects bad items individually', () => {
   const table: [string, OpenContext, Value, string][] = [
     ['a root pillar outside a plain environment', { ...base, pillarenv: 'task:prod' }, 1n, 'bad_request'],
     ['another tgt_id for root', { ...base, tgt_id: 'x' }, 1n, 'bad_request'],
-    ['a minion that is not in its pillarenv', { ...own, tgt_id: 'web2' }, 1n, 'bad_request'],
+    ['a minion that is not in its pillarenv', { ...minionContext, tgt_id: 'web2' }, 1n, 'bad_request'],
     [
       'a separator in an id',
-      { ...own, tgt_id: 'a:b', pillarenv: 'minion_id:a:b;master:m1' },
+      { ...minionContext, tgt_id: 'a:b', pillarenv: 'minion_id:a:b;master:m1' },
       1n,
       'bad_request',
     ],
@@ -168,11 +176,11 @@ describe('encryption rejects bad items individually', () => {
       const items = [
         { context: base, value: 1n },
         { context, value },
-        { context: own, value: SECRET },
+        { context: minionContext, value: SECRET },
       ];
-      const answer = await api.request(kmsSeal, { items }, call());
+      const reply = await api.request(kmsSeal, { items }, call());
       assert.deepEqual(
-        answer.items.map((item) => (item.ok ? 'ok' : item.error.code)),
+        reply.items.map((item) => (item.ok ? 'ok' : item.error.code)),
         ['ok', code, 'ok'],
       );
     });
@@ -193,54 +201,60 @@ test('refuses an entire batch that exceeds the limits', async () => {
 
 describe('reveal', () => {
   test('needs a grant for exactly this pillar, and is audited', async () => {
-    const enc = await seal(own, SECRET);
-    const before = (await recordsOf('reveal')).length;
-    const asked = await kms.granted(kmsOpenForApi, { context: own, enc });
-    const { value } = await api.request(kmsOpenForApi, asked, call());
+    const enc = await seal(minionContext, SECRET);
+    const before = (await listRecords('reveal')).length;
+    const request = await kms.granted(kmsOpenForApi, { context: minionContext, enc });
+    const { value } = await api.request(kmsOpenForApi, request, call());
     assert.ok(valuesEqual(value, SECRET));
-    const records = (await recordsOf('reveal')).slice(before);
+    const records = (await listRecords('reveal')).slice(before);
     assert.equal(records.length, 1);
     assert.deepEqual(
       { ...records[0]?.objectRef },
-      { resource: 'pillars', namespace: own.tgt_type, name: 'db', apiGroup: 'colonnade', apiVersion: 'v1' },
+      {
+        resource: 'pillars',
+        namespace: minionContext.tgt_type,
+        name: 'db',
+        apiGroup: 'colonnade',
+        apiVersion: 'v1',
+      },
     );
     assert.equal(records[0]?.user.username, BOOTSTRAP_SUB);
   });
 
   test('a grant works once, and for nothing else', async () => {
-    const enc = await seal(own, SECRET);
-    const asked = { context: own, enc };
-    const once = await kms.granted(kmsOpenForApi, asked);
-    await api.request(kmsOpenForApi, once, call());
-    await rejects(api.request(kmsOpenForApi, once, call()), 'unauthorized');
+    const enc = await seal(minionContext, SECRET);
+    const request = { context: minionContext, enc };
+    const grantedRequest = await kms.granted(kmsOpenForApi, request);
+    await api.request(kmsOpenForApi, grantedRequest, call());
+    await rejects(api.request(kmsOpenForApi, grantedRequest, call()), 'unauthorized');
     for (const { grant } of [
-      await kms.granted(kmsOpenForApi, { ...asked, context: base }),
-      await kms.granted(kmsOpenForApi, { ...asked, enc: await seal(own, SECRET) }),
-      await kms.granted(kmsVerifyForApi, asked),
+      await kms.granted(kmsOpenForApi, { ...request, context: base }),
+      await kms.granted(kmsOpenForApi, { ...request, enc: await seal(minionContext, SECRET) }),
+      await kms.granted(kmsVerifyForApi, request),
       await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
     ])
-      await rejects(api.request(kmsOpenForApi, { ...asked, grant }, call()), 'unauthorized');
-    assert.ok((await recordsOf('reveal', true)).length >= 5);
+      await rejects(api.request(kmsOpenForApi, { ...request, grant }, call()), 'unauthorized');
+    assert.ok((await listRecords('reveal', true)).length >= 5);
   });
 
   test('verify reports whether a value decrypts, without revealing it', async () => {
-    const enc = await seal(own, SECRET);
+    const enc = await seal(minionContext, SECRET);
     const verify = async (context: OpenContext, value: Value) =>
       api.request(kmsVerifyForApi, await kms.granted(kmsVerifyForApi, { context, enc: value }), call());
-    assert.deepEqual({ ...(await verify(own, enc)) }, {});
+    assert.deepEqual({ ...(await verify(minionContext, enc)) }, {});
     await rejects(verify(base, enc), 'decrypt_failed');
-    await rejects(verify(own, { $enc: null }), 'value_invalid');
-    await rejects(verify({ ...own, tgt_type: 'root' }, enc), 'bad_request');
-    assert.equal((await recordsOf('verify')).length, 1);
-    assert.equal((await recordsOf('verify', true)).length, 3);
+    await rejects(verify(minionContext, { $enc: null }), 'value_invalid');
+    await rejects(verify({ ...minionContext, tgt_type: 'root' }, enc), 'bad_request');
+    assert.equal((await listRecords('verify')).length, 1);
+    assert.equal((await listRecords('verify', true)).length, 3);
   });
 
   test('decrypts a legacy record with a different form of tgt_id', async () => {
-    const old: OpenContext = { ...own, tgt_id: '65f0c0ffee', name: ' name:with:anything ' };
+    const old: OpenContext = { ...minionContext, tgt_id: '65f0c0ffee', name: ' name:with:anything ' };
     const kek = { kid: 'core-kek-v1', key: createSecretKey(KEK_B64, 'base64') };
-    const enc = encodeTree(zEnc, sealValue({ active: () => kek }, aadOf(old), SECRET));
-    const asked = await kms.granted(kmsOpenForApi, { context: old, enc });
-    assert.ok(valuesEqual((await api.request(kmsOpenForApi, asked, call())).value, SECRET));
+    const enc = encodeTree(zEnc, sealValue({ active: () => kek }, buildAad(old), SECRET));
+    const request = await kms.granted(kmsOpenForApi, { context: old, enc });
+    assert.ok(valuesEqual((await api.request(kmsOpenForApi, request, call())).value, SECRET));
     for (const value of await open([{ context: old, enc }])) assert.ok(valuesEqual(value, SECRET));
     assert.deepEqual(await open([{ context: { ...old, tgt_id: 'a:b' }, enc }]), ['kms_refused']);
   });

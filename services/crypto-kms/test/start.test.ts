@@ -50,10 +50,10 @@ describe('without a KEK the service runs', () => {
     );
     assert.ok(opened.items[0]?.ok === false);
     assert.equal(opened.items[0].error.code, 'key_not_configured');
-    const opening = await kms.granted(kmsOpenForApi, { context, enc: {} });
-    await rejects(api.request(kmsOpenForApi, opening, call()), 'key_not_configured');
-    const verifying = await kms.granted(kmsVerifyForApi, { context, enc: {} });
-    await rejects(api.request(kmsVerifyForApi, verifying, call()), 'key_not_configured');
+    const openRequest = await kms.granted(kmsOpenForApi, { context, enc: {} });
+    await rejects(api.request(kmsOpenForApi, openRequest, call()), 'key_not_configured');
+    const verifyRequest = await kms.granted(kmsVerifyForApi, { context, enc: {} });
+    await rejects(api.request(kmsVerifyForApi, verifyRequest, call()), 'key_not_configured');
   });
 });
 
@@ -78,9 +78,9 @@ describe('refuses to start', () => {
       /KMS_STATE_DIR.*NATS_NKEY_SEED.*OPS_PORT/su,
     ],
   ];
-  for (const [name, changes, message] of table) {
+  for (const [name, overrides, message] of table) {
     test(name, async () => {
-      await assert.rejects(kms.start(changes), (error: Error & { code?: string }) => {
+      await assert.rejects(kms.start(overrides), (error: Error & { code?: string }) => {
         assert.equal(error.code, 'misconfigured');
         assert.match(error.message, message);
         return true;
@@ -119,12 +119,12 @@ describe('names a corrupt state file and leaves it untouched', () => {
 
   test('keys whose parts do not match', async () => {
     await using _service = await kms.start();
-    const good = JSON.parse(await readFile(path.join(kms.stateDir, 'identity-key.json'), 'utf8'));
+    const validKeyFile = JSON.parse(await readFile(path.join(kms.stateDir, 'identity-key.json'), 'utf8'));
     const d = randomBytes(32).toString('base64url');
     for (const change of [{ d }, { kid: 'x' }]) {
       const stateDir = path.join(kms.dir, `mixed-${randomBytes(4).toString('hex')}`);
       await mkdir(stateDir, { mode: 0o700 });
-      const content = JSON.stringify({ ...good, keys: [{ ...good.keys[0], ...change }] });
+      const content = JSON.stringify({ ...validKeyFile, keys: [{ ...validKeyFile.keys[0], ...change }] });
       await writeFile(path.join(stateDir, 'identity-key.json'), content, { mode: 0o600 });
       await assert.rejects(kms.start({ KMS_STATE_DIR: stateDir }), (error: Error) => {
         assert.ok(!error.message.includes(d));
@@ -157,13 +157,13 @@ describe('names a corrupt state file and leaves it untouched', () => {
 
 test('readiness depends on the bus but liveness does not, and work resumes when the bus is back', async () => {
   await using service = await kms.start();
-  const status = async (door: string) => (await fetch(`${service.url}${door}`)).status;
-  assert.equal(await status('/readyz'), 200);
+  const fetchStatus = async (route: string) => (await fetch(`${service.url}${route}`)).status;
+  assert.equal(await fetchStatus('/readyz'), 200);
   await kms.bus.nats.kill('SIGKILL');
-  await waitFor('not ready', async () => (await status('/readyz')) === 503);
-  assert.equal(await status('/healthz'), 200);
+  await waitFor('not ready', async () => (await fetchStatus('/readyz')) === 503);
+  assert.equal(await fetchStatus('/healthz'), 200);
   await kms.bus.nats.restart();
-  await waitFor('ready again', async () => (await status('/readyz')) === 200);
+  await waitFor('ready again', async () => (await fetchStatus('/readyz')) === 200);
   const api = await kms.bus.as('pillar-api');
   const { items } = await waitFor('an answer', () =>
     api.request(kmsSeal, { items: [{ context, value: 1n }] }, call(1000)),

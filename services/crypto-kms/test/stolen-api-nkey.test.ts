@@ -53,21 +53,24 @@ import {
 describe('a stolen pillar-api nkey', () => {
   let kms: PreparedKms;
   let thief: Bus;
-  let beats: NodeJS.Timeout;
+  let heartbeatTimer: NodeJS.Timeout;
   before(async () => {
     kms = await prepareKms();
     thief = await kms.bus.as('pillar-api');
     // Send heartbeats as pillar-api would, which the attacker can do too.
-    const beat = encode(zTaskBeat, { v: 1, count: 1 });
-    beats = setInterval(() => void thief.putEntry(TASK_BEAT_SUBJECT, beat).catch(() => false), 200);
+    const heartbeat = encode(zTaskBeat, { v: 1, count: 1 });
+    heartbeatTimer = setInterval(
+      () => void thief.putEntry(TASK_BEAT_SUBJECT, heartbeat).catch(() => false),
+      200,
+    );
     await kms.start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') });
   });
   after(async () => {
-    clearInterval(beats);
+    clearInterval(heartbeatTimer);
     await kms[Symbol.asyncDispose]();
   });
 
-  const say = (task: string, live: boolean) =>
+  const putTaskState = (task: string, live: boolean) =>
     thief.putEntry(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms: null }));
   async function seal(target: ResolvedTarget, name = 's') {
     const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
@@ -81,15 +84,15 @@ describe('a stolen pillar-api nkey', () => {
     (await thief.request(kmsOpenForApi, await withGrant({ token, sub }, kmsOpenForApi, sealed), call()))
       .value;
   const issueWith = async (token: string, sub: string, task: string) => {
-    const asked = await withGrant({ token, sub }, kmsIssueTask, { task, template: 'deploy' });
-    return (await thief.request(kmsIssueTask, asked, call())).token;
+    const request = await withGrant({ token, sub }, kmsIssueTask, { task, template: 'deploy' });
+    return (await thief.request(kmsIssueTask, request, call())).token;
   };
   const openWith = async (token: string, sealed: Sealed) => {
     const { items } = await thief.request(kmsOpenForWorkload, { token, items: [sealed] }, call());
     return items[0]?.ok ? items[0].result : items[0]?.error.code;
   };
   /** Creates a user's API token and has the admin register it. */
-  async function tokenOf(sub: string, rights: ('reveal' | 'task')[], reveal_scopes?: Scope[]) {
+  async function registerToken(sub: string, rights: ('reveal' | 'task')[], reveal_scopes?: Scope[]) {
     const { token, id: token_id } = makeApiToken();
     const message = {
       token_id,
@@ -109,7 +112,7 @@ describe('a stolen pillar-api nkey', () => {
     const version = { name: 'pillars', version: 1 };
     const reader = { token_id: 'a'.repeat(16), sub: 'eve', rights: ['reveal' as const], expires_at_ms: null };
     for (const grant of ['x', forged]) {
-      const asks = [
+      const attempts = [
         () => thief.request(kmsOpenForApi, { grant, context, enc }, call()),
         () => thief.request(kmsVerifyForApi, { grant, context, enc }, call()),
         () => thief.request(kmsReseal, { grant, items: [{ from: context, to: context, enc }] }, call()),
@@ -129,12 +132,12 @@ describe('a stolen pillar-api nkey', () => {
             call(),
           ),
       ];
-      for (const ask of asks) await rejects(ask(), 'unauthorized');
+      for (const attempt of attempts) await rejects(attempt(), 'unauthorized');
     }
   });
 
   test("cannot decrypt a task's secrets without its token, whichever tasks it marks as live", async () => {
-    await say('t1', true);
+    await putTaskState('t1', true);
     const sealed = await seal(taskTarget('t1'));
     for (const token of ['x', 'a.b.c']) {
       await rejects(openWith(token, sealed), 'unauthorized');
@@ -143,26 +146,26 @@ describe('a stolen pillar-api nkey', () => {
   });
 
   test("with an ended task's token, can decrypt only that task's secrets, by marking it as live", async () => {
-    await say('ended', true);
+    await putTaskState('ended', true);
     const token = await issueWith(kms.admin.token, BOOTSTRAP_SUB, 'ended');
-    const [own, other] = [await seal(taskTarget('ended')), await seal(taskTarget('t1'))];
-    const answer = (sealed: Sealed) => openWith(token, sealed).catch(({ code }: { code: string }) => code);
-    await waitFor('it to open', async () => (await answer(own)) === 'of s');
-    await say('ended', false);
-    await waitFor('its end', async () => (await answer(own)) === 'unauthorized');
-    await say('ended', true);
-    await waitFor('the lie to be believed', async () => (await answer(own)) === 'of s');
-    assert.equal(await answer(other), 'kms_refused');
+    const [ownSecret, otherSecret] = [await seal(taskTarget('ended')), await seal(taskTarget('t1'))];
+    const tryOpen = (sealed: Sealed) => openWith(token, sealed).catch(({ code }: { code: string }) => code);
+    await waitFor('it to open', async () => (await tryOpen(ownSecret)) === 'of s');
+    await putTaskState('ended', false);
+    await waitFor('its end', async () => (await tryOpen(ownSecret)) === 'unauthorized');
+    await putTaskState('ended', true);
+    await waitFor('the lie to be believed', async () => (await tryOpen(ownSecret)) === 'of s');
+    assert.equal(await tryOpen(otherSecret), 'kms_refused');
     const { token: next } = await thief.request(kmsRenewWorkload, { token }, call());
-    assert.equal(await openWith(next, own), 'of s');
-    await say('ended', false);
-    await waitFor('its end', async () => (await answer(own)) === 'unauthorized');
+    assert.equal(await openWith(next, ownSecret), 'of s');
+    await putTaskState('ended', false);
+    await waitFor('its end', async () => (await tryOpen(ownSecret)) === 'unauthorized');
     await rejects(thief.request(kmsRenewWorkload, { token: next }, call()), 'unauthorized');
   });
 
   test("with a scoped secret-reader's token, can decrypt whatever its scopes allow without checking the estate", async () => {
     const scopes = [{ tgt_types: ['root' as const], name_prefixes: ['db-'] }, { collections: ['c1'] }];
-    const token = await tokenOf('sam', ['reveal'], scopes);
+    const token = await registerToken('sam', ['reveal'], scopes);
     assert.equal(await revealWith(token, 'sam', await seal(rootTarget, 'db-a')), 'of db-a');
     await rejects(revealWith(token, 'sam', await seal(rootTarget, 'other')), 'forbidden');
     await rejects(revealWith(token, 'sam', await seal(taskTarget('t1'), 'db-a')), 'forbidden');
@@ -172,7 +175,7 @@ describe('a stolen pillar-api nkey', () => {
   });
 
   test("with a user's token, which pillar-api sees in use, can reveal everything in its scopes until it is deleted", async () => {
-    const token = await tokenOf('rita', ['reveal']);
+    const token = await registerToken('rita', ['reveal']);
     const secrets = [
       await seal(rootTarget),
       await seal(taskTarget('t1')),
@@ -183,15 +186,15 @@ describe('a stolen pillar-api nkey', () => {
     await thief.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: id }), call());
     for (const sealed of secrets) await rejects(revealWith(token, 'rita', sealed), 'unauthorized');
     // With an admin's token, the attacker can register a reader that outlives that admin.
-    const own = await tokenOf('mallory', ['reveal']);
-    for (const sealed of secrets) assert.equal(await revealWith(own, 'mallory', sealed), 'of s');
+    const attackerToken = await registerToken('mallory', ['reveal']);
+    for (const sealed of secrets) assert.equal(await revealWith(attackerToken, 'mallory', sealed), 'of s');
   });
 
   test("cannot issue a task identity with an editor's token, or with one that may not reveal tasks", async () => {
-    await rejects(issueWith(await tokenOf('eve', ['task']), 'eve', 't1'), 'forbidden');
-    const scoped = await tokenOf('sue', ['reveal', 'task'], [{ tgt_types: ['root'] }]);
+    await rejects(issueWith(await registerToken('eve', ['task']), 'eve', 't1'), 'forbidden');
+    const scoped = await registerToken('sue', ['reveal', 'task'], [{ tgt_types: ['root'] }]);
     await rejects(issueWith(scoped, 'sue', 't1'), 'forbidden');
-    const tasks = await tokenOf('tim', ['reveal', 'task'], [{ tgt_types: ['task'] }]);
+    const tasks = await registerToken('tim', ['reveal', 'task'], [{ tgt_types: ['task'] }]);
     assert.match(await issueWith(tasks, 'tim', 't1'), /^eyJ/u);
   });
 });

@@ -39,14 +39,15 @@ describe('a stolen state folder without the root key and the KEK', () => {
     assert.ok(items[0]?.ok);
     enc = encodeTree(zEnc, items[0].result);
     // Exercise the keyring and the identity keys too.
-    const asked = { task: 't1', template: 'deploy' };
-    await api.request(kmsIssueTask, await kms.granted(kmsIssueTask, asked), call());
+    const request = { task: 't1', template: 'deploy' };
+    await api.request(kmsIssueTask, await kms.granted(kmsIssueTask, request), call());
     copy = path.join(kms.dir, 'stolen');
     await cp(kms.stateDir, copy, { recursive: true });
   });
   after(() => kms[Symbol.asyncDispose]());
 
-  const read = async (...parts: string[]) => JSON.parse(await readFile(path.join(copy, ...parts), 'utf8'));
+  const read = async (...segments: string[]) =>
+    JSON.parse(await readFile(path.join(copy, ...segments), 'utf8'));
 
   test('can sign master tokens that the KMS accepts', async () => {
     const { active, keys } = (await read('identity-key.json')) as {
@@ -89,8 +90,8 @@ describe('a stolen state folder without the root key and the KEK', () => {
   });
 
   test("contains no KEK, keyring key or user's token in the clear", async () => {
-    const files = (await readdir(copy, { recursive: true, withFileTypes: true })).filter((one) =>
-      one.isFile(),
+    const files = (await readdir(copy, { recursive: true, withFileTypes: true })).filter((entry) =>
+      entry.isFile(),
     );
     assert.ok(files.length >= 6, String(files.length));
     const secrets = [KEK_B64, Buffer.from(KEK_B64, 'base64').toString('hex'), ROOT_KEY.toString('base64')];
@@ -105,21 +106,21 @@ describe('a stolen state folder without the root key and the KEK', () => {
   });
 
   test('decrypts nothing by itself, because the KMS needs the root key that encrypted it', async () => {
-    const start = (changes: Record<string, string | undefined>) =>
-      kms.start({ KMS_STATE_DIR: copy, PILLARS_KEK_B64: undefined, ...changes });
+    const start = (overrides: Record<string, string | undefined>) =>
+      kms.start({ KMS_STATE_DIR: copy, PILLARS_KEK_B64: undefined, ...overrides });
     await assert.rejects(start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') }), {
       code: 'misconfigured',
       message: /root key/u,
     });
     // With no root key at all, the KMS starts without keys. The grant is valid, but decrypts nothing.
-    await using alone = await prepareKms();
-    await alone.start({
+    await using isolatedKms = await prepareKms();
+    await isolatedKms.start({
       KMS_STATE_DIR: copy,
       PILLARS_KEK_B64: undefined,
       BOOTSTRAP_TOKEN_FILE: undefined,
     });
-    const thief = await alone.bus.as('pillar-api');
-    const asked = await kms.granted(kmsOpenForApi, { context, enc });
-    await rejects(thief.request(kmsOpenForApi, asked, call()), 'key_not_configured');
+    const thief = await isolatedKms.bus.as('pillar-api');
+    const request = await kms.granted(kmsOpenForApi, { context, enc });
+    await rejects(thief.request(kmsOpenForApi, request, call()), 'key_not_configured');
   });
 });

@@ -46,25 +46,28 @@ beforeEach(async () => {
 });
 afterEach(() => kms[Symbol.asyncDispose]());
 
-function host(name: string, more: Partial<ReplicaOptions> = {}): ReplicaOptions {
+function buildHostOptions(name: string, overrides: Partial<ReplicaOptions> = {}): ReplicaOptions {
   const dir = path.join(kms.dir, name);
   openStateDir(dir);
-  return { bus, root, dir, ...more };
+  return { bus, root, dir, ...overrides };
 }
 
-async function twoHosts() {
-  await moveToStream(host('a'), { isNew: true });
-  return [await openStreamState(host('a')), await openStreamState(host('b'))] as const;
+async function openTwoHosts() {
+  await moveToStream(buildHostOptions('a'), { isNew: true });
+  return [
+    await openStreamState(buildHostOptions('a')),
+    await openStreamState(buildHostOptions('b')),
+  ] as const;
 }
 
 const start = (name: string, KMS_STATE: string) =>
   kms.start({
     KMS_STATE,
-    KMS_STATE_DIR: host(name).dir,
+    KMS_STATE_DIR: buildHostOptions(name).dir,
     KMS_ROOT_KEY_B64: rootBytes.toString('base64'),
     KMS_KEY_PREPUBLISH_S: '1',
   });
-const snapshots = async () =>
+const readSnapshots = async () =>
   (await bus.readEntries(KMS_STATE_STREAM, 0)).filter(({ subject }) => subject === KMS_SNAPSHOT_SUBJECT);
 
 async function seal(): Promise<Enc> {
@@ -74,9 +77,9 @@ async function seal(): Promise<Enc> {
 }
 
 async function assertOpensOnce(enc: Enc): Promise<void> {
-  const asked = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
-  assert.equal((await api.request(kmsOpenForApi, asked, call())).value, 'kept');
-  await rejects(api.request(kmsOpenForApi, asked, call()), 'unauthorized');
+  const request = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
+  assert.equal((await api.request(kmsOpenForApi, request, call())).value, 'kept');
+  await rejects(api.request(kmsOpenForApi, request, call()), 'unauthorized');
 }
 
 test('keys move from a folder to the stream, rotate on two hosts, and move back', async () => {
@@ -84,22 +87,28 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   const [old, jwks] = [await seal(), await api.request(kmsJwks, {}, call())];
   await first[Symbol.asyncDispose]();
   await assert.rejects(start('a', 'stream'), /is empty: fill it/u);
-  await assert.rejects(moveToStream(host('a', { root: otherRoot })), /encrypted with the root key/u);
-  await assert.rejects(moveToStream(host('a'), { isNew: true }), /already holds state/u);
-  await assert.rejects(moveToStream(host('b')), /holds no state/u);
-  assert.equal(await moveToStream(host('a')), await moveToStream(host('a')));
-  await assert.rejects(moveToStream(host('b'), { isNew: true }), /holds another state/u);
+  await assert.rejects(
+    moveToStream(buildHostOptions('a', { root: otherRoot })),
+    /encrypted with the root key/u,
+  );
+  await assert.rejects(moveToStream(buildHostOptions('a'), { isNew: true }), /already holds state/u);
+  await assert.rejects(moveToStream(buildHostOptions('b')), /holds no state/u);
+  assert.equal(await moveToStream(buildHostOptions('a')), await moveToStream(buildHostOptions('a')));
+  await assert.rejects(moveToStream(buildHostOptions('b'), { isNew: true }), /holds another state/u);
   await assert.rejects(start('a', 'folder'), /set KMS_STATE=stream/u);
 
-  const both = [await start('a', 'stream'), await start('b', 'stream')];
+  const replicas = [await start('a', 'stream'), await start('b', 'stream')];
   await api.request(kmsRotateKey, await kms.granted(kmsRotateKey, { name: 'pillars' }), call());
   await waitFor('the new key to seal', async () => (await seal()).$enc.kid === 'pillars-v2');
   const fresh = await seal();
   for (let i = 0; i < 6; i++) for (const enc of [old, fresh]) await assertOpensOnce(enc);
-  for (const one of both) await one[Symbol.asyncDispose]();
+  for (const replica of replicas) await replica[Symbol.asyncDispose]();
 
-  await assert.rejects(moveToFolder(host('b'), host('a').dir), /choose a new folder/u);
-  await moveToFolder(host('b'), path.join(kms.dir, 'c'));
+  await assert.rejects(
+    moveToFolder(buildHostOptions('b'), buildHostOptions('a').dir),
+    /choose a new folder/u,
+  );
+  await moveToFolder(buildHostOptions('b'), path.join(kms.dir, 'c'));
   await assert.rejects(start('b', 'stream'), /was moved to a folder/u);
   await using _last = await start('c', 'folder');
   for (const enc of [old, fresh]) await assertOpensOnce(enc);
@@ -107,94 +116,99 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
 });
 
 test('concurrent changes on two hosts create once, remove once and count every addition', async () => {
-  const [a, b] = await twoHosts();
-  const all = [a, b, a, b];
-  const made = await Promise.all(all.map((one, at) => one.create('x', zText, String(at))));
-  assert.equal(made.filter(Boolean).length, 1);
-  for (const one of all) assert.equal(await one.read('x', zText), String(made.indexOf(true)));
-  assert.equal((await Promise.all(all.map((one) => one.remove('x')))).filter(Boolean).length, 1);
-  await Promise.all(all.map((one) => one.add('n', 2)));
+  const [a, b] = await openTwoHosts();
+  const replicas = [a, b, a, b];
+  const created = await Promise.all(
+    replicas.map((replica, index) => replica.create('x', zText, String(index))),
+  );
+  assert.equal(created.filter(Boolean).length, 1);
+  for (const replica of replicas) assert.equal(await replica.read('x', zText), String(created.indexOf(true)));
+  assert.equal((await Promise.all(replicas.map((replica) => replica.remove('x')))).filter(Boolean).length, 1);
+  await Promise.all(replicas.map((replica) => replica.add('n', 2)));
   await a.refresh();
   assert.equal(a.total('n'), 8);
-  assert.equal((await snapshots()).length, 1);
+  assert.equal((await readSnapshots()).length, 1);
 });
 
 test('a revocation and a one-time token take effect on the other host immediately', async () => {
-  const [a, b] = await twoHosts();
+  const [a, b] = await openTwoHosts();
   const id = 'a1'.repeat(16);
-  const [here, there] = [await openRevocations(a, () => 0), await openRevocations(b, () => 0)];
-  assert.equal(await there.isRevoked(id), false);
-  await here.revoke(id, 1);
-  assert.equal(await there.isRevoked(id), true);
-  const [maker, user] = [await openEnrolments(a, Date.now), await openEnrolments(b, Date.now)];
-  const { token } = await maker.make({ kind: 'master', master: 'm1' }, id, 60);
-  assert.equal((await user.use(token)).sid, id);
-  await rejects(maker.use(token), 'unauthorized');
+  const [revocationsA, revocationsB] = [await openRevocations(a, () => 0), await openRevocations(b, () => 0)];
+  assert.equal(await revocationsB.isRevoked(id), false);
+  await revocationsA.revoke(id, 1);
+  assert.equal(await revocationsB.isRevoked(id), true);
+  const [issuer, redeemer] = [await openEnrolments(a, Date.now), await openEnrolments(b, Date.now)];
+  const { token } = await issuer.make({ kind: 'master', master: 'm1' }, id, 60);
+  assert.equal((await redeemer.use(token)).sid, id);
+  await rejects(issuer.use(token), 'unauthorized');
 });
 
 test("a rolled-back stream is refused, and can be restored from a host's copy", async () => {
-  const [a] = await twoHosts();
-  const [early] = await snapshots();
+  const [a] = await openTwoHosts();
+  const [early] = await readSnapshots();
   assert.ok(early);
   await a.create('x', zText, 'kept');
   await bus.appendEntry(KMS_SNAPSHOT_SUBJECT, early.payload);
   await assert.rejects(a.refresh(), /was rolled back/u);
-  const unaware = await openStreamState(host('new'));
+  const unaware = await openStreamState(buildHostOptions('new'));
   for (const name of ['y', 'z']) await unaware.create(name, zText, '');
-  await assert.rejects(openStreamState(host('a')), /was rolled back/u);
-  await assert.rejects(moveToStream(host('a')), /--replace/u);
-  await moveToStream(host('a'), { replace: true });
-  assert.equal(await (await openStreamState(host('b'))).read('x', zText), 'kept');
+  await assert.rejects(openStreamState(buildHostOptions('a')), /was rolled back/u);
+  await assert.rejects(moveToStream(buildHostOptions('a')), /--replace/u);
+  await moveToStream(buildHostOptions('a'), { replace: true });
+  assert.equal(await (await openStreamState(buildHostOptions('b'))).read('x', zText), 'kept');
 });
 
 test('the root key can change while a host with the old one keeps running', async () => {
-  const [, b] = await twoHosts();
-  await openStreamState(host('away'));
-  await rejects(openStreamState(host('a', { root: otherRoot })), 'misconfigured');
-  await openStreamState(host('a', { root: otherRoot, oldRoot: root }));
+  const [, b] = await openTwoHosts();
+  await openStreamState(buildHostOptions('away'));
+  await rejects(openStreamState(buildHostOptions('a', { root: otherRoot })), 'misconfigured');
+  await openStreamState(buildHostOptions('a', { root: otherRoot, oldRoot: root }));
   await b.create('x', zText, 'kept');
-  assert.equal(await (await openStreamState(host('away', { root: otherRoot }))).read('x', zText), 'kept');
-  await rejects(openStreamState(host('b')), 'misconfigured');
+  assert.equal(
+    await (await openStreamState(buildHostOptions('away', { root: otherRoot }))).read('x', zText),
+    'kept',
+  );
+  await rejects(openStreamState(buildHostOptions('b')), 'misconfigured');
 });
 
 /** The old root key can decrypt the key inside any snapshot from before the change. */
 async function stealKey(): Promise<() => Promise<Snapshot>> {
-  const newest = async () => snapshotIn((await snapshots()).at(-1));
-  const stolen = keysOf(openSnapshot(await newest(), { root }));
-  return async () => openSnapshot(await newest(), { root }, stolen);
+  const readNewestSnapshot = async () => snapshotIn((await readSnapshots()).at(-1));
+  const stolen = keysOf(openSnapshot(await readNewestSnapshot(), { root }));
+  return async () => openSnapshot(await readNewestSnapshot(), { root }, stolen);
 }
 
 test('after the root key changes, the old one cannot decrypt later snapshots', async () => {
-  await twoHosts();
+  await openTwoHosts();
   const readAsThief = await stealKey();
-  const both = { root: otherRoot, oldRoot: root };
-  await openStreamState(host('away'));
-  await openStreamState(host('a', both));
-  const b = await openStreamState(host('b', both));
+  const bothRoots = { root: otherRoot, oldRoot: root };
+  await openStreamState(buildHostOptions('away'));
+  await openStreamState(buildHostOptions('a', bothRoots));
+  const b = await openStreamState(buildHostOptions('b', bothRoots));
   await readAsThief();
-  const a = await openStreamState(host('a', { root: otherRoot }));
+  const a = await openStreamState(buildHostOptions('a', { root: otherRoot }));
   await b.create('x', zText, 'later');
   await assert.rejects(readAsThief(), /encrypted with the root key/u);
   await a.refresh();
-  for (const state of [a, await openStreamState(host('away', { root: otherRoot }))])
+  for (const state of [a, await openStreamState(buildHostOptions('away', { root: otherRoot }))])
     assert.equal(await state.read('x', zText), 'later');
 });
 
 test("replacing the snapshot key manually preserves the state and other hosts' copies", async () => {
-  const [a] = await twoHosts();
+  const [a] = await openTwoHosts();
   await a.create('x', zText, 'kept');
-  const keyNow = async () => openSnapshot(snapshotIn((await snapshots()).at(-1)), { root }).key;
-  const before = await keyNow();
-  await moveToStream(host('a'), { newKey: true });
-  assert.equal(before.equals(await keyNow()), false);
-  assert.equal(await (await openStreamState(host('b'))).read('x', zText), 'kept');
+  const readCurrentKey = async () => openSnapshot(snapshotIn((await readSnapshots()).at(-1)), { root }).key;
+  const before = await readCurrentKey();
+  await moveToStream(buildHostOptions('a'), { newKey: true });
+  assert.equal(before.equals(await readCurrentKey()), false);
+  assert.equal(await (await openStreamState(buildHostOptions('b'))).read('x', zText), 'kept');
 });
 
 test('the state can approach its size limit but not exceed it', async () => {
-  const [a] = await twoHosts();
+  const [a] = await openTwoHosts();
   const noise = (share: number) => randomBytes(Math.floor(share * LIMITS.kmsStateBytes)).toString('base64');
   await a.create('large', zText, noise(0.9));
   for (let i = 0; i < 3; i++) await a.add('n', 1);
   await rejects(a.create('more', zText, noise(0.2)), 'too_large');
-  assert.equal((await openStreamState(host('a'))).total('n'), 3);
+  assert.equal((await openStreamState(buildHostOptions('a'))).total('n'), 3);
 });

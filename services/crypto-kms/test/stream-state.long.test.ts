@@ -26,18 +26,20 @@ test('the state survives the loss of its leader, and is refused without a majori
   });
   const leader = nats.cluster?.named(info.json<{ cluster: { leader: string } }>().cluster.leader);
   const winners = new Map<string, string>();
-  const notNow = (error: ColonnadeError) => assert.ok(error.retryable, error);
+  const assertRetryable = (error: ColonnadeError) => assert.ok(error.retryable, error);
   for (let round = 0; winners.size < 12; round++) {
     assert.ok(round < 40, 'no change is taken any more');
-    const race = [a, b].map((one, at) => one.create(`r${round}`, z.string(), String(at)).catch(notNow));
+    const race = [a, b].map((replica, index) =>
+      replica.create(`r${round}`, z.string(), String(index)).catch(assertRetryable),
+    );
     if (round === 5) await leader?.kill('SIGKILL');
-    const made = await Promise.all(race);
-    assert.ok(!made.every(Boolean), `both created r${round}`);
-    if (made.includes(true)) winners.set(`r${round}`, String(made.indexOf(true)));
+    const created = await Promise.all(race);
+    assert.ok(!created.every(Boolean), `both created r${round}`);
+    if (created.includes(true)) winners.set(`r${round}`, String(created.indexOf(true)));
   }
-  for (const one of [a, b]) {
-    await waitFor('the newest state', () => one.refresh().then(() => true), WAIT);
-    for (const [name, winner] of winners) assert.equal(await one.read(name, z.string()), winner);
+  for (const replica of [a, b]) {
+    await waitFor('the newest state', () => replica.refresh().then(() => true), WAIT);
+    for (const [name, winner] of winners) assert.equal(await replica.read(name, z.string()), winner);
   }
   await nats.cluster?.servers.find((server) => server !== leader)?.kill('SIGKILL');
   await a.settle();

@@ -27,9 +27,9 @@ export const KEK_B64 = randomBytes(32).toString('base64');
 export const call = (budgetMs = 5000) => startCall(budgetMs);
 
 export async function rejects(work: Promise<unknown>, code: string): Promise<void> {
-  await assert.rejects(work, (thrown: unknown) => {
-    assert.ok(thrown instanceof ColonnadeError, String(thrown));
-    assert.equal(thrown.code, code, thrown.message);
+  await assert.rejects(work, (error: unknown) => {
+    assert.ok(error instanceof ColonnadeError, String(error));
+    assert.equal(error.code, code, error.message);
     return true;
   });
 }
@@ -103,23 +103,23 @@ export async function prepareKms(options: RealBusOptions = {}) {
     logLines,
     /** Returns all audit records stored so far. Records for `seal` and `open` may arrive after their replies. */
     async records(): Promise<AuditEvent[]> {
-      const witness = await bus.witness();
-      const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+      const observer = await bus.witness();
+      const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
       const { messages } = info.json<{ state: { messages: number } }>().state;
       const records: AuditEvent[] = [];
       for (let seq = 1; seq <= messages; seq += 1) {
-        const answer = await witness.request(
+        const reply = await observer.request(
           `$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`,
           JSON.stringify({ seq }),
         );
-        const { data } = answer.json<{ message: { data: string } }>().message;
+        const { data } = reply.json<{ message: { data: string } }>().message;
         records.push(...decodeAuditMessage(Buffer.from(data, 'base64')));
       }
-      await witness.close();
+      await observer.close();
       return records;
     },
-    async start(changes: Record<string, string | undefined> = {}) {
-      return stack.use(await createKms(readKmsConfig({ ...env, ...changes }), { logger }));
+    async start(overrides: Record<string, string | undefined> = {}) {
+      return stack.use(await createKms(readKmsConfig({ ...env, ...overrides }), { logger }));
     },
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
   };

@@ -6,7 +6,7 @@ import type { Runner } from './runner.ts';
 type Request = z.output<typeof hooksRun.request>;
 
 /** The maximum number of characters of hook output returned to the caller. */
-const MESSAGE_CHARACTERS = 1024;
+const MAX_MESSAGE_CHARS = 1024;
 
 /**
  * Creates the endpoint for hooks that can veto an action. A repeated request shares the result of the run in progress,
@@ -17,24 +17,24 @@ export function createRunAnswerer(
   signal: AbortSignal,
   nextId: () => string,
 ): (request: Request) => Promise<HookRun> {
-  const underWay = new Map<string, Promise<HookRun>>();
+  const inFlight = new Map<string, Promise<HookRun>>();
   return (request) => {
     const key = `${request.event} ${request.run}`;
-    const known = underWay.get(key);
-    if (known !== undefined) return known;
+    const existing = inFlight.get(key);
+    if (existing !== undefined) return existing;
     const { event, subject, parameters } = request;
-    const minion = minionOf(parameters);
+    const minion = extractMinion(parameters);
     const planned = { id: `request:${nextId()}`, event, subject, parameters, ...minion };
-    const answer = runner
+    const reply = runner
       .run(planned, true, signal)
       .then(answerOf)
-      .finally(() => underWay.delete(key));
-    underWay.set(key, answer);
-    return answer;
+      .finally(() => inFlight.delete(key));
+    inFlight.set(key, reply);
+    return reply;
   };
 }
 
-function minionOf({ RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Request['parameters']) {
+function extractMinion({ RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Request['parameters']) {
   return id === undefined || master === undefined ? {} : { minion: { master, id } };
 }
 
@@ -46,7 +46,7 @@ export function answerOf({ status, results, notRun, fault }: RunResult): HookRun
       status: result.status,
       reason: result.reason,
       duration_ms: Math.round(result.durationMs),
-      message: outputTailOf(result, MESSAGE_CHARACTERS),
+      message: outputTailOf(result, MAX_MESSAGE_CHARS),
     })),
     not_run: [...notRun],
     fault: fault?.message,

@@ -6,30 +6,30 @@ import { createForEach, forEachAtOnce } from './for-each.ts';
 test('limits concurrency across all calls, and runs every item', async () => {
   const forEach = createForEach(3);
   let running = 0;
-  let most = 0;
+  let maxRunning = 0;
   const done: number[] = [];
-  const work = async (n: number) => {
+  const work = async (item: number) => {
     running += 1;
-    most = Math.max(most, running);
+    maxRunning = Math.max(maxRunning, running);
     await nextTurn();
     running -= 1;
-    done.push(n);
+    done.push(item);
   };
   await Promise.all([forEach([1, 2, 3, 4], work), forEach([5, 6, 7, 8, 9], work)]);
-  assert.equal(most, 3);
+  assert.equal(maxRunning, 3);
   assert.deepEqual(done, [1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
 test('after a failure, a call starts no more items and waits for running ones, while other calls continue', async () => {
   const forEach = createForEach(2);
   const done: string[] = [];
-  const faulty = forEach(['a', 'b', 'c'], async (name) => {
+  const failing = forEach(['a', 'b', 'c'], async (name) => {
     if (name === 'a') throw new Error('a fails');
     await nextTurn();
     done.push(name);
   });
   const other = forEach(['x', 'y'], async (name) => void done.push(name));
-  await assert.rejects(faulty, /a fails/u);
+  await assert.rejects(failing, /a fails/u);
   assert.ok(done.includes('b') && !done.includes('c'));
   await other;
   assert.ok(done.includes('x') && done.includes('y'));

@@ -5,37 +5,37 @@ type ForEach = <T>(items: readonly T[], work: (item: T) => Promise<void>) => Pro
  * only after every item that it started has finished.
  * @throws the first error of a call, after which that call starts no more items
  */
-export function createForEach(atOnce: number): ForEach {
-  let free = atOnce;
+export function createForEach(concurrency: number): ForEach {
+  let freeSlots = concurrency;
   const waiting: (() => void)[] = [];
-  const inTurn = async (work: () => Promise<void>) => {
-    if (free > 0) free -= 1;
+  const runInSlot = async (work: () => Promise<void>) => {
+    if (freeSlots > 0) freeSlots -= 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));
     await work();
     const next = waiting.shift();
-    if (next === undefined) free += 1;
+    if (next === undefined) freeSlots += 1;
     else next();
   };
   return async (items, work) => {
-    const faults: unknown[] = [];
+    const errors: unknown[] = [];
     const attempt = async (item: (typeof items)[number]) => {
-      if (faults.length > 0) return;
+      if (errors.length > 0) return;
       try {
         await work(item);
-      } catch (thrown) {
-        faults.push(thrown);
+      } catch (error) {
+        errors.push(error);
       }
     };
-    await Promise.all(items.map((item) => inTurn(() => attempt(item))));
-    if (faults.length > 0) throw faults[0];
+    await Promise.all(items.map((item) => runInSlot(() => attempt(item))));
+    if (errors.length > 0) throw errors[0];
   };
 }
 
-/** Runs `work` on each item, at most `atOnce` at a time. See `createForEach`. */
+/** Runs `work` on each item, at most `concurrency` at a time. See `createForEach`. */
 export function forEachAtOnce<T>(
   items: readonly T[],
-  atOnce: number,
+  concurrency: number,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
-  return createForEach(atOnce)(items, work);
+  return createForEach(concurrency)(items, work);
 }

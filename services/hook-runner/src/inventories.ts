@@ -4,8 +4,8 @@ import type { HookRunnerConfig } from './config.ts';
 import type { PlannedRun } from './plan-run.ts';
 
 /** Clients control how many inventories fail, so the number of files is capped. The oldest are removed in batches. */
-const MOST_FILES = 1000;
-const DROPPED_AT_ONCE = 100;
+const MAX_FILES = 1000;
+const PRUNE_BATCH_SIZE = 100;
 
 export function inventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>): string {
   return path.join(stateDir, 'inventories', 'failed');
@@ -19,29 +19,29 @@ export function inventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>
 export async function placeInventory(
   config: Pick<HookRunnerConfig, 'stateDir'>,
   { id, inventory }: Pick<PlannedRun, 'id' | 'inventory'>,
-  mostFiles: number = MOST_FILES,
+  maxFiles: number = MAX_FILES,
 ): Promise<Record<string, string>> {
   if (inventory === undefined) return {};
   const folder = inventoryFolder(config);
   const file = path.join(folder, `${id.replaceAll(':', '-')}.json`);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await rm(file, { force: true });
-  await makeRoom(folder, mostFiles);
+  await pruneOldest(folder, maxFiles);
   await writeFile(file, inventory, { mode: 0o600 });
   await chmod(file, 0o600);
   return { RUDDER_INVENTORY_PATH: file };
 }
 
 /** Removes the oldest files, whose hooks finished long ago. */
-async function makeRoom(folder: string, mostFiles: number): Promise<void> {
+async function pruneOldest(folder: string, maxFiles: number): Promise<void> {
   const names = await readdir(folder);
-  if (names.length < mostFiles) return;
-  const aged = await Promise.all(
+  if (names.length < maxFiles) return;
+  const files = await Promise.all(
     names.map(async (name) => {
       const file = path.join(folder, name);
       return { file, ms: (await stat(file).catch(() => undefined))?.mtimeMs ?? 0 };
     }),
   );
-  const count = names.length - mostFiles + Math.min(DROPPED_AT_ONCE, mostFiles);
-  for (const { file } of aged.sort((a, b) => a.ms - b.ms).slice(0, count)) await rm(file, { force: true });
+  const count = names.length - maxFiles + Math.min(PRUNE_BATCH_SIZE, maxFiles);
+  for (const { file } of files.sort((a, b) => a.ms - b.ms).slice(0, count)) await rm(file, { force: true });
 }

@@ -8,7 +8,7 @@ import { publishGenerationEnd } from './generation/publish-ends.ts';
 import { RETRY_MS } from './generation/retry-delays.ts';
 import { LOOK_EVERY_MS, type Scheduler } from './generation/scheduler.ts';
 import { type LeadParts, leadOnce } from './lead/lead.ts';
-import { LOOK_EVERY_MS as LEASE_LOOK_MS } from './lead/readers.ts';
+import { LOOK_EVERY_MS as LEASE_POLL_MS } from './lead/readers.ts';
 import { checkSubject, hooksOfSubject, planExternalRun, planRun } from './plan-run.ts';
 import { pruneHistory } from './prune-history.ts';
 import { sendRefreshes } from './refresh-queue.ts';
@@ -20,25 +20,25 @@ import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import type { Telemetry } from './telemetry.ts';
 
-const LONGEST_SPACING_MS = 200;
+const MAX_SPACING_MS = 200;
 
 /**
  * The one job that every process runs. Each round waits until this process is the leader, and ends when it loses
  * leadership. The jobs that maintain the lease are in `lead/`.
  */
-export function leadJob(parts: LeadParts): Job {
+export function leadJob(deps: LeadParts): Job {
   return {
     everyMs: 0,
-    run: ({ signal }) => leadOnce(parts, signal),
+    run: ({ signal }) => leadOnce(deps, signal),
     backoff: { firstMs: 1000 },
-    logFailure: parts.telemetry.leadFailed,
-    flow: parts.telemetry.flow('job', 'lead'),
+    logFailure: deps.telemetry.leadFailed,
+    flow: deps.telemetry.flow('job', 'lead'),
   };
 }
 
 /** With `HOOKS_ON_STANDBYS`, every process also offers to run hooks for the leader. */
-export function offerJob(assistant: Assistant, telemetry: Telemetry): Job {
-  return { everyMs: LEASE_LOOK_MS, run: assistant.offer, logFailure: telemetry.sharingFailed };
+export function offerJob(worker: Assistant, telemetry: Telemetry): Job {
+  return { everyMs: LEASE_POLL_MS, run: worker.offer, logFailure: telemetry.sharingFailed };
 }
 
 export type LeaderParts = {
@@ -52,33 +52,25 @@ export type LeaderParts = {
   dateGuard: DateGuard;
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
-  noteTouched(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
+  noteTouched(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
   /** Stops the running hooks. A job's own signal only prevents it from starting new ones. */
   stopHooks: AbortSignal;
 };
 
 /** The leader's jobs, which all stop before its store is closed. */
-export function leaderJobs(parts: LeaderParts) {
-  const {
-    config,
-    bus,
-    store,
-    runner,
-    scheduler,
-    telemetry,
-    dateGuard,
-    noteTouched,
-    stopHooks: hooks,
-  } = parts;
+export function leaderJobs(deps: LeaderParts) {
+  const { config, bus, store, runner, scheduler, telemetry, dateGuard, noteTouched, stopHooks: hooks } = deps;
   const { generations, retries } = store;
-  const touchSpacingMs = Math.min(config.generationDebounceMs / 5, LONGEST_SPACING_MS);
+  const touchSpacingMs = Math.min(config.generationDebounceMs / 5, MAX_SPACING_MS);
   /** A NATS consumer runs as one long round, and retries failed batches on its own. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
     logFailure: telemetry.leadFailed,
   });
-  const runHooks = (source: EventSource, on = { runner, atOnce: () => config.concurrency }): Job =>
-    consumerJob((taking) => takeEvents(bus, source, on.runner, on.atOnce, telemetry, { taking, hooks }));
+  const runHooks = (source: EventSource, executor = { runner, atOnce: () => config.concurrency }): Job =>
+    consumerJob((intake) =>
+      takeEvents(bus, source, executor.runner, executor.atOnce, telemetry, { taking: intake, hooks }),
+    );
   return {
     runEstateHooks: runHooks({
       consumer: hooksConsumer,
@@ -96,7 +88,7 @@ export function leaderJobs(parts: LeaderParts) {
         noteFailed: ({ id: run }, { subject, seq, payload, trace }) =>
           retries.add({ run, subject, seq, payload, trace }, eventRetryInMs(1)),
       },
-      parts.shared,
+      deps.shared,
     ),
     retryEvents: {
       everyMs: 1000,

@@ -52,13 +52,15 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
     const parameters = { COLONNADE_ERROR_MESSAGE: reason };
     return { id, event: 'node-inventory-received-failed', subject, parameters, inventory };
   }
-  const ofMinion = type === '' ? undefined : minionHooks(type, data);
-  if (ofMinion !== undefined) {
-    const { name, minion, parameters } = ofMinion;
+  const minionHooks = type === '' ? undefined : planMinionHooks(type, data);
+  if (minionHooks !== undefined) {
+    const { name, minion, parameters } = minionHooks;
     return { id, event: name, subject, minion: { master: minion.master, id: minion.id }, parameters };
   }
-  const own = OWN_HOOKS[type.split('.', 1)[0] ?? ''];
-  return own === undefined ? undefined : { id, event: own, subject, parameters: ownParameters(event) };
+  const nativeEvent = NATIVE_HOOK_EVENTS[type.split('.', 1)[0] ?? ''];
+  return nativeEvent === undefined
+    ? undefined
+    : { id, event: nativeEvent, subject, parameters: buildEventParameters(event) };
 }
 
 const PILLAR_SUBJECTS = subjectOf('events', 'pillar.');
@@ -68,7 +70,7 @@ const PILLAR_SUBJECTS = subjectOf('events', 'pillar.');
  * `planRun` on them.
  */
 export function hooksOfSubject(subject: string): HookEventName | undefined {
-  return subject.startsWith(PILLAR_SUBJECTS) ? OWN_HOOKS.pillar : undefined;
+  return subject.startsWith(PILLAR_SUBJECTS) ? NATIVE_HOOK_EVENTS.pillar : undefined;
 }
 
 /**
@@ -89,9 +91,9 @@ export function checkSubject(event: CloudEvent, subject: string): void {
  * @param payload the stored event, with numbers exactly as the service sent them
  */
 export function planExternalRun(event: CloudEvent, payload: Uint8Array): PlannedRun {
-  const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters(event);
-  const whole = orderedText(readStoredEvent(payload) ?? {});
-  const parts = partsOfJson(whole);
+  const { COLONNADE_EVENT_CLOCK: _, ...parameters } = buildEventParameters(event);
+  const eventJson = orderedText(readStoredEvent(payload) ?? {});
+  const members = partsOfJson(eventJson);
   // Events from one service stay in order if they share a subject or have no subject.
   const subject = `${event.source}/${event.subject}`;
   return {
@@ -103,8 +105,8 @@ export function planExternalRun(event: CloudEvent, payload: Uint8Array): Planned
       ...parameters,
       COLONNADE_EVENT_SOURCE: event.source,
       COLONNADE_EVENT_SERVICE: serviceOfSource(event.source) ?? '',
-      COLONNADE_EVENT_DATA: sortKeys(parts.get('data_base64') ?? parts.get('data') ?? 'null'),
-      COLONNADE_EVENT_JSON: whole,
+      COLONNADE_EVENT_DATA: sortKeys(members.get('data_base64') ?? members.get('data') ?? 'null'),
+      COLONNADE_EVENT_JSON: eventJson,
     },
   };
 }
@@ -112,13 +114,13 @@ export function planExternalRun(event: CloudEvent, payload: Uint8Array): Planned
 /** Sorts keys like `canonicalText`, but preserves every digit of each number. */
 function sortKeys(json: string): string {
   if (!/^[[{]/u.test(json)) return json;
-  const parts = Array.from(partsOfJson(json), ([name, part]) => [name, sortKeys(part)] as const);
-  if (json.startsWith('[')) return `[${parts.map(([, part]) => part).join(',')}]`;
-  return jsonOfParts(parts.sort(([a], [b]) => compareCodePoints(a, b)));
+  const members = Array.from(partsOfJson(json), ([name, member]) => [name, sortKeys(member)] as const);
+  if (json.startsWith('[')) return `[${members.map(([, member]) => member).join(',')}]`;
+  return jsonOfParts(members.sort(([a], [b]) => compareCodePoints(a, b)));
 }
 
 /** The hook folders for Colonnade's own events, keyed by the first word of the event type. */
-const OWN_HOOKS: Readonly<Record<string, HookEventName>> = {
+const NATIVE_HOOK_EVENTS: Readonly<Record<string, HookEventName>> = {
   pillar: 'pillar-changed',
   // An import publishes no events for individual pillars.
   estate: 'pillar-changed',
@@ -131,30 +133,32 @@ const OWN_HOOKS: Readonly<Record<string, HookEventName>> = {
 
 type MinionHooks = { name: HookEventName; minion: MinionData; parameters: Record<string, string> };
 
-function minionHooks(type: string, data: Value): MinionHooks | undefined {
-  const hooksFor = (
+function planMinionHooks(type: string, data: Value): MinionHooks | undefined {
+  const buildPlan = (
     name: HookEventName,
     minion: MinionData,
-    more: Record<string, string> = {},
+    extraParameters: Record<string, string> = {},
   ): MinionHooks => ({
     name,
     minion,
-    parameters: { ...nodeParameters(minion), ...more },
+    parameters: { ...buildNodeParameters(minion), ...extraParameters },
   });
   // Registering a minion counts as accepting it.
-  if (type === 'minion.registered') return hooksFor('node-post-acceptance', zMinionData.parse(data));
+  if (type === 'minion.registered') return buildPlan('node-post-acceptance', zMinionData.parse(data));
   if (type === 'minion.deleted') {
     const minion = zMinionData.parse(data);
-    return hooksFor('node-post-deletion', minion, { RUDDER_NODE_ROLES: minion.facts?.roles.join(',') ?? '' });
+    return buildPlan('node-post-deletion', minion, {
+      RUDDER_NODE_ROLES: minion.facts?.roles.join(',') ?? '',
+    });
   }
   if (type !== 'minion.inventory-received') return undefined;
   const minion = zMinionData.parse(data);
   const name =
     minion.state === 'pending' ? 'node-inventory-received-pending' : 'node-inventory-received-accepted';
-  return hooksFor(name, minion, systemParameters(minion));
+  return buildPlan(name, minion, buildSystemParameters(minion));
 }
 
-function nodeParameters({ master, id, facts }: MinionData): Record<string, string> {
+function buildNodeParameters({ master, id, facts }: MinionData): Record<string, string> {
   return {
     RUDDER_NODE_ID: id,
     RUDDER_NODE_HOSTNAME: facts?.hostname || id,
@@ -163,7 +167,7 @@ function nodeParameters({ master, id, facts }: MinionData): Record<string, strin
   };
 }
 
-function systemParameters({ facts }: MinionData): Record<string, string> {
+function buildSystemParameters({ facts }: MinionData): Record<string, string> {
   return {
     RUDDER_NODE_OS_NAME: facts?.os_name ?? '',
     RUDDER_NODE_OS_VERSION: facts?.os_version ?? '',
@@ -173,7 +177,7 @@ function systemParameters({ facts }: MinionData): Record<string, string> {
   };
 }
 
-function ownParameters(event: CloudEvent) {
+function buildEventParameters(event: CloudEvent) {
   return {
     COLONNADE_EVENT_ID: event.id,
     COLONNADE_EVENT_TYPE: event.type,

@@ -4,8 +4,8 @@ import { describeEvent } from './run/describe-event.ts';
 import { HOOK_EVENT_NAMES, type HookEventName } from './run/hook-events.ts';
 
 /** The hook folders that ship with hook-runner. Each has a disabled example. */
-const SHIPPED = path.join(import.meta.dirname, '..', 'hooks.d');
-const SEE_RULES =
+const SHIPPED_HOOKS_DIR = path.join(import.meta.dirname, '..', 'hooks.d');
+const README_FOOTER =
   "For exit codes and the other rules that hooks follow, see `docs/automation/hooks.md` in Colonnade's manual.";
 
 /**
@@ -16,14 +16,14 @@ const SEE_RULES =
  */
 export async function prepareFolders(hooksDir: string): Promise<string[]> {
   await mkdir(hooksDir, { recursive: true, mode: 0o755 });
-  const made: string[] = [];
+  const created: string[] = [];
   for (const name of HOOK_EVENT_NAMES) {
     const folder = path.join(hooksDir, name);
-    const there = await stat(folder).catch(() => undefined);
-    if (there !== undefined) continue;
-    if (await copyWhole(name, folder)) made.push(name);
+    const existing = await stat(folder).catch(() => undefined);
+    if (existing !== undefined) continue;
+    if (await copyAtomically(name, folder)) created.push(name);
   }
-  return made;
+  return created;
 }
 
 /**
@@ -31,21 +31,21 @@ export async function prepareFolders(hooksDir: string): Promise<string[]> {
  * even though it might lack the shipped hook.
  * @returns false if another runner created the folder in the meantime
  */
-async function copyWhole(name: HookEventName, to: string): Promise<boolean> {
-  const beside = await mkdtemp(`${to}.new-`);
+async function copyAtomically(name: HookEventName, to: string): Promise<boolean> {
+  const tempFolder = await mkdtemp(`${to}.new-`);
   try {
-    const whole = path.join(beside, path.basename(to));
-    await cp(path.join(SHIPPED, name), whole, { recursive: true });
-    const readme = `# ${name}\n\n${describeEvent(name)}\n\n${SEE_RULES}\n`;
-    await writeFile(path.join(whole, 'README.md'), readme, { mode: 0o644 });
-    return await rename(whole, to).then(
+    const draft = path.join(tempFolder, path.basename(to));
+    await cp(path.join(SHIPPED_HOOKS_DIR, name), draft, { recursive: true });
+    const readme = `# ${name}\n\n${describeEvent(name)}\n\n${README_FOOTER}\n`;
+    await writeFile(path.join(draft, 'README.md'), readme, { mode: 0o644 });
+    return await rename(draft, to).then(
       () => true,
-      (thrown: NodeJS.ErrnoException) => {
-        if (thrown.code === 'ENOTEMPTY' || thrown.code === 'EEXIST') return false;
-        throw thrown;
+      (error: NodeJS.ErrnoException) => {
+        if (error.code === 'ENOTEMPTY' || error.code === 'EEXIST') return false;
+        throw error;
       },
     );
   } finally {
-    await rm(beside, { recursive: true, force: true });
+    await rm(tempFolder, { recursive: true, force: true });
   }
 }

@@ -7,8 +7,8 @@ import { inventoryFolder } from './inventories.ts';
 import { pruneHistory } from './prune-history.ts';
 import type { RunStore } from './store/run-store.ts';
 
-const forgetful = { forgetBefore() {} };
-const store = { ...forgetful, generations: forgetful, retries: forgetful } as unknown as RunStore;
+const noopStore = { forgetBefore() {} };
+const store = { ...noopStore, generations: noopStore, retries: noopStore } as unknown as RunStore;
 
 test('removes old inventories, and ignores a missing folder or file', async () => {
   await using dir = await tempDir('prune');

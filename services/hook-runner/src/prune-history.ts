@@ -30,7 +30,7 @@ export async function pruneHistory(
 async function removeBefore(folder: string, ms: number): Promise<void> {
   for (const name of (await readdir(folder).catch(ignoreMissing)) ?? []) {
     const file = path.join(folder, name);
-    const facts = await stat(file).catch(ignoreMissing);
-    if (facts !== undefined && facts.mtimeMs < ms) await rm(file, { force: true });
+    const stats = await stat(file).catch(ignoreMissing);
+    if (stats !== undefined && stats.mtimeMs < ms) await rm(file, { force: true });
   }
 }

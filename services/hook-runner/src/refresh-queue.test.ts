@@ -26,9 +26,9 @@ test('parsing a list groups minions by master, removes duplicates and counts inv
 
 describe('the queue', () => {
   /** Runs one round of the job on a queue that contains these files. */
-  const work = async (
+  const runRound = async (
     files: Record<string, string>,
-    ask: (request: { master: string; minions: string[] }) => void,
+    onRequest: (request: { master: string; minions: string[] }) => void,
     keepMs = 60_000,
   ) => {
     await using dir = await tempDir('refresh');
@@ -43,19 +43,21 @@ describe('the queue', () => {
     const logger = createLogger({
       service: 't',
       level: 'debug',
-      destination: { write: (l) => logged.push(l) },
+      destination: { write: (line) => logged.push(line) },
     });
     const bus = {
       request: async (_: unknown, request: unknown) => {
-        ask(request as { master: string; minions: string[] });
+        onRequest(request as { master: string; minions: string[] });
         return { entry: '1-1' } as never;
       },
     };
     const telemetry = createTelemetry(logger, createMetrics('hook-runner'));
-    const noted: string[] = [];
-    const store = { noteRefresh: (list: string, outcome: string) => void noted.push(`${list} ${outcome}`) };
+    const outcomes: string[] = [];
+    const store = {
+      noteRefresh: (list: string, outcome: string) => void outcomes.push(`${list} ${outcome}`),
+    };
     const config = { stateDir: dir.path, refreshKeepMs: keepMs };
-    const parts = {
+    const deps = {
       config,
       bus,
       store: { generations: store },
@@ -63,23 +65,23 @@ describe('the queue', () => {
       dateGuard: { trustedNowMs: Date.now },
       telemetry,
     } as unknown as LeaderParts;
-    await using job = startJob(leaderJobs(parts).sendRefreshes);
+    await using job = startJob(leaderJobs(deps).sendRefreshes);
     await job.idle();
-    return { left: await readdir(folder), logged: logged.join(''), noted };
+    return { left: await readdir(folder), logged: logged.join(''), noted: outcomes };
   };
 
   test('sends lists to their masters in order, at most 500 minions at a time, and skips a list that is being written', async () => {
-    const asked: string[] = [];
+    const requests: string[] = [];
     const many = Array.from({ length: 501 }, (_, i) => `east/m-${i}\n`).join('');
-    const { left } = await work({ b: many, a: 'west/x\n', 'c.new': 'east/y\n' }, ({ master, minions }) =>
-      asked.push(`${master} ${minions.length}`),
+    const { left } = await runRound({ b: many, a: 'west/x\n', 'c.new': 'east/y\n' }, ({ master, minions }) =>
+      requests.push(`${master} ${minions.length}`),
     );
-    assert.deepEqual(asked, ['west 1', 'east 500', 'east 1']);
+    assert.deepEqual(requests, ['west 1', 'east 500', 'east 1']);
     assert.deepEqual(left, ['c.new']);
   });
 
   test('keeps a list that cannot be sent, and does not report it as delivered', async () => {
-    const { left, logged } = await work({ a: 'east/x\n' }, () => {
+    const { left, logged } = await runRound({ a: 'east/x\n' }, () => {
       throw new ColonnadeError('redis_unavailable', 'away');
     });
     assert.deepEqual(left, ['a']);
@@ -88,24 +90,24 @@ describe('the queue', () => {
   });
 
   test('ignores entries that are not files, and a list that cannot be sent does not block later ones', async () => {
-    const asked: string[] = [];
-    const { left } = await work(
+    const requests: string[] = [];
+    const { left } = await runRound(
       { 'a/x': 'east/w\n', b: 'west/x\n', c: 'east/y\n' },
       ({ master, minions }) => {
         if (master === 'west') throw new ColonnadeError('bad_request', 'no');
-        asked.push(...minions);
+        requests.push(...minions);
       },
     );
-    assert.deepEqual(asked, ['y']);
+    assert.deepEqual(requests, ['y']);
     assert.deepEqual(left, ['a', 'b']);
   });
 
   test('drops a list that has waited too long, and logs it', async () => {
-    const asked: string[] = [];
-    const { logged, noted } = await work({ old: 'east/x\neast/y\n', young: 'east/z\n' }, ({ minions }) =>
-      asked.push(...minions),
+    const requests: string[] = [];
+    const { logged, noted } = await runRound({ old: 'east/x\neast/y\n', young: 'east/z\n' }, ({ minions }) =>
+      requests.push(...minions),
     );
-    assert.deepEqual(asked, ['z']);
+    assert.deepEqual(requests, ['z']);
     assert.deepEqual(noted, ['old dropped', 'young notified']);
     assert.match(logged, /"generation":"old","minions":2,"msg":"refresh dropped/u);
   });

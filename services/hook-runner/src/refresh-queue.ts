@@ -29,8 +29,8 @@ export async function queueRefresh(
   const file = path.join(refreshFolder(stateDir), generation);
   try {
     await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-    const list = minions.map((one) => `${one}\n`).join('');
-    await replaceFile(file, list, { mode: 0o666, draft: `${file}${UNFINISHED}` });
+    const list = minions.map((minion) => `${minion}\n`).join('');
+    await replaceFile(file, list, { mode: 0o666, draft: `${file}${DRAFT_SUFFIX}` });
   } catch (cause) {
     throw new ColonnadeError('unavailable', `cannot write the list of minions to refresh to ${file}`, {
       cause,
@@ -45,7 +45,7 @@ export async function isQueued(stateDir: string, generation: string): Promise<bo
 
 const BUDGET_MS = 5000;
 /** The suffix of a list that is still being written. */
-const UNFINISHED = '.new';
+const DRAFT_SUFFIX = '.new';
 
 type RefreshDeps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'refreshKeepMs'>;
@@ -65,7 +65,7 @@ export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Pro
   // The folder is almost always empty, and listing it takes less time than waking another thread would.
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());
-  const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(UNFINISHED));
+  const names = entries.map(({ name }) => name).filter((name) => !name.endsWith(DRAFT_SUFFIX));
   deps.telemetry.refreshesWait(names.length);
   const failures: unknown[] = [];
   for (const name of names.sort()) {
@@ -96,8 +96,8 @@ async function sendList(
   } else {
     for (const [master, minions] of byMaster) {
       for (let i = 0; i < minions.length; i += LIMITS.refreshMinions) {
-        const some = minions.slice(i, i + LIMITS.refreshMinions);
-        await bus.request(mergerRefresh, { master, generation, minions: some }, startCall(BUDGET_MS));
+        const batch = minions.slice(i, i + LIMITS.refreshMinions);
+        await bus.request(mergerRefresh, { master, generation, minions: batch }, startCall(BUDGET_MS));
       }
     }
     if (count > 0) {
@@ -114,17 +114,20 @@ export function parseRefreshList(text: string): {
   bad: number;
 } {
   const byMaster = new Map<string, Set<string>>();
-  let bad = 0;
-  for (const line of text.split('\n').filter((one) => one !== '' && !one.startsWith('#'))) {
+  let invalidCount = 0;
+  for (const line of text.split('\n').filter((candidate) => candidate !== '' && !candidate.startsWith('#'))) {
     const slash = line.indexOf('/');
     const master = zMasterId.safeParse(line.slice(0, Math.max(0, slash)));
     const minion = zMinionId.safeParse(line.slice(slash + 1));
     if (!master.success || !minion.success) {
-      bad += 1;
+      invalidCount += 1;
       continue;
     }
     const minions = byMaster.get(master.data) ?? new Set();
     byMaster.set(master.data, minions.add(minion.data));
   }
-  return { byMaster: new Map([...byMaster].map(([master, minions]) => [master, [...minions]])), bad };
+  return {
+    byMaster: new Map([...byMaster].map(([master, minions]) => [master, [...minions]])),
+    bad: invalidCount,
+  };
 }

@@ -44,8 +44,8 @@ const event = buildServiceEvent(
  * clock.
  */
 async function startWorld() {
-  const owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('retries')).path;
+  const resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('retries')).path;
   const config = readHookRunnerConfig({
     HOOKS_DIR: path.join(dir, 'hooks.d'),
     HOOKS_STATE_DIR: dir,
@@ -53,13 +53,13 @@ async function startWorld() {
   });
   const folder = path.join(config.hooksDir, 'external-event');
   await mkdir(folder, { recursive: true });
-  const hook = (name: string, script: string) =>
+  const writeHook = (name: string, script: string) =>
     writeFile(path.join(folder, name), `#!/bin/sh\necho ${name} >> ${dir}/out\n${script}\n`, { mode: 0o755 });
-  await hook('10', 'exit 0');
-  await hook('20', `[ -e ${dir}/up ] || { echo no database; exit 1; }`);
-  await hook('30', 'exit 32');
+  await writeHook('10', 'exit 0');
+  await writeHook('20', `[ -e ${dir}/up ] || { echo no database; exit 1; }`);
+  await writeHook('30', 'exit 32');
   let nowMs = Date.now();
-  const store = owned.use(openRunStore(path.join(dir, 'hooks.sqlite'), { nowMs: () => nowMs }));
+  const store = resources.use(openRunStore(path.join(dir, 'hooks.sqlite'), { nowMs: () => nowMs }));
   const errors: string[] = [];
   const destination = { write: (line: string) => errors.push(JSON.parse(line).msg) };
   const logger = createLogger({ service: 'hook-runner', level: 'error', destination });
@@ -74,8 +74,8 @@ async function startWorld() {
   const letters: Parameters<Bus['publishDurable']>[0][] = [];
   const bus = { publishDurable: async (letter: (typeof letters)[number]) => void letters.push(letter) };
   const dateGuard = { trustedNowMs: Date.now };
-  const parts = { config, dateGuard, bus, store, runner, telemetry, stopHooks: new AbortController().signal };
-  const job = owned.use(startJob(leaderJobs(parts as unknown as LeaderParts).retryEvents));
+  const deps = { config, dateGuard, bus, store, runner, telemetry, stopHooks: new AbortController().signal };
+  const job = resources.use(startJob(leaderJobs(deps as unknown as LeaderParts).retryEvents));
   return {
     letters,
     errors,
@@ -102,7 +102,7 @@ async function startWorld() {
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8')).trim().split('\n').join(' '),
     status: () => store.history(1)[0]?.status,
     isWaiting: () => store.retries.due(1).length > 0,
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 

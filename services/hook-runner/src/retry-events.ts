@@ -28,7 +28,7 @@ import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 5000;
-const DETAIL_CHARACTERS = 512;
+const MAX_DETAIL_CHARS = 512;
 
 type Deps = {
   bus: Pick<Bus, 'publishDurable'>;
@@ -52,16 +52,16 @@ export async function retryEvents(
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<NextRound> {
   const due = deps.retries.due(config.concurrency);
-  await forEachAtOnce(due, config.concurrency, async (one) => {
-    if (!stop.taking.aborted) await retryEvent(one, config.retryMs, deps, stop.hooks);
+  await forEachAtOnce(due, config.concurrency, async (waitingEvent) => {
+    if (!stop.taking.aborted) await retryEvent(waitingEvent, config.retryMs, deps, stop.hooks);
   });
   return due.length > 0 ? 'more' : undefined;
 }
 
 /** Handles `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
-  return route(hooksRetry, async (asked) => {
-    requeueEvent(retries, asked);
+  return route(hooksRetry, async (request) => {
+    requeueEvent(retries, request);
     return {};
   });
 }
@@ -72,37 +72,49 @@ export function retryRoute(retries: EventRetries): Route {
  */
 export function requeueEvent(
   retries: EventRetries,
-  { subject: given = '', seq, event }: z.output<typeof hooksRetry.request>,
+  { subject: requestedSubject = '', seq, event }: z.output<typeof hooksRetry.request>,
 ): void {
-  const found = event === undefined ? retries.find(seq) : { subject: given, payload: Buffer.from(event) };
-  if (found === undefined) throw new ColonnadeError('not_found', 'hook-runner has no copy of this event');
-  const { subject, payload } = found;
+  const stored =
+    event === undefined ? retries.find(seq) : { subject: requestedSubject, payload: Buffer.from(event) };
+  if (stored === undefined) throw new ColonnadeError('not_found', 'hook-runner has no copy of this event');
+  const { subject, payload } = stored;
   const { id: run } = planExternalRun(decode(zServiceEvent, payload), payload);
   retries.add({ run, subject, seq, payload }, 0);
   retries.noteAsked(run);
 }
 
-async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: AbortSignal): Promise<void> {
+async function retryEvent(
+  waitingEvent: WaitingEvent,
+  retryWindowMs: number,
+  deps: Deps,
+  signal: AbortSignal,
+): Promise<void> {
   const { retries, runner, telemetry } = deps;
-  const event = decode(zServiceEvent, one.payload);
+  const event = decode(zServiceEvent, waitingEvent.payload);
   try {
-    const planned = { ...planExternalRun(event, one.payload), isRetry: true };
-    const result = await inSpan(`hooks ${planned.event}`, one.trace ?? readTraceContext(event) ?? {}, () =>
-      runner.run(planned, false, signal),
+    const planned = { ...planExternalRun(event, waitingEvent.payload), isRetry: true };
+    const result = await inSpan(
+      `hooks ${planned.event}`,
+      waitingEvent.trace ?? readTraceContext(event) ?? {},
+      () => runner.run(planned, false, signal),
     );
     if (result.status !== 'error') {
-      if (one.isAsked) await publishLetter(one, event, undefined, deps.bus);
-      return retries.drop(one.run);
+      if (waitingEvent.isAsked) await publishDeadLetter(waitingEvent, event, undefined, deps.bus);
+      return retries.drop(waitingEvent.run);
     }
-    if (one.ageMs < forMs || deps.dateGuard.trustedNowMs() === undefined) {
-      return retries.postpone(one.run, one.tries + 1, eventRetryInMs(one.tries + 1));
+    if (waitingEvent.ageMs < retryWindowMs || deps.dateGuard.trustedNowMs() === undefined) {
+      return retries.postpone(
+        waitingEvent.run,
+        waitingEvent.tries + 1,
+        eventRetryInMs(waitingEvent.tries + 1),
+      );
     }
-    await publishLetter(one, event, explainFailure(result, 'last line'), deps.bus);
-    retries.giveUp(one.run);
-    telemetry.eventDeadLettered(one.run, one.tries + 1);
+    await publishDeadLetter(waitingEvent, event, explainFailure(result, 'last line'), deps.bus);
+    retries.giveUp(waitingEvent.run);
+    telemetry.eventDeadLettered(waitingEvent.run, waitingEvent.tries + 1);
   } catch (error) {
     if (signal.aborted) return;
-    retries.postpone(one.run, one.tries, eventRetryInMs(one.tries));
+    retries.postpone(waitingEvent.run, waitingEvent.tries, eventRetryInMs(waitingEvent.tries));
     throw error;
   }
 }
@@ -112,19 +124,19 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
  * @param failure undefined if the hooks finally succeeded
  * @throws ColonnadeError `bus_unavailable`
  */
-async function publishLetter(
+async function publishDeadLetter(
   { run, subject, seq }: WaitingEvent,
   event: CloudEvent,
   failure: string | undefined,
   bus: Deps['bus'],
 ): Promise<void> {
-  const { id, type, subject: about, time } = event;
+  const { id, type, subject: eventSubject, time } = event;
   const letter = {
     reason: 'hook_failed' as const,
-    detail: clipText(failure ?? 'the hooks succeeded when they were run again', DETAIL_CHARACTERS),
+    detail: clipText(failure ?? 'the hooks succeeded when they were run again', MAX_DETAIL_CHARS),
     seq,
     subject,
-    payload_b64: Buffer.from(JSON.stringify({ id, type, subject: about, time })).toString('base64'),
+    payload_b64: Buffer.from(JSON.stringify({ id, type, subject: eventSubject, time })).toString('base64'),
   };
   const service = serviceOfSource(event.source) ?? '-';
   await bus.publishDurable(

@@ -63,12 +63,12 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatc
       const { id, event, subject, eventId } = planned;
       const recorded = { id, event, subject, eventId };
       const inventory = await placeInventory(config, planned);
-      using watch = telemetry.watchOf(event, id);
+      using listener = telemetry.watchOf(event, id);
       const result = await runHooks(
         {
           folder: path.join(config.hooksDir, event),
           timeouts: HOOK_EVENTS[event].timeouts,
-          parameters: { ...planned.parameters, ...inventory, ...folderParameters(config, planned) },
+          parameters: { ...planned.parameters, ...inventory, ...buildFolderParameters(config, planned) },
           ownEnv: env,
           allowedEnv: config.allowedEnv,
           ignoredSuffixes: config.ignoredSuffixes,
@@ -78,7 +78,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatc
           isRetry: planned.isRetry === true,
           place: dispatcher && ((hook) => dispatcher.place(id, hook)),
         },
-        watch,
+        listener,
         store.ledger(recorded),
         signal,
       );
@@ -97,7 +97,10 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatc
 }
 
 /** Deletion hooks receive the paths of the minion's policy folders. */
-function folderParameters(config: HookRunnerConfig, { event, minion }: PlannedRun): Record<string, string> {
+function buildFolderParameters(
+  config: HookRunnerConfig,
+  { event, minion }: PlannedRun,
+): Record<string, string> {
   if (minion === undefined || !('RUDDER_POLICIES_DIRECTORY_ARCHIVE' in HOOK_EVENTS[event].parameters))
     return {};
   const { current, next, archive } = policyFolders(config.stateDir, minion.master, minion.id);

@@ -37,7 +37,7 @@ import { createRunnerVitals, type ReadVitals } from './vitals.ts';
 export type HookRunner = Running & { url: string };
 
 /** At shutdown, running hooks get this long to finish. After that they are terminated and count as unknown. */
-const LAST_HOOKS_MS = 3000;
+const SHUTDOWN_GRACE_MS = 3000;
 
 /**
  * Starts the runner. One process is the leader and runs hooks, while the others stand by.
@@ -51,27 +51,30 @@ export async function createHookRunner(
   const { logger, env } = deps;
   const metrics = createMetrics('hook-runner');
   const telemetry = createTelemetry(logger, metrics, config.generationLogLevel);
-  await using started = new AsyncDisposableStack();
-  const bus = started.use(await connectService('hook-runner', config, logger, metrics));
-  const { auditor } = started.use(openAuditor({ bus, service: 'hook-runner', config, logger, metrics }));
+  await using resources = new AsyncDisposableStack();
+  const bus = resources.use(await connectService('hook-runner', config, logger, metrics));
+  const { auditor } = resources.use(openAuditor({ bus, service: 'hook-runner', config, logger, metrics }));
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
-  const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
+  const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
   await prepareFolders(config.hooksDir).then(
-    (made) => made.length > 0 && telemetry.foldersMade(made),
+    (created) => created.length > 0 && telemetry.foldersMade(created),
     (error) => telemetry.foldersFailed(error),
   );
   for (const hook of await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes))
     telemetry.misplaced(hook);
 
-  const taking = new AbortController();
+  const intake = new AbortController();
   const hooks = new AbortController();
-  const stop = { taking: taking.signal, hooks: hooks.signal };
-  const dateGuard = started.use(await startDateGuard(rememberInFolder(config.stateDir), logger));
-  const readOwn = withReadiness(health, createRunnerVitals(config));
-  const readVitals: ReadVitals = async (...role) => ({ ...(await readOwn(...role)), ...dateGuard.vitals() });
+  const stop = { taking: intake.signal, hooks: hooks.signal };
+  const dateGuard = resources.use(await startDateGuard(rememberInFolder(config.stateDir), logger));
+  const readRunnerVitals = withReadiness(health, createRunnerVitals(config));
+  const readVitals: ReadVitals = async (...role) => ({
+    ...(await readRunnerVitals(...role)),
+    ...dateGuard.vitals(),
+  });
   let canLead = false;
-  const fitness = started.use(
+  const fitness = resources.use(
     startFitness({
       service: 'hook-runner',
       hostName: config.hostName,
@@ -87,19 +90,26 @@ export async function createHookRunner(
   const work: LeadParts['work'] = async ({ store, lost, isHeld }, standDown, term) => {
     isLeading = true;
     const leader = { store, auditor, telemetry, env, readVitals, isHeld, term, dateGuard };
-    await runHooksOf(config, bus, leader, stopWith(stop, lost, standDown)).finally(() => {
+    await runAsLeader(config, bus, leader, combineStopSignals(stop, lost, standDown)).finally(() => {
       isLeading = false;
     });
   };
-  const assisting = new AsyncDisposableStack();
+  const workerResources = new AsyncDisposableStack();
   if (config.onStandbys) {
-    const mayAssist = () => !isLeading && !stop.taking.aborted && !fitness.standsDown();
-    const assistant = openAssistant({ config, bus, telemetry, env, mayAssist, stopHooks: stop.hooks });
-    assisting.adopt(startJob(offerJob(assisting.use(assistant), telemetry)), (job) => job.stop());
+    const canAssist = () => !isLeading && !stop.taking.aborted && !fitness.standsDown();
+    const worker = openAssistant({
+      config,
+      bus,
+      telemetry,
+      env,
+      mayAssist: canAssist,
+      stopHooks: stop.hooks,
+    });
+    workerResources.adopt(startJob(offerJob(workerResources.use(worker), telemetry)), (job) => job.stop());
   }
   const readStandbyVitals = () => readVitals('standby', canLead);
-  const noteCanLead = (can: boolean): void => {
-    canLead = can;
+  const setCanLead = (value: boolean): void => {
+    canLead = value;
   };
   const leading = startJob(
     leadJob({
@@ -109,20 +119,20 @@ export async function createHookRunner(
       fitness,
       dateGuard,
       readStandbyVitals,
-      noteCanLead,
+      noteCanLead: setCanLead,
       stopHooks: stop.hooks,
       work,
     }),
   );
-  started.defer(async () => {
-    taking.abort();
-    const late = setTimeout(() => hooks.abort(), LAST_HOOKS_MS);
-    await Promise.all([leading.stop(), assisting.disposeAsync()]);
-    clearTimeout(late);
+  resources.defer(async () => {
+    intake.abort();
+    const graceTimer = setTimeout(() => hooks.abort(), SHUTDOWN_GRACE_MS);
+    await Promise.all([leading.stop(), workerResources.disposeAsync()]);
+    clearTimeout(graceTimer);
   });
   health.addCheck('nats', () => bus.ping());
-  started.defer(() => health.setDraining());
-  const running = started.move();
+  resources.defer(() => health.setDraining());
+  const running = resources.move();
   return {
     url: ops.url,
     announce: { url: ops.url },
@@ -132,18 +142,27 @@ export async function createHookRunner(
 
 type LeaderDeps = RunnerDeps &
   Pick<Lead, 'isHeld'> & { dateGuard: DateWatch; readVitals: ReadVitals; term: string | undefined };
-type Stop = { taking: AbortSignal; hooks: AbortSignal };
+type StopSignals = { taking: AbortSignal; hooks: AbortSignal };
 
 /**
  * A process that loses leadership stops its hooks immediately, because the next leader may start its own. One that
  * stands down keeps the lease until they have finished.
  */
-function stopWith({ taking, hooks }: Stop, lost: AbortSignal, standDown: AbortSignal): Stop {
+function combineStopSignals(
+  { taking, hooks }: StopSignals,
+  lost: AbortSignal,
+  standDown: AbortSignal,
+): StopSignals {
   return { taking: AbortSignal.any([taking, lost, standDown]), hooks: AbortSignal.any([hooks, lost]) };
 }
 
 /** Does the leader's work until the process is told to stop or loses leadership. */
-async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, stop: Stop): Promise<void> {
+async function runAsLeader(
+  config: HookRunnerConfig,
+  bus: Bus,
+  deps: LeaderDeps,
+  stop: StopSignals,
+): Promise<void> {
   const { store, telemetry, dateGuard } = deps;
   const { generations, retries } = store;
   const runner = createRunner(config, deps);
@@ -164,8 +183,8 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
     running,
     dateGuard,
   });
-  const noteTouched: LeaderParts['noteTouched'] = (touched, how = {}) => {
-    generations.touch(touched, how);
+  const recordTouched: LeaderParts['noteTouched'] = (touched, options = {}) => {
+    generations.touch(touched, options);
     scheduler.noteChange();
     jobs.generate.wake();
   };
@@ -179,7 +198,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
       scheduler,
       dateGuard,
       telemetry,
-      noteTouched,
+      noteTouched: recordTouched,
       stopHooks: stop.hooks,
     }),
     telemetry,
@@ -189,7 +208,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
   const routes = [
     route(hooksRun, createRunAnswerer(runner, stop.hooks, randomUUID)),
     route(hooksGenerate, async ({ all }, { user = 'a user' }) => {
-      noteTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
+      recordTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
       return {};
     }),
     ...acceptedRoutes(config.stateDir, bus, generations),
@@ -206,16 +225,16 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
 function serve(
   bus: Bus,
   routes: readonly Route[],
-  { store, telemetry, isHeld, readVitals: readOfRunner }: LeaderDeps,
+  { store, telemetry, isHeld, readVitals: readRunnerVitals }: LeaderDeps,
 ): Promise<ServedService> {
   const description = 'Compiles policies, and runs the executables of hooks.d.';
   const readVitals = async () => ({
-    ...(await readOfRunner(isHeld() ? 'leader' : 'standby', true)),
+    ...(await readRunnerVitals(isHeld() ? 'leader' : 'standby', true)),
     failed_events: store.retries.count(),
   });
   return bus.serve(
     { name: 'hook-runner', version: VERSION, description, readVitals, onHandled: telemetry.handled },
-    routes.map((one) => onlyWhileLeading(one, isHeld)),
+    routes.map((leaderRoute) => onlyWhileLeading(leaderRoute, isHeld)),
   );
 }
 
@@ -227,9 +246,9 @@ function onlyWhileLeading({ endpoint, handle }: Route, isHeld: Lead['isHeld']): 
   return {
     endpoint,
     async handle(message, call) {
-      const answer = isHeld() ? await handle(message, call) : undefined;
+      const reply = isHeld() ? await handle(message, call) : undefined;
       if (!isHeld()) throw leaseLost();
-      return answer;
+      return reply;
     },
   };
 }

@@ -16,21 +16,21 @@ import type { MinionName } from './store/touches.ts';
 import { takeEvents, takeTouches } from './take-events.ts';
 import { createTelemetry } from './telemetry.ts';
 
-function deliveryOf([type, data]: Sent, i: number): Delivery {
-  const about = { id: `i.${i}.0`, source: 'urn:colonnade:estate', subject: `/${i}`, clock: '1' };
+function buildDelivery([type, data]: SentEvent, i: number): Delivery {
+  const attributes = { id: `i.${i}.0`, source: 'urn:colonnade:estate', subject: `/${i}`, clock: '1' };
   const event = {
     specversion: '1.0',
     type: cloudEventType(type),
     time: '2026-01-31T12:00:00.000Z',
-    ...about,
+    ...attributes,
   };
   const payload = JSON.stringify({ ...event, datacontenttype: 'application/json', incarnation: 'i', data });
-  const sentAs = { subject: eventSubject(type), tries: 1, storedAtNs: 0n };
-  return { ...sentAs, seq: i + 1, payload: Buffer.from(payload) };
+  const metadata = { subject: eventSubject(type), tries: 1, storedAtNs: 0n };
+  return { ...metadata, seq: i + 1, payload: Buffer.from(payload) };
 }
-type Sent = readonly [EventType, object];
+type SentEvent = readonly [EventType, object];
 
-async function verdictOf({ ordered, finish }: MessageTask): Promise<Verdict> {
+async function runTask({ ordered, finish }: MessageTask): Promise<Verdict> {
   try {
     await ordered?.run();
     await finish?.();
@@ -41,17 +41,17 @@ async function verdictOf({ ordered, finish }: MessageTask): Promise<Verdict> {
 }
 
 /** A fake bus that delivers one batch and records the verdicts. */
-function busWith(sent: readonly Sent[]) {
-  let answer: Promise<readonly Verdict[]> | undefined;
+function fakeBus(sent: readonly SentEvent[]) {
+  let pendingVerdicts: Promise<readonly Verdict[]> | undefined;
   const bus: Pick<Bus, 'consume' | 'consumeWindow'> = {
     async consumeWindow(_, { plan }) {
-      answer = plan(sent.map(deliveryOf)).then((tasks) => Array.fromAsync(tasks, verdictOf));
+      pendingVerdicts = plan(sent.map(buildDelivery)).then((tasks) => Array.fromAsync(tasks, runTask));
     },
     async consume(_, { handle }) {
-      answer = handle(sent.map(deliveryOf), undefined as never) as Promise<readonly Verdict[]>;
+      pendingVerdicts = handle(sent.map(buildDelivery), undefined as never) as Promise<readonly Verdict[]>;
     },
   };
-  return { bus, kinds: async () => (await answer)?.map(({ kind }) => kind) };
+  return { bus, kinds: async () => (await pendingVerdicts)?.map(({ kind }) => kind) };
 }
 
 const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
@@ -59,9 +59,9 @@ const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
 const never = new AbortController().signal;
 
 /** Starts a batch whose hooks keep running until the test releases them. */
-function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void) {
+function startBatch(sent: readonly SentEvent[], onMinionRemoved: (minion: MinionName) => void) {
   const release = Promise.withResolvers<void>();
-  const { bus, kinds } = busWith(sent);
+  const { bus, kinds } = fakeBus(sent);
   const runner: Runner = {
     ended: () => undefined,
     copied: async () => {},
@@ -72,7 +72,7 @@ function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void
       return { status: 'ok', results: [], notRun: [], fault: undefined };
     },
   };
-  const source = { consumer: hooksConsumer, plan: planRun, noteGone };
+  const source = { consumer: hooksConsumer, plan: planRun, noteGone: onMinionRemoved };
   void takeEvents(bus, source, runner, () => 2, telemetry, { taking: never, hooks: never });
   return async () => {
     release.resolve();
@@ -81,24 +81,24 @@ function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void
 }
 
 const east = (id: string) => ({ master: 'east', id });
-const all = { kind: 'all' };
+const allMinions = { kind: 'all' };
 const broken = () => {
   throw new Error('disk I/O error');
 };
 
 /** The minions that a batch touches, and the batch's verdicts. */
-async function touchesOf(sent: readonly Sent[], check?: () => void) {
-  const noted: (readonly Touched[])[] = [];
-  const { bus, kinds } = busWith(sent);
-  await takeTouches(bus, check, (touched) => noted.push(touched), telemetry, never);
-  return { noted, kinds: await kinds() };
+async function collectTouches(sent: readonly SentEvent[], check?: () => void) {
+  const recorded: (readonly Touched[])[] = [];
+  const { bus, kinds } = fakeBus(sent);
+  await takeTouches(bus, check, (touched) => recorded.push(touched), telemetry, never);
+  return { noted: recorded, kinds: await kinds() };
 }
 
 test('a minion is marked as gone once its deletion hooks finish, or when it moves', async () => {
   const gone: MinionName[] = [];
   const web = { tgt_type: 'collection', tgt_id: 'web', pillarenv: 'collection:web;user:ann' };
   const moved = { master: 'west', id: 'web-1', from_master: 'east' };
-  const end = takeBatch(
+  const end = startBatch(
     [
       ['minion.deleted', east('gone')],
       ['pillar.updated', web],
@@ -114,8 +114,8 @@ test('a minion is marked as gone once its deletion hooks finish, or when it move
 
 test('events without hooks list their folder once and run nothing, but still mark a deleted minion as gone', async () => {
   // This event has no data, so parsing it would report it as unreadable.
-  const pillar: Sent = ['pillar.updated', undefined as never];
-  const { bus, kinds } = busWith([pillar, ['minion.deleted', east('gone')], pillar]);
+  const pillar: SentEvent = ['pillar.updated', undefined as never];
+  const { bus, kinds } = fakeBus([pillar, ['minion.deleted', east('gone')], pillar]);
   const [listed, gone]: [string[], MinionName[]] = [[], []];
   const runner: Runner = {
     ended: () => undefined,
@@ -124,8 +124,13 @@ test('events without hooks list their folder once and run nothing, but still mar
     copied: () => assert.fail(),
     run: () => assert.fail(),
   };
-  const noteGone = (one: MinionName) => gone.push(one);
-  const source = { consumer: hooksConsumer, plan: planRun, hooksOf: hooksOfSubject, noteGone };
+  const onMinionRemoved = (minion: MinionName) => gone.push(minion);
+  const source = {
+    consumer: hooksConsumer,
+    plan: planRun,
+    hooksOf: hooksOfSubject,
+    noteGone: onMinionRemoved,
+  };
   await takeEvents(
     bus,
     source,
@@ -139,43 +144,43 @@ test('events without hooks list their folder once and run nothing, but still mar
 });
 
 test('an invalid deletion event marks no minion as gone', async () => {
-  const end = takeBatch([['minion.deleted', { id: 7 }]], () => assert.fail());
+  const end = startBatch([['minion.deleted', { id: 7 }]], () => assert.fail());
   assert.deepEqual(await end(), ['done']);
 });
 
 test('retries a deletion if the minion cannot be marked as gone', async () => {
-  const end = takeBatch([['minion.deleted', east('gone')]], broken);
+  const end = startBatch([['minion.deleted', east('gone')]], broken);
   assert.deepEqual(await end(), ['retry']);
 });
 
 test('records the touches of a whole batch at once, regardless of hooks, and an unreadable event touches all minions', async () => {
-  const found = await touchesOf([
+  const actual = await collectTouches([
     ['minion.deleted', east('gone')],
     ['pillar.updated', { tgt_type: 'collection', tgt_id: 'web', pillarenv: 'collection:web;user:ann' }],
     ['minion.registered', { id: 7 }],
     ['pillar.updated', undefined as never],
   ]);
-  const wanted = [
+  const expected = [
     { kind: 'minion', ...east('gone'), cause: 'minion.deleted /0 at clock 1' },
     { kind: 'collection', id: 'web', cause: 'pillar.updated /1 at clock 1' },
-    { ...all, cause: 'minion.registered /2 at clock 1' },
-    all,
+    { ...allMinions, cause: 'minion.registered /2 at clock 1' },
+    allMinions,
   ];
-  assert.deepEqual(found, { noted: [wanted], kinds: ['done', 'done', 'done', 'done'] });
+  assert.deepEqual(actual, { noted: [expected], kinds: ['done', 'done', 'done', 'done'] });
 });
 
 test('an event that its publisher is not allowed to send touches no minions', async () => {
   const refuse = () => {
     throw new Error('not told on its own subject');
   };
-  assert.deepEqual(await touchesOf([['minion.registered', east('new')]], refuse), {
+  assert.deepEqual(await collectTouches([['minion.registered', east('new')]], refuse), {
     noted: [],
     kinds: ['done'],
   });
 });
 
 test('retries an event if its touches cannot be recorded', async () => {
-  const { bus, kinds } = busWith([['minion.registered', east('new')]]);
+  const { bus, kinds } = fakeBus([['minion.registered', east('new')]]);
   await takeTouches(bus, undefined, broken, telemetry, never);
   assert.deepEqual(await kinds(), ['retry']);
 });

@@ -35,7 +35,7 @@ export type EventSource = {
   noteFailed?: (planned: PlannedRun, delivery: Delivery) => void;
 };
 
-type Parts = { from: EventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
+type Deps = { from: EventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
 
 type ParsedDelivery = {
   delivery: Delivery;
@@ -47,32 +47,32 @@ type ParsedDelivery = {
 
 const WAIT_MS = 5000;
 const IDLE_SPACING_MS = 50;
-/** The delay after a batch of at least `FLOOD` events that have no hooks. */
+/** The delay after a batch of at least `FLOOD_BATCH_SIZE` events that have no hooks. */
 const FLOOD_SPACING_MS = 200;
-const FLOOD = 8;
+const FLOOD_BATCH_SIZE = 8;
 
 /**
  * Consumes events and runs their hooks until `stop.taking` is aborted. Events with the same subject run in order, and
- * up to `atOnce()` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
+ * up to `getConcurrency()` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
  * After a batch without hooks, the next pull waits briefly so that events can accumulate.
  */
 export function takeEvents(
   bus: Pick<Bus, 'consumeWindow'>,
-  from: EventSource,
+  source: EventSource,
   runner: Runner,
-  atOnce: () => number,
+  getConcurrency: () => number,
   telemetry: Telemetry,
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<void> {
   let spacingMs = 0;
   const plan = async (batch: readonly Delivery[]): Promise<MessageTask[]> => {
-    const tasks = await planBatch(batch, { from, runner, telemetry, signal: stop.hooks });
+    const tasks = await planBatch(batch, { from: source, runner, telemetry, signal: stop.hooks });
     if (tasks.some(({ ordered }) => ordered !== undefined)) spacingMs = 0;
-    else spacingMs = batch.length >= FLOOD ? FLOOD_SPACING_MS : IDLE_SPACING_MS;
+    else spacingMs = batch.length >= FLOOD_BATCH_SIZE ? FLOOD_SPACING_MS : IDLE_SPACING_MS;
     return tasks;
   };
-  const options = { plan, atOnce, spacingMs: () => spacingMs, onFailure: telemetry.failed };
-  return bus.consumeWindow(from.consumer, options, stop.taking);
+  const options = { plan, atOnce: getConcurrency, spacingMs: () => spacingMs, onFailure: telemetry.failed };
+  return bus.consumeWindow(source.consumer, options, stop.taking);
 }
 
 /** Parses and checks a message without throwing. */
@@ -82,14 +82,14 @@ function readDelivery(delivery: Delivery, check: EventSource['check']): ParsedDe
     event = decode(zServiceEvent, delivery.payload);
     check?.(event, delivery.subject);
     return { delivery, event, fault: undefined };
-  } catch (fault) {
-    return { delivery, event, fault };
+  } catch (error) {
+    return { delivery, event, fault: error };
   }
 }
 
 /** Plans a task for each message, listing each hook folder only once. */
-async function planBatch(batch: readonly Delivery[], parts: Parts): Promise<MessageTask[]> {
-  const { from, runner, telemetry } = parts;
+async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<MessageTask[]> {
+  const { from, runner, telemetry } = deps;
   const isWanted = await from.readFilter?.();
   const hasHooks = new Map<HookEventName, boolean>();
   const passesWithoutHooks = async (event: HookEventName): Promise<boolean> => {
@@ -105,19 +105,19 @@ async function planBatch(batch: readonly Delivery[], parts: Parts): Promise<Mess
       telemetry.taken('no hooks');
       return {};
     }
-    const only = from.hooksOf?.(delivery.subject);
-    if (only !== undefined && (await passesWithoutHooks(only))) return {};
-    const { event, planned } = planDelivery(delivery, parts) ?? {};
+    const hookEvent = from.hooksOf?.(delivery.subject);
+    if (hookEvent !== undefined && (await passesWithoutHooks(hookEvent))) return {};
+    const { event, planned } = planDelivery(delivery, deps) ?? {};
     if (event === undefined) return {};
     // A rejected inventory is written to a file even if there are no hooks.
     if (
       planned === undefined ||
       (planned.inventory === undefined && (await passesWithoutHooks(planned.event)))
     )
-      return { finish: async () => noteGone(event, from) };
+      return { finish: async () => notifyMinionRemoved(event, from) };
     return {
-      ordered: { lane: planned.subject, run: () => runEvent(planned, delivery, parts) },
-      finish: () => runner.copied().then(() => noteGone(event, from)),
+      ordered: { lane: planned.subject, run: () => runEvent(planned, delivery, deps) },
+      finish: () => runner.copied().then(() => notifyMinionRemoved(event, from)),
     };
   };
   return await Array.fromAsync(batch, planTask);
@@ -127,15 +127,15 @@ async function planBatch(batch: readonly Delivery[], parts: Parts): Promise<Mess
  * Marks a minion as gone, so that the next generation removes its folder. Deletion hooks need that folder, so they must
  * run first.
  */
-function noteGone(event: CloudEvent, from: EventSource): void {
-  const gone = goneBy(event);
-  if (gone !== undefined) from.noteGone?.({ master: gone.master, id: gone.id });
+function notifyMinionRemoved(event: CloudEvent, source: EventSource): void {
+  const removed = goneBy(event);
+  if (removed !== undefined) source.noteGone?.({ master: removed.master, id: removed.id });
 }
 
 /** Retrying cannot fix an unreadable event, so it is skipped and an error is logged. */
 function planDelivery(
   delivery: Delivery,
-  { from, telemetry }: Parts,
+  { from, telemetry }: Deps,
 ): { event: CloudEvent; planned: PlannedRun | undefined } | undefined {
   const { event, fault } = readDelivery(delivery, from.check);
   try {
@@ -147,14 +147,14 @@ function planDelivery(
   }
 }
 
-async function runEvent(planned: PlannedRun, delivery: Delivery, parts: Parts): Promise<void> {
-  const { from, runner, telemetry, signal } = parts;
-  const known = runner.ended(planned.id);
+async function runEvent(planned: PlannedRun, delivery: Delivery, deps: Deps): Promise<void> {
+  const { from, runner, telemetry, signal } = deps;
+  const finishedRun = runner.ended(planned.id);
   const span = { kind: 'consumer', traceparent: undefined, ...delivery.trace } as const;
   const result =
-    known ?? (await inSpan(`hooks ${planned.event}`, span, () => runner.run(planned, false, signal)));
+    finishedRun ?? (await inSpan(`hooks ${planned.event}`, span, () => runner.run(planned, false, signal)));
   if (result.status === 'error') from.noteFailed?.(planned, delivery);
-  if (known !== undefined) telemetry.taken('known');
+  if (finishedRun !== undefined) telemetry.taken('known');
   else telemetry.taken(result.results.length === 0 ? 'no hooks' : 'run');
 }
 
@@ -167,18 +167,18 @@ async function runEvent(planned: PlannedRun, delivery: Delivery, parts: Parts): 
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
   check: EventSource['check'],
-  note: (touched: readonly Touch[]) => void,
+  recordTouched: (touched: readonly Touch[]) => void,
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
   spacingMs = 0,
 ): Promise<void> {
-  const noteAll = async (batch: readonly ParsedDelivery[]): Promise<Verdict> => {
+  const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<Verdict> => {
     try {
-      const touched = batch.flatMap(touchedOf);
+      const touched = batch.flatMap(listTouches);
       if (touched.length === 0) return DONE;
-      const trace = batch.find((one) => touchedOf(one).length > 0)?.delivery.trace;
+      const trace = batch.find((parsed) => listTouches(parsed).length > 0)?.delivery.trace;
       await inSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>
-        note(touched),
+        recordTouched(touched),
       );
       return DONE;
     } catch (error) {
@@ -198,7 +198,7 @@ export function takeTouches(
       pull: () => pull,
       confirm: false,
       handle: async (batch) => {
-        const verdict = await noteAll(batch.map((delivery) => readDelivery(delivery, check)));
+        const verdict = await recordBatch(batch.map((delivery) => readDelivery(delivery, check)));
         return batch.map(() => verdict);
       },
       onFailure: telemetry.failed,
@@ -211,7 +211,9 @@ export function takeTouches(
  * Returns the minions that an event touches: none if its publisher was not allowed to send it, and all if it is
  * unreadable.
  */
-function touchedOf({ event, fault }: ParsedDelivery): readonly Touch[] {
+function listTouches({ event, fault }: ParsedDelivery): readonly Touch[] {
   if (event === undefined) return EVERYBODY;
-  return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];
+  return fault === undefined
+    ? touchedBy(event).map((touched) => ({ ...touched, cause: causeOf(event) }))
+    : [];
 }

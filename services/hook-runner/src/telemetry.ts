@@ -11,28 +11,28 @@ import type { GenerationRecord, MinionRetry } from './store/generation-store.ts'
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 /** A log line shows at most this many items of a list, plus the total. The history has the full list. */
-const NAMED_MOST = 20;
+const MAX_LOGGED_ITEMS = 20;
 /** How long an interrupted generation still counts as failing while it waits to be retried. */
 const BROKEN_RETRY_MS = 30_000;
-const HOOK_SECONDS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
+const DURATION_BUCKETS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 
 export function createTelemetry(logger: Logger, metrics: Metrics, generationLevel?: string) {
   return {
     flow: metrics.flow,
-    ...hookEvents(logger, metrics),
-    ...generationEvents(
+    ...createHookTelemetry(logger, metrics),
+    ...createGenerationTelemetry(
       generationLevel === undefined ? logger : logger.child({}, { level: generationLevel }),
       metrics,
     ),
-    ...standbyEvents(logger),
-    ...serviceEvents(logger, metrics),
+    ...createStandbyTelemetry(logger),
+    ...createServiceTelemetry(logger, metrics),
   };
 }
 
-function hookEvents(logger: Logger, metrics: Metrics) {
+function createHookTelemetry(logger: Logger, metrics: Metrics) {
   const runs = metrics.counter('hook_runs_total', 'Hook runs, by event and status.', ['event', 'status']);
   const hooks = metrics.counter('hooks_total', 'Hooks, by outcome.', ['event', 'status']);
-  const seconds = metrics.histogram('hook_seconds', 'Duration of each hook.', ['event'], HOOK_SECONDS);
+  const seconds = metrics.histogram('hook_seconds', 'Duration of each hook.', ['event'], DURATION_BUCKETS);
   const slow = metrics.counter('hooks_slow_total', 'Hooks that exceeded their warning timeout.', ['event']);
   const dropped = metrics.counter(
     'hook_output_dropped_bytes_total',
@@ -49,7 +49,7 @@ function hookEvents(logger: Logger, metrics: Metrics) {
   return {
     /** Returns the callbacks that log and measure one run. Dispose of them when the run has ended. */
     watchOf(event: HookEventName, run: string): RunWatch & Disposable {
-      const about = (hook: string) => ({ event, hook, run });
+      const logFields = (hook: string) => ({ event, hook, run });
       let slowHook: string | undefined;
       const endWait = () => {
         if (slowHook !== undefined) countOverdue(slowHook, -1);
@@ -59,23 +59,24 @@ function hookEvents(logger: Logger, metrics: Metrics) {
         [Symbol.dispose]: endWait,
         onIgnored(ignored) {
           for (const { name, why } of ignored)
-            logger.debug({ ...about(name), why }, 'ignoring a file that is not a hook');
+            logger.debug({ ...logFields(name), why }, 'ignoring a file that is not a hook');
         },
-        onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook has an invalid header'),
-        onUnsafe: (hook, why) => logger.warn({ ...about(hook), why }, 'hook is unsafe'),
-        onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook output'),
+        onHeadFault: (hook, fault) =>
+          logger.warn({ ...logFields(hook), fault }, 'hook has an invalid header'),
+        onUnsafe: (hook, reason) => logger.warn({ ...logFields(hook), why: reason }, 'hook is unsafe'),
+        onLine: (hook, stream, line) => logger.info({ ...logFields(hook), stream, line }, 'hook output'),
         onSlow(hook, warnMs) {
           slow.inc({ event });
           slowHook = `${event}/${hook}`;
           countOverdue(slowHook, 1);
-          logger.warn({ ...about(hook), warnMs }, 'hook has exceeded its warning timeout');
+          logger.warn({ ...logFields(hook), warnMs }, 'hook has exceeded its warning timeout');
         },
         onEnd(result) {
           endWait();
           hooks.inc({ event, status: result.status });
           seconds.observe({ event }, result.durationMs / 1000);
           if (result.droppedBytes > 0) dropped.inc({ event }, result.droppedBytes);
-          logger[levelOf(result)]({ ...about(result.hook), ...factsOf(result) }, 'hook ended');
+          logger[getLogLevel(result)]({ ...logFields(result.hook), ...toLogFields(result) }, 'hook ended');
         },
       };
     },
@@ -84,7 +85,7 @@ function hookEvents(logger: Logger, metrics: Metrics) {
       runs.inc({ event, status: result.status });
       if (result.results.length === 0 && result.fault === undefined) return;
       const { status, notRun, fault } = result;
-      const facts = {
+      const fields = {
         event,
         run,
         subject,
@@ -93,28 +94,28 @@ function hookEvents(logger: Logger, metrics: Metrics) {
         notRun,
         fault: fault?.message,
       };
-      logger[status === 'ok' ? 'info' : status === 'warning' ? 'warn' : 'error'](facts, 'hooks ended');
+      logger[status === 'ok' ? 'info' : status === 'warning' ? 'warn' : 'error'](fields, 'hooks ended');
     },
   };
 }
 
-function levelOf({ status }: HookResult): 'debug' | 'warn' | 'error' {
+function getLogLevel({ status }: HookResult): 'debug' | 'warn' | 'error' {
   if (status === 'ok') return 'debug';
   return status === 'warning' ? 'warn' : 'error';
 }
 
-function factsOf({ status, reason, durationMs, slow, droppedBytes }: HookResult) {
+function toLogFields({ status, reason, durationMs, slow, droppedBytes }: HookResult) {
   return { status, reason, durationMs: Math.round(durationMs), slow, droppedBytes };
 }
 
 /** Uses the same log namespaces as Rudder: `policy.generation` and `policy.generation.timing`. */
-function generationEvents(logger: Logger, metrics: Metrics) {
+function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
   const generations = metrics.counter('generations_total', 'Generations, by outcome.', ['status']);
   const steps = metrics.histogram(
     'generation_step_seconds',
     'Duration of each step of a generation.',
     ['step'],
-    HOOK_SECONDS,
+    DURATION_BUCKETS,
   );
   const minions = metrics.counter(
     'generation_minions_total',
@@ -155,18 +156,18 @@ function generationEvents(logger: Logger, metrics: Metrics) {
         { generation, updated: updated.length, ms: Math.round(times.totalMs) },
         'Timing summary, total',
       );
-      const some = { failed: failed.slice(0, NAMED_MOST), failedCount: failed.length };
-      const facts = { generation, endedAt, updated: updated.length, ...some, reason };
-      if (status === 'finished') general.info(facts, 'Successful policy update');
-      else general.error(facts, 'Policy update failed');
+      const failureSample = { failed: failed.slice(0, MAX_LOGGED_ITEMS), failedCount: failed.length };
+      const fields = { generation, endedAt, updated: updated.length, ...failureSample, reason };
+      if (status === 'finished') general.info(fields, 'Successful policy update');
+      else general.error(fields, 'Policy update failed');
     },
-    policiesChecked: (checked: number, of: number, ms: number) =>
-      general.info({ checked, of, ms: Math.round(ms) }, 'policies on disk compared with the database'),
+    policiesChecked: (checked: number, total: number, ms: number) =>
+      general.info({ checked, of: total, ms: Math.round(ms) }, 'policies on disk compared with the database'),
     policiesUnusable: (minion: string, error: unknown) =>
       general.error({ minion, err: error }, 'cannot repair the policy folder'),
     policiesDiffer: (minions: readonly string[]) =>
       general.warn(
-        { minions: minions.slice(0, NAMED_MOST), count: minions.length },
+        { minions: minions.slice(0, MAX_LOGGED_ITEMS), count: minions.length },
         'policies on disk differ from the database; regenerating them',
       ),
     generationWaits: (generation: string, { atMostMs, failures }: Pause) =>
@@ -174,9 +175,9 @@ function generationEvents(logger: Logger, metrics: Metrics) {
         { generation, failures, ms: Math.round(atMostMs) },
         'Policy generation will be retried after a delay',
       ),
-    minionsWait: (generation: string, again: readonly MinionRetry[]) =>
+    minionsWait: (generation: string, retries: readonly MinionRetry[]) =>
       general.info(
-        { generation, minions: again.length, ms: Math.round(Math.min(...again.map(({ inMs }) => inMs))) },
+        { generation, minions: retries.length, ms: Math.round(Math.min(...retries.map(({ inMs }) => inMs))) },
         'failed minions will be retried after a delay',
       ),
     generationBroken(generation: string, error: unknown) {
@@ -189,10 +190,10 @@ function generationEvents(logger: Logger, metrics: Metrics) {
   };
 }
 
-function standbyEvents(logger: Logger) {
-  const lines = createRateLimiter({ burst: 1, perMinute: 1 });
+function createStandbyTelemetry(logger: Logger) {
+  const logLimiter = createRateLimiter({ burst: 1, perMinute: 1 });
   const warn = (fields: object, message: string): void => {
-    if (lines.take(message).allowed) logger.warn(fields, message);
+    if (logLimiter.take(message).allowed) logger.warn(fields, message);
   };
   return {
     standbyOffers: (standby: string, slots: number) =>
@@ -211,9 +212,9 @@ function standbyEvents(logger: Logger) {
   };
 }
 
-function serviceEvents(logger: Logger, metrics: Metrics) {
-  const leads = metrics.gauge('hook_runner_leads', '1 on the replica that runs hooks.', []);
-  const taken = metrics.counter('hook_events_total', 'Events taken from the stream.', ['outcome']);
+function createServiceTelemetry(logger: Logger, metrics: Metrics) {
+  const leaderGauge = metrics.gauge('hook_runner_leads', '1 on the replica that runs hooks.', []);
+  const eventsTotal = metrics.counter('hook_events_total', 'Events taken from the stream.', ['outcome']);
   const failures = metrics.counter('hook_failures_total', 'Events that failed and will be retried.', [
     'code',
   ]);
@@ -222,34 +223,34 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     'endpoint',
     'code',
   ]);
-  const shortenedLines = createRateLimiter({ burst: 1, perMinute: 1 });
+  const shortenedLogLimiter = createRateLimiter({ burst: 1, perMinute: 1 });
   return {
     leads(file: string) {
-      leads.set(1);
+      leaderGauge.set(1);
       logger.info({ file }, 'this runner is the leader');
     },
     leadEnded() {
-      leads.set(0);
+      leaderGauge.set(0);
       // These queues now belong to the next leader.
       for (const name of ['generations', 'refreshes'] as const) metrics.flow(name).waiting(0);
     },
     standsBy(file: string) {
-      leads.set(0);
+      leaderGauge.set(0);
       logger.info({ file }, 'another runner is the leader');
     },
     follows(host: string) {
-      leads.set(0);
+      leaderGauge.set(0);
       logger.info({ leader: host }, 'standing by for a runner with another state folder');
     },
     leadLost(file: string, isLeaseLost: boolean) {
-      leads.set(0);
-      const why = isLeaseLost
+      leaderGauge.set(0);
+      const reason = isLeaseLost
         ? 'the lease in NATS could not be renewed'
         : 'another hook-runner took over, or the state files were removed or replaced';
-      logger.error({ file }, `no longer the leader: ${why}`);
+      logger.error({ file }, `no longer the leader: ${reason}`);
     },
     historyShortened: () =>
-      shortenedLines.take('log').allowed &&
+      shortenedLogLimiter.take('log').allowed &&
       logger.warn(
         'the oldest history was removed to free space in the stream: raise streams.hook_history_mib to keep more',
       ),
@@ -271,13 +272,13 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
     copyFailed: (error: unknown) => logger.warn({ err: error }, 'cannot copy the history; trying again'),
     orphanEnded: (pid: number) => logger.warn({ pid }, 'terminated a hook left behind by an earlier runner'),
-    foldersMade: (made: readonly string[]) => logger.info({ made }, 'created hook folders'),
+    foldersMade: (folders: readonly string[]) => logger.info({ made: folders }, 'created hook folders'),
     misplaced: (hook: { file: string; meant: string }) =>
       logger.warn(hook, 'hook never runs, because its folder is not named after an event'),
     foldersFailed: (error: unknown) => logger.warn({ err: error }, 'cannot create the hook folders'),
-    taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => taken.inc({ outcome }, count),
+    taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => eventsTotal.inc({ outcome }, count),
     unreadable(seq: number, error: unknown) {
-      taken.inc({ outcome: 'unreadable' });
+      eventsTotal.inc({ outcome: 'unreadable' });
       metrics
         .flow('reader', 'hook-runner')
         .dropped(1, `the event ${seq} is unreadable, so its hooks did not run`);

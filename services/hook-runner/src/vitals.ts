@@ -12,18 +12,18 @@ import { findSkippedHooks } from './run/skipped-hooks.ts';
 
 export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<OwnVitals>;
 
-const MOST_SKIPPED = 20;
-const CAN_VETO = new Set<string>(HOOK_EVENT_NAMES.filter((event) => HOOK_EVENTS[event].veto));
+const MAX_SKIPPED = 20;
+const VETO_EVENTS = new Set<string>(HOOK_EVENT_NAMES.filter((event) => HOOK_EVENTS[event].veto));
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
 /** Creates a function that collects the runner's vitals for `colonnade health`. */
 export function createRunnerVitals(config: Config): ReadVitals {
-  const readOfHost = createVitalsReader({ folders: [config.stateDir] });
+  const readHostVitals = createVitalsReader({ folders: [config.stateDir] });
   const inspectHooks = createHooksInspector(config);
   return async (role, can_lead) => {
-    const [ofHost, hooks] = await Promise.all([readOfHost(), inspectHooks()]);
-    return { ...ofHost, hook_runner: { role, can_lead, ...hooks } };
+    const [hostVitals, hooks] = await Promise.all([readHostVitals(), inspectHooks()]);
+    return { ...hostVitals, hook_runner: { role, can_lead, ...hooks } };
   };
 }
 
@@ -35,38 +35,38 @@ type HookVitals = { hooks_digest: string; skipped_hooks: string[]; skipped_vetoe
  */
 function createHooksInspector({ hooksDir, ignoredSuffixes }: Config): () => Promise<HookVitals> {
   // A hook can be a large binary, so reread it only when it changes.
-  const known = new Map<string, { version: string; digest: Promise<string> }>();
-  const digestOf = async (file: string): Promise<string> => {
+  const cache = new Map<string, { version: string; digest: Promise<string> }>();
+  const readDigest = async (file: string): Promise<string> => {
     const { ino, size, ctimeMs } = await stat(file);
     const version = `${ino} ${size} ${ctimeMs}`;
-    const last = known.get(file);
+    const last = cache.get(file);
     const entry = last?.version === version ? last : { version, digest: digestFile(file) };
-    known.set(file, entry);
+    cache.set(file, entry);
     return await entry.digest;
   };
   const inspect = async (event: string) => {
     const folder = path.join(hooksDir, event);
     const { hooks, ignored } = await listHooks(folder, ignoredSuffixes);
     const enabled = await Promise.all(
-      hooks.map(async ({ name, file }) => [event, name, await digestOf(file).catch(() => '')]),
+      hooks.map(async ({ name, file }) => [event, name, await readDigest(file).catch(() => '')]),
     );
     const skipped = await findSkippedHooks(folder, ignored);
     return { enabled, skipped: skipped.map((name) => ({ file: `${event}/${name}`, meant: event })) };
   };
   return async () => {
-    const all = await Promise.all(
+    const inspections = await Promise.all(
       HOOK_EVENT_NAMES.map((event) => inspect(event).catch(() => ({ enabled: [[event]], skipped: [] }))),
     );
     const misplaced = await findMisplacedHooks(hooksDir, ignoredSuffixes);
-    const skipped = [...all.flatMap((one) => one.skipped), ...misplaced]
+    const skipped = [...inspections.flatMap((inspection) => inspection.skipped), ...misplaced]
       // Harmless files must not crowd out a lost veto.
-      .sort((a, b) => Number(CAN_VETO.has(b.meant)) - Number(CAN_VETO.has(a.meant)))
-      .slice(0, MOST_SKIPPED);
-    const described = JSON.stringify(all.flatMap(({ enabled }) => enabled));
+      .sort((a, b) => Number(VETO_EVENTS.has(b.meant)) - Number(VETO_EVENTS.has(a.meant)))
+      .slice(0, MAX_SKIPPED);
+    const manifest = JSON.stringify(inspections.flatMap(({ enabled }) => enabled));
     return {
-      hooks_digest: createHash('sha256').update(described).digest('hex'),
+      hooks_digest: createHash('sha256').update(manifest).digest('hex'),
       skipped_hooks: skipped.map(({ file }) => file),
-      skipped_vetoes: skipped.filter(({ meant }) => CAN_VETO.has(meant)).map(({ file }) => file),
+      skipped_vetoes: skipped.filter(({ meant }) => VETO_EVENTS.has(meant)).map(({ file }) => file),
     };
   };
 }

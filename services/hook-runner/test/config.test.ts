@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readHookRunnerConfig } from '../src/index.ts';
 
-const good = { HOOKS_DIR: '/hooks.d', HOOKS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x' };
+const validEnv = { HOOKS_DIR: '/hooks.d', HOOKS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x' };
 
 test('parses comma-separated lists', () => {
   const config = readHookRunnerConfig({
-    ...good,
+    ...validEnv,
     HOOKS_IGNORE_SUFFIXES: '.off, ~',
     HOOKS_ENV: 'TZ,http_proxy',
   });
@@ -14,7 +14,7 @@ test('parses comma-separated lists', () => {
   assert.deepEqual(config.allowedEnv, ['TZ', 'http_proxy']);
 });
 
-for (const [name, changes, message] of [
+for (const [name, overrides, message] of [
   ['no folder of hooks', { HOOKS_DIR: '' }, /HOOKS_DIR/u],
   ['no state', { HOOKS_STATE_DIR: '' }, /HOOKS_STATE_DIR/u],
   ['a variable that is none', { HOOKS_ENV: 'TZ,A=B' }, /HOOKS_ENV/u],
@@ -25,7 +25,7 @@ for (const [name, changes, message] of [
 ] as const) {
   test(`rejects ${name}`, () => {
     assert.throws(
-      () => readHookRunnerConfig({ ...good, ...changes }),
+      () => readHookRunnerConfig({ ...validEnv, ...overrides }),
       (error: Error & { code?: string }) => {
         assert.equal(error.code, 'misconfigured');
         assert.match(error.message, message);

@@ -12,21 +12,21 @@ beforeEach(async () => {
   await rm(`${world.hooksDir}/external-event`, { recursive: true });
   await writeFile(`${world.dir}/out`, '');
 });
-const untilLine = (line: string) =>
+const waitForLine = (line: string) =>
   waitFor(line, async () => (await world.out()).includes(line), { limitMs: 30_000 });
 
 test('a hook runs only for the events that it names, unless it names them wrongly', async () => {
-  const tell = 'echo "$(basename $0) $COLONNADE_EVENT_SERVICE:$COLONNADE_EVENT_TYPE" >> $OUT';
-  await world.hook('external-event', 'a', `# HOOK_EVENTS = shop:order.*, *:paid\n${tell}`);
-  await world.hook('external-event', 'b', `# HOOK_EVENTS=shop:last\n${tell}`);
+  const echoScript = 'echo "$(basename $0) $COLONNADE_EVENT_SERVICE:$COLONNADE_EVENT_TYPE" >> $OUT';
+  await world.hook('external-event', 'a', `# HOOK_EVENTS = shop:order.*, *:paid\n${echoScript}`);
+  await world.hook('external-event', 'b', `# HOOK_EVENTS=shop:last\n${echoScript}`);
   for (const type of ['order.placed', 'other', 'paid', 'last'])
     await world.publishOfService('shop', type, {}, '');
-  await untilLine('b shop:last');
+  await waitForLine('b shop:last');
   assert.deepEqual(await world.out(), ['a shop:order.placed', 'a shop:paid', 'b shop:last']);
 
-  await world.hook('external-event', 'c', `# HOOK_EVENTS=order.placed\n${tell}`);
+  await world.hook('external-event', 'c', `# HOOK_EVENTS=order.placed\n${echoScript}`);
   await world.publishOfService('bank', 'other', {});
-  await untilLine('c bank:other');
+  await waitForLine('c bank:other');
   const listed = await world.api.request(hooksList, { event: 'external-event' }, startCall(30_000));
   assert.match(JSON.stringify(listed), /HOOK_EVENTS is ignored.*SERVICE:TYPE/u);
 });
@@ -39,8 +39,8 @@ test('a slow hook holds up only its own subject', async () => {
   const quick = Array.from({ length: 20 }, (_, i) => `quick${i}`);
   for (const type of ['slow', 'behind']) await world.publishOfService('shop', type, {}, '/slow');
   for (const type of quick) await world.publishOfService('shop', type, {}, '/quick');
-  await untilLine('quick19');
+  await waitForLine('quick19');
   await rm(hold);
-  await untilLine('behind');
+  await waitForLine('behind');
   assert.deepEqual(await world.out(), [...quick, 'slow', 'behind']);
 });

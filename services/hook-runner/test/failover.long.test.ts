@@ -12,7 +12,8 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   const pillars = new Map(ids.map((id) => [id, 'first']));
   await using hosts = await prepareHosts(pillars, { cluster: true, advertise: false });
   const { dir, salt } = hosts;
-  const linesOf = async (word: string) => (await hosts.out()).filter((line) => line.startsWith(word));
+  const readLinesStartingWith = async (word: string) =>
+    (await hosts.out()).filter((line) => line.startsWith(word));
   await using link = await openLink(Number(new URL(hosts.bus.nats.url).port));
   const NATS_URL = `nats://127.0.0.1:${link.port}`;
   await hosts.startProcess('a', { HOOKS_FAILOVER: 'first', NATS_URL, HOOKS_GRACE_MS: '600000' });
@@ -34,17 +35,20 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     "the cut-off leader's hook ends before the next one starts, and does not run again",
     async () => {
       await hosts.publish('key.activated', '/keys/1', { kid: '1' });
-      await waitFor('the hook', async () => (await linesOf('hang')).length > 0, PATIENT);
+      await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, PATIENT);
       link.stall();
       const cutMs = performance.now();
       await writeFile(`${dir}/out`, '');
       [salt.isAway, salt.refreshed] = [false, []];
       pillars.set('live-1', 'second');
-      await waitFor('the next hook', async () => (await linesOf('next')).length > 0, PATIENT);
+      await waitFor('the next hook', async () => (await readLinesStartingWith('next')).length > 0, PATIENT);
       // In production, NATS would have dropped the silent client by now.
       link.cut();
       t.diagnostic(`hooks resumed after ${Math.round(performance.now() - cutMs)} ms`);
-      assert.deepEqual([await linesOf('hang'), await linesOf('next')], [[], ['next']]);
+      assert.deepEqual(
+        [await readLinesStartingWith('hang'), await readLinesStartingWith('next')],
+        [[], ['next']],
+      );
       await waitFor('the history', async () => (await hosts.history()).length === 2, PATIENT);
       assert.deepEqual(await hosts.history(), ['10 unknown', '20 ok']);
     },
@@ -57,7 +61,10 @@ test('a standby takes over from a leader that is cut off, and from one that is f
       assert.deepEqual([await hosts.served('served-0'), await hosts.served('served-1')], ['first', 'second']);
       await waitFor('two refreshes', () => new Set(salt.refreshed).size >= 2, PATIENT);
       assert.deepEqual([...new Set(salt.refreshed)].sort(), ['live-1', 'served-1']);
-      assert.deepEqual([...new Set(await linesOf('ready'))].sort(), ['ready live-1', 'ready served-0']);
+      assert.deepEqual([...new Set(await readLinesStartingWith('ready'))].sort(), [
+        'ready live-1',
+        'ready served-0',
+      ]);
       assert.equal(await hosts.onDisk('b', 'live-0'), 'first');
     },
   );
@@ -72,14 +79,14 @@ test('a standby takes over from a leader that is cut off, and from one that is f
 
   await t.test('a frozen leader that resumes stores nothing and serves no old generation', async () => {
     await hosts.publish('key.activated', '/keys/2', { kid: '2' });
-    await waitFor('the hook', async () => (await linesOf('hang')).length > 0, PATIENT);
+    await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, PATIENT);
     process.kill(b.pid, 'SIGSTOP');
     // Only the frozen process receives this request.
     const waiting = hosts.served('served-3', PATIENT.limitMs).catch((error: Error) => error.message);
     {
       using _thaw = { [Symbol.dispose]: () => void process.kill(b.pid, 'SIGCONT') };
       await rm(`${dir}/pid`);
-      await waitFor('the takeover', async () => (await linesOf('next')).length === 2, PATIENT);
+      await waitFor('the takeover', async () => (await readLinesStartingWith('next')).length === 2, PATIENT);
       pillars.set('served-3', 'third');
       await hosts.publish('pillar.updated', '/pillars/v', {
         tgt_type: 'root',
@@ -97,6 +104,6 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     assert.equal(await hosts.served('served-3'), 'third');
     await hosts.untilRoles({ a: 'leader', b: 'standby' });
     assert.deepEqual(await hosts.history(), ['10 unknown', '20 ok', '10 unknown', '20 ok']);
-    assert.deepEqual(await linesOf('hang'), ['hang /keys/2']);
+    assert.deepEqual(await readLinesStartingWith('hang'), ['hang /keys/2']);
   });
 });

@@ -18,18 +18,18 @@ async function startProcess(prepared: PreparedRunner, name = 'runner'): Promise<
   });
 }
 
-function historyOf(prepared: PreparedRunner) {
+function readHistory(prepared: PreparedRunner) {
   using store = openRunStore(path.join(prepared.dir, 'state', 'hooks.sqlite'));
   return store.history(1000);
 }
 
-function allAcknowledged(prepared: PreparedRunner) {
+function waitUntilAllAcknowledged(prepared: PreparedRunner) {
   return waitFor(
     'the last events to be acknowledged',
     async () => {
-      const witness = await prepared.bus.witness();
-      const info = await witness.request('$JS.API.CONSUMER.INFO.EVENTS.hook-runner');
-      await witness.close();
+      const observer = await prepared.bus.witness();
+      const info = await observer.request('$JS.API.CONSUMER.INFO.EVENTS.hook-runner');
+      await observer.close();
       const { num_pending, num_ack_pending } = info.json<{
         num_pending: number;
         num_ack_pending: number;
@@ -49,7 +49,7 @@ describe('a runner that is killed', () => {
     await using service = await startProcess(prepared);
     await prepared.publish('pillar.updated', '/pillars/p1', { pid: 'p1' });
     const line = await waitFor('the second hook', async () =>
-      (await prepared.out()).find((one) => one.startsWith('twenty')),
+      (await prepared.out()).find((entry) => entry.startsWith('twenty')),
     );
     const pid = Number(line.split(' ')[1]);
     // The runner starts a hook and stores its pid in the same event loop turn, so a response means that both are done.
@@ -62,10 +62,10 @@ describe('a runner that is killed', () => {
     });
     assert.deepEqual(await prepared.out(), ['ten', line, 'thirty']);
     assert.equal(await isRunning(pid), false);
-    await allAcknowledged(prepared);
+    await waitUntilAllAcknowledged(prepared);
     await service[Symbol.asyncDispose]();
     const [run] = await waitFor('the history', () => {
-      const runs = historyOf(prepared);
+      const runs = readHistory(prepared);
       return runs[0]?.status === undefined ? undefined : runs;
     });
     assert.equal(run?.status, 'warning');
@@ -85,17 +85,19 @@ describe('a runner that is killed', () => {
       await using service = await startProcess(prepared);
       const clocks: string[] = [];
       for (let round = 0; round < 3; round++) {
-        const enough = (await prepared.out()).length + 3 + 5 * round;
+        const targetLineCount = (await prepared.out()).length + 3 + 5 * round;
         for (let i = 0; i < 10; i++) {
           const subject = `/pillars/p${i % 3}`;
           clocks.push((await prepared.publish('pillar.updated', subject, { pid: 'p' })).clock);
         }
-        await waitFor('some hooks', async () => (await prepared.out()).length >= enough, { everyMs: 1 });
+        await waitFor('some hooks', async () => (await prepared.out()).length >= targetLineCount, {
+          everyMs: 1,
+        });
         await service.kill('SIGKILL');
         await service.restart();
       }
-      const ended = () => {
-        const runs = historyOf(prepared);
+      const readFinishedRuns = () => {
+        const runs = readHistory(prepared);
         const count = runs.filter(({ status }) => status !== undefined).length;
         return count === clocks.length ? runs : undefined;
       };
@@ -113,15 +115,15 @@ describe('a runner that is killed', () => {
       await service[Symbol.asyncDispose]();
       await using last = await startProcess(prepared, 'last');
       assert.ok(last.url);
-      await allAcknowledged(prepared);
+      await waitUntilAllAcknowledged(prepared);
       await last[Symbol.asyncDispose]();
-      const runs = await waitFor('the history', ended);
+      const runs = await waitFor('the history', readFinishedRuns);
       const lines = await prepared.out();
       assert.equal(new Set(lines).size, lines.length, 'a hook has run twice');
       const ran = new Set(lines);
       for (const { results, status } of runs) {
         assert.equal(results.length, 3);
-        const unknown = results.filter((one) => one.status === 'unknown').length;
+        const unknown = results.filter((result) => result.status === 'unknown').length;
         assert.equal(status, unknown === 0 ? 'ok' : 'warning');
       }
       const unknown = runs
@@ -145,25 +147,25 @@ describe('two runners on one folder', () => {
       sleep 0.02; echo ran >> $OUT`,
     );
     prepared.env.HOOKS_CONCURRENCY = '1';
-    const one = await startProcess(prepared, 'one');
-    const leads = async ({ url }: ServiceProcess) =>
+    const first = await startProcess(prepared, 'one');
+    const isLeader = async ({ url }: ServiceProcess) =>
       /hook_runner_leads\{[^}]*\} 1/u.test(await (await fetch(`${url}/metrics`)).text());
-    await waitFor('one to lead', () => leads(one));
-    await using two = await startProcess(prepared, 'two');
-    assert.equal(await leads(two), false);
+    await waitFor('one to lead', () => isLeader(first));
+    await using second = await startProcess(prepared, 'two');
+    assert.equal(await isLeader(second), false);
     for (let i = 0; i < 10; i++) await prepared.publish('pillar.updated', `/pillars/${i}`, { pid: 'p' });
     await waitFor('a first hook', async () => (await prepared.out()).length > 0, { everyMs: 1 });
     // The runner answers only after it has stored the hook's pid.
-    await fetch(`${one.url}/healthz`);
-    await one.kill('SIGKILL');
-    await waitFor('the other to lead', () => leads(two));
+    await fetch(`${first.url}/healthz`);
+    await first.kill('SIGKILL');
+    await waitFor('the other to lead', () => isLeader(second));
     await waitFor('the rest', async () => (await prepared.out()).length >= 10, { limitMs: 30_000 });
     assert.ok(!(await prepared.out()).includes('overlap'));
-    await one[Symbol.asyncDispose]();
+    await first[Symbol.asyncDispose]();
   });
 
   /** Ways to tamper with the state folder of a running leader. */
-  const spoilt: readonly (readonly [string, (state: string) => Promise<void>])[] = [
+  const tamperCases: readonly (readonly [string, (state: string) => Promise<void>])[] = [
     ['whose lock was removed', (state) => rm(path.join(state, 'leader.lock'))],
     [
       'whose store was moved away',
@@ -171,29 +173,29 @@ describe('two runners on one folder', () => {
     ],
     ['whose whole folder was moved away', (state) => rename(state, `${state}.old`)],
   ];
-  for (const [what, spoil] of spoilt) {
+  for (const [label, tamper] of tamperCases) {
     // The same check detects all three cases, so two of them run only as soak tests.
-    const add = what.includes('lock') ? test : soakTest;
-    void add(`a leader ${what} steps down, and one of the two continues`, async () => {
+    const defineTest = label.includes('lock') ? test : soakTest;
+    void defineTest(`a leader ${label} steps down, and one of the two continues`, async () => {
       await using prepared = await prepareRunner();
       await prepared.hook('pillar-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
-      await using one = await startProcess(prepared, 'one');
-      await using two = await startProcess(prepared, 'two');
-      const leads = async ({ url }: ServiceProcess) =>
+      await using first = await startProcess(prepared, 'one');
+      await using second = await startProcess(prepared, 'two');
+      const isLeader = async ({ url }: ServiceProcess) =>
         /hook_runner_leads\{[^}]*\} 1/u.test(await (await fetch(`${url}/metrics`)).text());
-      const lost = async (name: string) =>
+      const hasLostLeadership = async (name: string) =>
         (await readFile(path.join(prepared.dir, `${name}.log`), 'utf8')).includes('no longer the leader');
-      await waitFor('a leader', async () => (await leads(one)) || (await leads(two)));
-      const name = (await leads(one)) ? 'one' : 'two';
+      await waitFor('a leader', async () => (await isLeader(first)) || (await isLeader(second)));
+      const name = (await isLeader(first)) ? 'one' : 'two';
       await prepared.publish('pillar.updated', '/pillars/before', { pid: 'p' });
       await waitFor('its hook', async () => (await prepared.out()).includes('/pillars/before'));
       // Losing the store also loses the record of what has run, so an unacknowledged event would run its hooks again.
-      await allAcknowledged(prepared);
-      await spoil(path.join(prepared.dir, 'state'));
-      await waitFor('it to step down', () => lost(name));
+      await waitUntilAllAcknowledged(prepared);
+      await tamper(path.join(prepared.dir, 'state'));
+      await waitFor('it to step down', () => hasLostLeadership(name));
       await waitFor('one leader', async () => {
-        const all = await Promise.all([leads(one), leads(two)]);
-        return all.filter(Boolean).length === 1;
+        const leaderFlags = await Promise.all([isLeader(first), isLeader(second)]);
+        return leaderFlags.filter(Boolean).length === 1;
       });
       await prepared.publish('pillar.updated', '/pillars/after', { pid: 'p' });
       await waitFor('a hook after it', async () => (await prepared.out()).includes('/pillars/after'));
@@ -208,7 +210,7 @@ describe('two runners on one folder', () => {
     const run = { id: 'r', event: 'pillar-changed', subject: 's' };
     const ledger = old.ledger(run);
     await ledger.begun('10');
-    using _now = openRunStore(file);
+    using _current = openRunStore(file);
     assert.throws(() => ledger.begun('20'), { code: 'conflict' });
     assert.throws(() => old.end(run, { status: 'ok', notRun: [], fault: undefined }), { code: 'conflict' });
     assert.throws(() => old.forgetBefore(Date.now() + 1000), { code: 'conflict' });

@@ -18,8 +18,8 @@ test('there is exactly one folder per event', () => {
 test('runners that start together create each folder once, completely, with no leftovers', async () => {
   await using dir = await tempDir('hooks');
   const hooksDir = path.join(dir.path, 'hooks.d');
-  const made = await Promise.all([1, 2, 3].map(() => prepareFolders(hooksDir)));
-  assert.deepEqual(made.flat().sort(), [...HOOK_EVENT_NAMES].sort());
+  const created = await Promise.all([1, 2, 3].map(() => prepareFolders(hooksDir)));
+  assert.deepEqual(created.flat().sort(), [...HOOK_EVENT_NAMES].sort());
   assert.deepEqual(readdirSync(hooksDir).sort(), [...HOOK_EVENT_NAMES].sort());
   for (const name of HOOK_EVENT_NAMES) {
     const shipped = readdirSync(path.join(root, name));
@@ -45,10 +45,10 @@ test('default timeouts are 2 s and 20 s for per-minion hooks, and 30 s and 5 min
   const quick = HOOK_EVENT_NAMES.filter((name) => HOOK_EVENTS[name].timeouts.killMs !== 300_000);
   assert.deepEqual(quick, ['policy-generation-node-ready', 'policy-generation-node-finished']);
   for (const name of HOOK_EVENT_NAMES) {
-    const wanted = quick.includes(name)
+    const expected = quick.includes(name)
       ? { warnMs: 2000, killMs: 20_000 }
       : { warnMs: 30_000, killMs: 300_000 };
-    assert.deepEqual(HOOK_EVENTS[name].timeouts, wanted, name);
+    assert.deepEqual(HOOK_EVENTS[name].timeouts, expected, name);
   }
 });
 
@@ -71,8 +71,8 @@ for (const name of HOOK_EVENT_NAMES) {
         assert.ok(readme.includes(`| \`${variable}\` | ${meaning} |`), variable);
       }
       assert.equal(readme.match(/^\| `[A-Z_]+` \|/gmu)?.length, Object.keys(parameters).length);
-      const wanted = timeouts.killMs === 20_000 ? /after 2 s.* after 20 s/u : /after 30 s.* after 300 s/u;
-      assert.match(readme, wanted);
+      const expected = timeouts.killMs === 20_000 ? /after 2 s.* after 20 s/u : /after 30 s.* after 300 s/u;
+      assert.match(readme, expected);
     });
 
     test("its example is a disabled, valid script that uses only the event's variables", async () => {
@@ -81,7 +81,7 @@ for (const name of HOOK_EVENT_NAMES) {
         hooks.filter((hook) => hook.name.includes('example')),
         [],
       );
-      assert.ok(ignored.some((one) => one.name === '10-example.disabled' && one.why === 'suffix'));
+      assert.ok(ignored.some((entry) => entry.name === '10-example.disabled' && entry.why === 'suffix'));
       const script = read(name, '10-example.disabled');
       execFileSync('bash', ['-n'], { input: script });
       for (const [variable] of script.matchAll(/\b(?:RUDDER|COLONNADE)_[A-Z_]+/gu)) {

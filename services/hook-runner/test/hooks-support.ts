@@ -18,7 +18,10 @@ export type HookFolder = AsyncDisposable & {
    * @returns its path
    */
   add(name: string, script: string, mode?: number): Promise<string>;
-  run(changes?: Partial<RunOptions>, more?: { ledger?: RunLedger; signal?: AbortSignal }): Promise<Watched>;
+  run(
+    overrides?: Partial<RunOptions>,
+    context?: { ledger?: RunLedger; signal?: AbortSignal },
+  ): Promise<Watched>;
 };
 
 export type Watched = RunResult & {
@@ -29,7 +32,7 @@ export type Watched = RunResult & {
   ignored: readonly Ignored[];
 };
 
-const QUICK = { warnMs: 20_000, killMs: 40_000 };
+const TEST_TIMEOUTS = { warnMs: 20_000, killMs: 40_000 };
 
 export async function hookFolder(): Promise<HookFolder> {
   const dir = await tempDir('hooks');
@@ -44,15 +47,16 @@ export async function hookFolder(): Promise<HookFolder> {
       await chmod(file, mode);
       return file;
     },
-    run: (changes = {}, more = {}) => runWatched({ ...optionsFor(folder), ...changes }, more),
+    run: (overrides = {}, context = {}) =>
+      runAndObserve({ ...buildRunOptions(folder), ...overrides }, context),
     [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose](),
   };
 }
 
-function optionsFor(folder: string): RunOptions {
+function buildRunOptions(folder: string): RunOptions {
   return {
     folder,
-    timeouts: QUICK,
+    timeouts: TEST_TIMEOUTS,
     parameters: {},
     ownEnv: { PATH: process.env.PATH },
     allowedEnv: [],
@@ -67,23 +71,23 @@ function optionsFor(folder: string): RunOptions {
 /** A ledger that records nothing. */
 const noLedger: RunLedger = { known: () => undefined, begun() {}, started() {}, ended() {} };
 
-async function runWatched(
+async function runAndObserve(
   options: RunOptions,
   { ledger = noLedger, signal }: { ledger?: RunLedger; signal?: AbortSignal },
 ): Promise<Watched> {
   const lines: string[] = [];
   const slow: string[] = [];
-  const headFaults: string[] = [];
+  const headerProblems: string[] = [];
   const unsafe: string[] = [];
   let ignored: readonly Ignored[] = [];
   const result = await runHooks(
     options,
     {
-      onIgnored: (found) => {
-        ignored = found;
+      onIgnored: (files) => {
+        ignored = files;
       },
-      onHeadFault: (hook, fault) => void headFaults.push(`${hook}: ${fault}`),
-      onUnsafe: (hook, why) => void unsafe.push(`${hook}: ${why}`),
+      onHeadFault: (hook, problem) => void headerProblems.push(`${hook}: ${problem}`),
+      onUnsafe: (hook, reason) => void unsafe.push(`${hook}: ${reason}`),
       onLine: (hook, stream, line) => void lines.push(`${hook} ${stream}: ${line}`),
       onSlow: (hook) => void slow.push(hook),
       onEnd() {},
@@ -91,7 +95,7 @@ async function runWatched(
     ledger,
     signal,
   );
-  return { ...result, lines, slow, headFaults, unsafe, ignored };
+  return { ...result, lines, slow, headFaults: headerProblems, unsafe, ignored };
 }
 
 /** Returns the result of a run that has exactly one hook. */

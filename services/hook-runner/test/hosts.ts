@@ -42,12 +42,12 @@ export async function prepareHosts(
   await prepareFolders(prepared.hooksDir);
   const merger = await bus.as('pillar-merger');
   const salt = { isAway: false, refreshed: [] as string[] };
-  const about = { version: '0.0.0', description: 'test' };
+  const serviceInfo = { version: '0.0.0', description: 'test' };
   const facts = { master: 'east', hostname: 'h', agent_type: 'salt', roles: [] };
-  await api.serve({ name: 'pillar-api', ...about }, [
+  await api.serve({ name: 'pillar-api', ...serviceInfo }, [
     route(estateListTouched, async () => ({ minions: [...pillars.keys()].map((id) => ({ ...facts, id })) })),
   ]);
-  await merger.serve({ name: 'pillar-merger', ...about }, [
+  await merger.serve({ name: 'pillar-merger', ...serviceInfo }, [
     route(mergerCompile, async ({ minions }) => ({
       clock: 1,
       items: minions.map(({ minion_id: id }) => {
@@ -67,41 +67,42 @@ export async function prepareHosts(
   const operator = await bus.raw('operator');
   const newestGeneration = async () =>
     (await api.request(hooksGenerations, { limit: 1 }, startCall(5000))).generations[0]?.id ?? 'none';
-  const envOf = (host: string, more: Record<string, string> = {}) => ({
+  const buildEnv = (host: string, overrides: Record<string, string> = {}) => ({
     ...prepared.env,
     HOOKS_STATE_DIR: path.join(dir, host),
     HOOKS_HISTORY_COPY: 'true',
     GENERATION_DEBOUNCE_MS: '50',
-    ...more,
+    ...overrides,
   });
-  const owned = stack.move();
+  const resources = stack.move();
   return {
     ...prepared,
     salt,
-    envOf,
+    envOf: buildEnv,
     /** @param main the entry point of a different release */
-    async startProcess(host: string, more: Record<string, string> = {}, main?: string) {
+    async startProcess(host: string, overrides: Record<string, string> = {}, main?: string) {
       const logFile = path.join(dir, `${host}.log`);
       const program = main === undefined ? {} : { main };
       const options = { name: 'hook-runner', portVariable: 'OPS_PORT', logFile, ...program } as const;
-      return owned.use(await startService({ ...options, env: envOf(host, more) }));
+      return resources.use(await startService({ ...options, env: buildEnv(host, overrides) }));
     },
     logOf: (host: string) => readFile(path.join(dir, `${host}.log`), 'utf8'),
     /** Waits until the vitals report exactly these roles for the hosts. */
-    async untilRoles(wanted: Record<string, 'leader' | 'standby' | 'unfit' | 'released'>) {
+    async untilRoles(expectedRoles: Record<string, 'leader' | 'standby' | 'unfit' | 'released'>) {
       const read = async () => {
-        const answers = await operator.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: 500 });
-        return await Array.fromAsync(answers, ({ data }) => decode(zVitals, data));
+        const replies = await operator.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: 500 });
+        return await Array.fromAsync(replies, ({ data }) => decode(zVitals, data));
       };
       await waitFor(
-        `the roles ${JSON.stringify(wanted)}`,
+        `the roles ${JSON.stringify(expectedRoles)}`,
         async () => {
           const runners = (await read()).filter(({ service }) => service === 'hook-runner');
-          const roles = runners.map(({ disks, hook_runner: own }) => {
-            const role = own === undefined ? 'released' : own.can_lead ? own.role : 'unfit';
+          const roles = runners.map(({ disks, hook_runner: runnerVitals }) => {
+            const role =
+              runnerVitals === undefined ? 'released' : runnerVitals.can_lead ? runnerVitals.role : 'unfit';
             return `${path.basename(disks[0]?.folder ?? '')} ${role}`;
           });
-          const lines = Object.entries(wanted).map((pair) => pair.join(' '));
+          const lines = Object.entries(expectedRoles).map((pair) => pair.join(' '));
           if (roles.sort().join() !== lines.sort().join()) throw new Error(roles.join());
           return true;
         },
@@ -133,6 +134,6 @@ export async function prepareHosts(
         .toReversed()
         .flatMap(({ results }) => results.map(({ hook, status }) => `${hook} ${status}`));
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

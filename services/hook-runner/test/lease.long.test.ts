@@ -39,7 +39,7 @@ test('NATS rejects single and batched rows from a leader whose lease was taken o
     const record = { term, host: 'h', lock: term, folder: term, has_policies: true, is_released: false };
     return await claimLease(bus, record, afterSeq);
   };
-  const rowsOf = (count: number, text: string) =>
+  const buildRows = (count: number, text: string) =>
     Array.from({ length: count }, (_, i) => ({
       subject: `${HOOK_HISTORY_PREFIX}.runs.${i}`,
       payload: Buffer.from(text),
@@ -47,11 +47,11 @@ test('NATS rejects single and batched rows from a leader whose lease was taken o
   const newestSeq = async () => (await readLease(bus))?.seq ?? 0;
   for (const count of [1, 40]) {
     using old = (await claim('old', await newestSeq())) ?? assert.fail();
-    await old.write(rowsOf(count, 'in time'));
+    await old.write(buildRows(count, 'in time'));
     const seq = await newestSeq();
     using _next = (await claim('next', seq)) ?? assert.fail();
     assert.equal(await claim('third', seq), undefined);
-    await assert.rejects(old.write(rowsOf(count, 'too late')), /no longer leads/u);
+    await assert.rejects(old.write(buildRows(count, 'too late')), /no longer leads/u);
     assert.ok(old.lost.aborted);
     const stored = (await readRows(bus, 0))?.rows.map(({ payload }) => Buffer.from(payload).toString());
     assert.deepEqual(stored, Array(count).fill('in time'));
@@ -69,8 +69,8 @@ test('runners with a copied configuration or state folder do not take over, and 
   await hosts.start(hosts.envOf('empty'));
   await hosts.start(hosts.envOf('clone', { HOOKS_FAILOVER: 'first' }));
   const withoutCopy = await hosts.start(hosts.envOf('bare', { HOOKS_HISTORY_COPY: 'false' }));
-  const standingBy = () => hosts.logged('standing by for a runner with another state folder').length;
-  await waitFor('three to stand by', () => standingBy() >= 3, PATIENT);
+  const countStandbyLines = () => hosts.logged('standing by for a runner with another state folder').length;
+  await waitFor('three to stand by', () => countStandbyLines() >= 3, PATIENT);
   await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby', bare: 'standby' });
   await waitFor("the clone's old policies to go", async () => !(await hosts.onDisk('clone', 'served-0')));
   await withoutCopy[Symbol.asyncDispose]();

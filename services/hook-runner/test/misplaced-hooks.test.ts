@@ -46,8 +46,8 @@ test('the vitals and the list name the hooks in a misspelled folder, but not sha
   const config = { stateDir: dir.path, hooksDir: dir.path, ignoredSuffixes: [...DEFAULT_IGNORED_SUFFIXES] };
   const { hook_runner } = await createRunnerVitals(config)('leader', true);
   assert.deepEqual(hook_runner?.skipped_hooks, ['policy-generation-finshed/10-tell']);
-  const [meant] = await listHookFolders({ ...config, allowedEnv: [] }, 'policy-generation-finished');
-  assert.deepEqual(meant?.ignored, [
+  const [intendedFolder] = await listHookFolders({ ...config, allowedEnv: [] }, 'policy-generation-finished');
+  assert.deepEqual(intendedFolder?.ignored, [
     { name: '../policy-generation-finshed/10-tell', why: 'its folder is not named after an event' },
   ]);
 });

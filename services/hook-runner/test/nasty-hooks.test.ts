@@ -12,12 +12,12 @@ import { type HookFolder, hookFolder, isRunning, only } from './hooks-support.ts
 const short = { warnMs: 50, killMs: 300 };
 const fixture = path.join(import.meta.dirname, 'fixtures', 'run-folder.ts');
 
-async function pidIn(hooks: HookFolder, name: string): Promise<number> {
+async function waitForPid(hooks: HookFolder, name: string): Promise<number> {
   return await waitFor(name, async () => Number(await readFile(path.join(hooks.path, name), 'utf8')));
 }
 
 /** Blocks the runner until the hook has written these files, so that its timeouts start only afterward. */
-function whenWritten({ path: cwd }: HookFolder, ...names: readonly string[]): { ledger: RunLedger } {
+function blockUntilWritten({ path: cwd }: HookFolder, ...names: readonly string[]): { ledger: RunLedger } {
   const script = 'for name; do until [ -s "$name" ]; do sleep 0.01; done; done';
   const started = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
   return { ledger: { known: () => undefined, begun() {}, started, ended() {} } };
@@ -28,7 +28,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'echo begun; echo > ready; sleep 600');
     await hooks.add('20', 'exit 0');
-    const run = await hooks.run({ timeouts: short }, whenWritten(hooks, 'ready'));
+    const run = await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'ready'));
     assert.equal(run.status, 'error');
     assert.deepEqual(run.slow, ['10']);
     assert.deepEqual(run.notRun, ['20']);
@@ -40,9 +40,9 @@ describe('a hook that', { concurrency: 4 }, () => {
   test('ignores TERM gets KILL, and so do its children', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', `trap '' TERM; sleep 600 & echo $! > child; while :; do sleep 600; done`);
-    const { status, signal } = only(await hooks.run({ timeouts: short }, whenWritten(hooks, 'child')));
+    const { status, signal } = only(await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'child')));
     assert.deepEqual([status, signal], ['killed', 'SIGKILL']);
-    const child = await pidIn(hooks, 'child');
+    const child = await waitForPid(hooks, 'child');
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
   });
 
@@ -54,8 +54,8 @@ describe('a hook that', { concurrency: 4 }, () => {
       known: () => undefined,
       begun() {},
       ended() {},
-      started(_, started) {
-        pid = started;
+      started(_, startedPid) {
+        pid = startedPid;
         throw new Error('disk I/O error');
       },
     };
@@ -70,8 +70,11 @@ describe('a hook that', { concurrency: 4 }, () => {
       '10',
       `(trap '' TERM; echo ready > ready; while :; do sleep 600; done) & echo $! > child; wait`,
     );
-    const run = hooks.run({ timeouts: { warnMs: 50, killMs: 500 } }, whenWritten(hooks, 'ready', 'child'));
-    const child = await pidIn(hooks, 'child');
+    const run = hooks.run(
+      { timeouts: { warnMs: 50, killMs: 500 } },
+      blockUntilWritten(hooks, 'ready', 'child'),
+    );
+    const child = await waitForPid(hooks, 'child');
     assert.equal(only(await run).signal, 'SIGTERM');
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
   });
@@ -83,7 +86,7 @@ describe('a hook that', { concurrency: 4 }, () => {
       `trap 'sleep 0.2; echo cleaned; exit 7' TERM; (echo > ready; exec sleep 600) & wait`,
     );
     const { status, code, stdout } = only(
-      await hooks.run({ timeouts: short, graceMs: 20_000 }, whenWritten(hooks, 'ready')),
+      await hooks.run({ timeouts: short, graceMs: 20_000 }, blockUntilWritten(hooks, 'ready')),
     );
     assert.deepEqual([status, code, stdout], ['killed', 7, 'cleaned\n']);
   });
@@ -101,7 +104,7 @@ describe('a hook that', { concurrency: 4 }, () => {
       ],
     );
     // A process that a hook deliberately leaves behind keeps running.
-    const child = await pidIn(hooks, 'child');
+    const child = await waitForPid(hooks, 'child');
     assert.ok(await isRunning(child));
     process.kill(child, 'SIGKILL');
   });
@@ -110,7 +113,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'yes & echo $! > child; exit 0');
     assert.equal(only(await hooks.run({ captureBytes: 1024 })).status, 'ok');
-    const child = await pidIn(hooks, 'child');
+    const child = await waitForPid(hooks, 'child');
     await waitFor('the child to be gone, as nobody reads', async () => !(await isRunning(child)));
   });
 
@@ -119,8 +122,8 @@ describe('a hook that', { concurrency: 4 }, () => {
     await hooks.add('10', 'head -c 3000000 /dev/zero | tr "\\0" x; head -c 2000000 /dev/zero >&2; exit 5');
     const run = await hooks.run({ captureBytes: 10_000 });
     const { code, stdout, stderr, droppedBytes } = only(run);
-    const keptOf = (text: string) => text.replace(/\n\[\d+ bytes are left out\]\n/u, '').length;
-    assert.deepEqual([code, keptOf(stdout), keptOf(stderr)], [5, 10_000, 10_000]);
+    const getKeptLength = (text: string) => text.replace(/\n\[\d+ bytes are left out\]\n/u, '').length;
+    assert.deepEqual([code, getKeptLength(stdout), getKeptLength(stderr)], [5, 10_000, 10_000]);
     assert.equal(droppedBytes, 5_000_000 - 20_000);
     assert.ok(run.lines.every((line) => line.length <= 8192 + '10 stdout: '.length));
   });
@@ -161,15 +164,18 @@ describe('a hook that', { concurrency: 4 }, () => {
 
   test('has a missing or invalid interpreter is an error', async () => {
     await using hooks = await hookFolder();
-    const bad = async (text: string) => {
+    const runBadScript = async (text: string) => {
       writeFileSync(await hooks.add('10', ''), text);
       return only(await hooks.run());
     };
-    assert.match((await bad('#!/no/such/sh\nexit 0\n')).reason, /interpreter.*\(ENOENT\)$/u);
-    assert.match((await bad('#!/\nexit 0\n')).reason, /\(EACCES\)$/u);
-    assert.match((await bad('#!/bin/sh\r\nexit 0\r\n')).reason, /Windows line endings.*\(ENOENT\)$/u);
-    assert.equal((await bad('\x7fELF\0\0\0')).status, 'error');
-    assert.equal((await bad('#!/bin/false')).code, 1);
+    assert.match((await runBadScript('#!/no/such/sh\nexit 0\n')).reason, /interpreter.*\(ENOENT\)$/u);
+    assert.match((await runBadScript('#!/\nexit 0\n')).reason, /\(EACCES\)$/u);
+    assert.match(
+      (await runBadScript('#!/bin/sh\r\nexit 0\r\n')).reason,
+      /Windows line endings.*\(ENOENT\)$/u,
+    );
+    assert.equal((await runBadScript('\x7fELF\0\0\0')).status, 'error');
+    assert.equal((await runBadScript('#!/bin/false')).code, 1);
   });
 
   test('names no interpreter is run by the shell, as execvp does', async () => {
@@ -260,7 +266,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await hooks.add('20', 'exit 0');
     const stop = new AbortController();
     const run = hooks.run({}, { signal: stop.signal });
-    const pid = await pidIn(hooks, 'pid');
+    const pid = await waitForPid(hooks, 'pid');
     stop.abort();
     const { status, results, notRun } = await run;
     assert.deepEqual([status, results[0]?.status, notRun], ['error', 'unknown', ['20']]);

@@ -10,13 +10,13 @@ test("retries a service's event when its hook fails, and eventually makes it a d
   await prepared.hook('external-event', '10', 'echo "$COLONNADE_EVENT_ID" >> $OUT; exit 1');
   await prepared.start({ HOOKS_RETRY_MS: '0' });
   const { id } = await prepared.publishOfService('shop', 'order.placed', {});
-  const witness = await prepared.bus.witness();
-  const letters = async () => {
-    const info = await witness.request(`$JS.API.STREAM.INFO.${EVENTS_DEAD_STREAM}`);
+  const observer = await prepared.bus.witness();
+  const countDeadLetters = async () => {
+    const info = await observer.request(`$JS.API.STREAM.INFO.${EVENTS_DEAD_STREAM}`);
     return info.json<{ state: { messages: number } }>().state.messages;
   };
-  await waitFor('the letter', async () => (await letters()) === 1, { limitMs: 60_000 });
-  await witness.close();
+  await waitFor('the letter', async () => (await countDeadLetters()) === 1, { limitMs: 60_000 });
+  await observer.close();
   assert.deepEqual(await prepared.out(), [id, id]);
 });
 
@@ -26,43 +26,46 @@ test('a new state folder restores the history and queued retries from the copy',
   await (await provisioner.planStreams({ maxHookHistoryBytes: 2 ** 20 })).apply();
   const start = (name: string, HOOKS_HISTORY_COPY = 'true') =>
     prepared.start({ HOOKS_STATE_DIR: `${prepared.dir}/${name}`, HOOKS_HISTORY_COPY });
-  const rows = (name: string, from: string) => {
+  const selectRows = (name: string, from: string) => {
     using db = new DatabaseSync(`${prepared.dir}/${name}/hooks.sqlite`, { readOnly: true, timeout: 5000 });
     return db.prepare(`SELECT rowid, * FROM ${from}`).all();
   };
-  const until = (name: string, from: string, count: number) =>
-    waitFor(`${count} of ${from}`, async () => rows(name, from).length === count, { limitMs: 60_000 });
-  const passes = (id: string) => prepared.hook('external-event', '10', `[ "$COLONNADE_EVENT_ID" = ${id} ]`);
+  const waitForRows = (name: string, from: string, count: number) =>
+    waitFor(`${count} of ${from}`, async () => selectRows(name, from).length === count, { limitMs: 60_000 });
+  const setPassingEvent = (id: string) =>
+    prepared.hook('external-event', '10', `[ "$COLONNADE_EVENT_ID" = ${id} ]`);
 
-  await passes('o-1');
+  await setPassingEvent('o-1');
   const withoutCopy = await start('old', 'false');
   await prepared.publishOfService('shop', 'order.placed', {});
-  await until('old', "runs WHERE status = 'ok'", 1);
+  await waitForRows('old', "runs WHERE status = 'ok'", 1);
   await withoutCopy[Symbol.asyncDispose]();
   const old = await start('old');
   // Publish one at a time. In a single batch they would run concurrently, and their order in the history would vary.
   for (const total of [2, 3]) {
     await prepared.publishOfService('shop', 'order.placed', { total });
-    await until('old', 'retries', total - 1);
+    await waitForRows('old', 'retries', total - 1);
   }
-  await until('old', 'uncopied', 0);
-  await passes('o-2');
-  await until('old', 'retries', 1);
+  await waitForRows('old', 'uncopied', 0);
+  await setPassingEvent('o-2');
+  await waitForRows('old', 'retries', 1);
   // Wait for the other event's retry to finish too. Its next retry is then ten seconds away.
-  await until('old', 'retries WHERE tries >= 2', 1);
+  await waitForRows('old', 'retries WHERE tries >= 2', 1);
   const history = (name: string) =>
-    ["runs WHERE status = 'ok'", "results WHERE result ->> 'status' = 'ok'"].map((from) => rows(name, from));
+    ["runs WHERE status = 'ok'", "results WHERE result ->> 'status' = 'ok'"].map((from) =>
+      selectRows(name, from),
+    );
   const before = history('old');
-  await until('old', 'uncopied', 0);
+  await waitForRows('old', 'uncopied', 0);
   await old[Symbol.asyncDispose]();
 
-  await passes('o-3');
+  await setPassingEvent('o-3');
   await start('new');
-  await until('new', "runs WHERE status = 'ok'", 3);
-  await until('new', 'retries', 0);
+  await waitForRows('new', "runs WHERE status = 'ok'", 3);
+  await waitForRows('new', 'retries', 0);
   assert.deepEqual(
-    history('new').map((all) => all.slice(0, 2)),
+    history('new').map((tableRows) => tableRows.slice(0, 2)),
     before,
   );
-  assert.equal(rows('new', "touches WHERE cause = 'a new state folder'").length, 1);
+  assert.equal(selectRows('new', "touches WHERE cause = 'a new state folder'").length, 1);
 });

@@ -10,15 +10,15 @@ describe('running hooks', { concurrency: 4 }, () => {
     const names = ['a', 'B', '10', '9', 'é', 'Z', '_', '~x', '𝄞', '～'];
     for (const name of names) await hooks.add(name, `echo begin; sleep 0.01; echo end`);
     const { status, results, lines } = await hooks.run();
-    const wanted = ['10', '9', 'B', 'Z', '_', 'a', '~x', 'é', '～', '𝄞'];
+    const expected = ['10', '9', 'B', 'Z', '_', 'a', '~x', 'é', '～', '𝄞'];
     assert.equal(status, 'ok');
     assert.deepEqual(
       results.map(({ hook }) => hook),
-      wanted,
+      expected,
     );
     assert.deepEqual(
       lines,
-      wanted.flatMap((name) => [`${name} stdout: begin`, `${name} stdout: end`]),
+      expected.flatMap((name) => [`${name} stdout: begin`, `${name} stdout: end`]),
     );
   });
 

@@ -39,7 +39,7 @@ const entries: fc.Arbitrary<Entry[]> = fc.uniqueArray(
   { selector: ({ name }) => name, maxLength: 8 },
 );
 
-async function make(hooks: HookFolder, { name, kind, code }: Entry): Promise<void> {
+async function createEntry(hooks: HookFolder, { name, kind, code }: Entry): Promise<void> {
   const file = path.join(hooks.path, name);
   if (kind === 'folder') return void (await mkdir(file));
   const outside = path.join(path.dirname(hooks.path), `target of ${name}`);
@@ -60,30 +60,30 @@ async function runParts(folder: string): Promise<{ ran: string[]; ok: boolean }>
       options,
     );
     return { ran: lines(stdout), ok: true };
-  } catch (thrown) {
-    return { ran: lines((thrown as { stdout: string }).stdout), ok: false };
+  } catch (error) {
+    return { ran: lines((error as { stdout: string }).stdout), ok: false };
   }
 }
 
 test('for any folder, runs the same hooks in the same order as run-parts, and stops at the same one', {
   skip,
 }, async () => {
-  const seen = { stopped: 0, ran: 0 };
+  const counts = { stopped: 0, ran: 0 };
   await fc.assert(
     fc.asyncProperty(entries, async (folder) => {
       await using hooks = await hookFolder();
-      for (const entry of folder) await make(hooks, entry);
-      const [theirs, ours] = await Promise.all([runParts(hooks.path), hooks.run()]);
+      for (const entry of folder) await createEntry(hooks, entry);
+      const [expected, actual] = await Promise.all([runParts(hooks.path), hooks.run()]);
       assert.deepEqual(
-        ours.results.map(({ stdout }) => stdout.replace(/\n$/u, '')),
-        theirs.ran,
+        actual.results.map(({ stdout }) => stdout.replace(/\n$/u, '')),
+        expected.ran,
       );
-      assert.equal(ours.status === 'ok', theirs.ok);
-      seen.ran += theirs.ran.length;
-      seen.stopped += theirs.ok ? 0 : 1;
+      assert.equal(actual.status === 'ok', expected.ok);
+      counts.ran += expected.ran.length;
+      counts.stopped += expected.ok ? 0 : 1;
     }),
     { numRuns: FOLDERS },
   );
   // Check that the cases were not trivial, since empty folders would always match.
-  assert.ok(seen.ran > FOLDERS * 0.66 && seen.stopped > FOLDERS / 15, JSON.stringify(seen));
+  assert.ok(counts.ran > FOLDERS * 0.66 && counts.stopped > FOLDERS / 15, JSON.stringify(counts));
 });

@@ -41,7 +41,7 @@ describe('a runner', () => {
   });
   after(() => prepared[Symbol.asyncDispose]());
 
-  const outHas = (line: string) =>
+  const waitForLine = (line: string) =>
     waitFor(`the line ${line}`, async () => (await prepared.out()).includes(line));
 
   test('creates missing folders with a README and an example, and leaves existing ones alone', async () => {
@@ -49,20 +49,21 @@ describe('a runner', () => {
     const folder = path.join(prepared.hooksDir, 'node-pre-deletion');
     assert.deepEqual(await readdir(folder), ['10-example.disabled', 'README.md']);
     await writeFile(path.join(folder, 'README.md'), 'mine');
-    await using again = await prepared.start();
-    assert.ok(again.url);
+    await using secondRunner = await prepared.start();
+    assert.ok(secondRunner.url);
     assert.equal(await readFile(path.join(folder, 'README.md'), 'utf8'), 'mine');
   });
 
   test('gives the hooks of each event the parameters Rudder documents', async () => {
-    const show = 'echo "$(basename "$PWD") $(env | grep ^RUDDER | LC_ALL=C sort | tr "\\n" "|")" >> $OUT';
+    const printEnvScript =
+      'echo "$(basename "$PWD") $(env | grep ^RUDDER | LC_ALL=C sort | tr "\\n" "|")" >> $OUT';
     for (const event of [
       'node-inventory-received-pending',
       'node-inventory-received-accepted',
       'node-post-acceptance',
       'node-post-deletion',
     ] as const) {
-      await prepared.hook(event, '10', show);
+      await prepared.hook(event, '10', printEnvScript);
     }
     const subject = '/masters/east/minions/web-1';
     await prepared.publish('minion.inventory-received', subject, { ...minion, state: 'pending' });
@@ -82,8 +83,8 @@ describe('a runner', () => {
       `node-post-deletion RUDDER_AGENT_TYPE=salt|RUDDER_NODE_HOSTNAME=web-1|RUDDER_NODE_ID=web-1|RUDDER_NODE_POLICY_SERVER_ID=east|RUDDER_NODE_ROLES=|RUDDER_POLICIES_DIRECTORY_ARCHIVE=${share}/rules.archive|RUDDER_POLICIES_DIRECTORY_CURRENT=${share}/rules|RUDDER_POLICIES_DIRECTORY_NEW=${share}/rules.new|`,
     ]);
     const records = await waitFor('their records', async () => {
-      const found = (await prepared.audited()).filter((record) => record.startsWith('node-'));
-      return found.length >= 4 ? found : undefined;
+      const matching = (await prepared.audited()).filter((record) => record.startsWith('node-'));
+      return matching.length >= 4 ? matching : undefined;
     });
     // Each run gets one record, and hooks that succeed get none of their own.
     assert.deepEqual(records, [
@@ -102,7 +103,7 @@ describe('a runner', () => {
     );
     const data = { inventory: '{"not": "one', reason: 'no JSON' };
     await prepared.publish('minion.inventory-failed', '/inventories', data);
-    await outHas('failed 600 {"not": "one no JSON');
+    await waitForLine('failed 600 {"not": "one no JSON');
   });
 
   test("gives hooks the details of Colonnade's own events, but no pillar values", async () => {
@@ -112,9 +113,9 @@ describe('a runner', () => {
       'echo "$COLONNADE_EVENT_TYPE $COLONNADE_EVENT_SUBJECT $COLONNADE_EVENT_DATA" >> $OUT',
     );
     await prepared.publish('pillar.updated', '/pillars/p1', { pid: 'p1', name: 'motd' });
-    await outHas('colonnade.pillar.updated.v1 /pillars/p1 {"name":"motd","pid":"p1"}');
+    await waitForLine('colonnade.pillar.updated.v1 /pillars/p1 {"name":"motd","pid":"p1"}');
     await prepared.publish('estate.imported', '/import', { scopes: ['base'] });
-    await outHas('colonnade.estate.imported.v1 /import {"scopes":["base"]}');
+    await waitForLine('colonnade.estate.imported.v1 /import {"scopes":["base"]}');
   });
 
   test('gives external-event hooks the events of outside services, whatever type they claim', async () => {
@@ -125,10 +126,10 @@ describe('a runner', () => {
     );
     const source = 'urn:colonnade:service:shop';
     const { id } = await prepared.publishOfService('shop', 'order.placed', { total: 42 });
-    await outHas(`${source} order.placed ${id} {"total":42}`);
+    await waitForLine(`${source} order.placed ${id} {"total":42}`);
     const before = await prepared.out();
     const forged = await prepared.publishOfService('shop', 'colonnade.pillar.updated.v1', {});
-    await outHas(`${source} colonnade.pillar.updated.v1 ${forged.id} {}`);
+    await waitForLine(`${source} colonnade.pillar.updated.v1 ${forged.id} {}`);
     assert.equal((await prepared.out()).length, before.length + 1);
   });
 
@@ -138,7 +139,7 @@ describe('a runner', () => {
     for (let i = 0; i < 20; i++) {
       clocks.push((await prepared.publish('pillar.updated', '/pillars/p2', { pid: 'p2' })).clock);
     }
-    await outHas(`order ${clocks.at(-1)}`);
+    await waitForLine(`order ${clocks.at(-1)}`);
     const ran = (await prepared.out())
       .filter((line) => line.startsWith('order '))
       .map((line) => line.slice(6));
@@ -148,8 +149,8 @@ describe('a runner', () => {
   test('reports hooks that warned, failed, were killed or were slow in the log, the metrics and the audit log', async () => {
     await prepared.hook('key-changed', '10', 'echo careful; exit 40');
     const warned = path.join(prepared.dir, 'warned');
-    const untilWarned = `until [ -e ${warned} ]; do sleep 0.01; done`;
-    await prepared.hook('key-changed', '20', `# HOOK_WARN_TIMEOUT = 1 ms\n${untilWarned}`);
+    const waitScript = `until [ -e ${warned} ]; do sleep 0.01; done`;
+    await prepared.hook('key-changed', '20', `# HOOK_WARN_TIMEOUT = 1 ms\n${waitScript}`);
     await prepared.hook('key-changed', '30', 'exit 0');
     await prepared.hook('key-changed', '40', '# HOOK_KILL_TIMEOUT = 50 ms\nsleep 600');
     await prepared.hook('key-changed', '50', 'exit 0');
@@ -157,8 +158,8 @@ describe('a runner', () => {
     await waitFor('the warning', () => prepared.logged('hook has exceeded its warning timeout').length > 0);
     await writeFile(warned, '');
     const records = await waitFor('the records', async () => {
-      const found = (await prepared.audited()).filter((record) => record.startsWith('key-changed'));
-      return found.length >= 4 ? found : undefined;
+      const matching = (await prepared.audited()).filter((record) => record.startsWith('key-changed'));
+      return matching.length >= 4 ? matching : undefined;
     });
     assert.deepEqual(records.sort(), [
       'key-changed 10 warning',
@@ -166,8 +167,8 @@ describe('a runner', () => {
       'key-changed 40 killed',
       'key-changed undefined error',
     ]);
-    const says = prepared.logged('hook output').find(({ event }) => event === 'key-changed');
-    assert.deepEqual([says?.hook, says?.stream, says?.line], ['10', 'stdout', 'careful']);
+    const outputLine = prepared.logged('hook output').find(({ event }) => event === 'key-changed');
+    assert.deepEqual([outputLine?.hook, outputLine?.stream, outputLine?.line], ['10', 'stdout', 'careful']);
     const ended = prepared.logged('hook ended').filter(({ event }) => event === 'key-changed');
     assert.deepEqual(
       ended.map(({ hook, level }) => `${hook} ${level}`),
@@ -194,30 +195,30 @@ describe('a runner', () => {
     await prepared.api.publishDurable(message, startCall(5000));
     await waitFor('the line', () => prepared.logged('skipping an unreadable event').length === 1);
     const { clock } = await prepared.publish('pillar.updated', '/pillars/p3', { pid: 'p3' });
-    await outHas(`order ${clock}`);
+    await waitForLine(`order ${clock}`);
   });
 
   test('skips an event whose type does not match its subject, because permissions are granted by subject', async () => {
     await prepared.hook('key-changed', '05', 'echo "key $COLONNADE_EVENT_ID" >> $OUT');
     await prepared.hook('node-post-deletion', '05', 'echo deleted >> $OUT');
-    const left = () => prepared.logged('skipping an unreadable event').length;
-    const before = left();
+    const countSkipped = () => prepared.logged('skipping an unreadable event').length;
+    const before = countSkipped();
     const kms = await prepared.bus.as('crypto-kms');
-    const tell = async (type: 'minion.deleted' | 'key.rotated', id: string) => {
-      const about = { source: KEYS_SOURCE, subject: '/keys/pillars', incarnation: '1', id };
+    const publishAsKms = async (type: 'minion.deleted' | 'key.rotated', id: string) => {
+      const attributes = { source: KEYS_SOURCE, subject: '/keys/pillars', incarnation: '1', id };
       const data = { master: 'east', id: 'web-1', collections: [], registered_by: 'ann' };
-      const event = buildOwnEvent({ ...about, type, data });
+      const event = buildOwnEvent({ ...attributes, type, data });
       const payload = encode(zCloudEvent, event);
       await kms.publishDurable({ subject: eventSubject('key.rotated'), msgId: id, payload }, startCall(5000));
     };
-    await tell('minion.deleted', 'forged');
-    await tell('key.rotated', 'true');
-    await outHas('key true');
-    await waitFor('the line', () => left() === before + 1);
+    await publishAsKms('minion.deleted', 'forged');
+    await publishAsKms('key.rotated', 'true');
+    await waitForLine('key true');
+    await waitFor('the line', () => countSkipped() === before + 1);
     assert.ok(!(await prepared.out()).includes('deleted'));
   });
 
-  const ask = (run: string, budgetMs = 10_000): Promise<HookRun> =>
+  const requestRun = (run: string, budgetMs = 10_000): Promise<HookRun> =>
     prepared.api.request(
       hooksRun,
       {
@@ -231,16 +232,16 @@ describe('a runner', () => {
     );
 
   test("returns the hook's output with a veto, and allows the action if there are no hooks", async () => {
-    assert.deepEqual(await ask('a'), { status: 'ok', results: [], not_run: [] });
+    assert.deepEqual(await requestRun('a'), { status: 'ok', results: [], not_run: [] });
     await prepared.hook('node-pre-deletion', '10', 'echo asked; echo "in use" >&2; exit 3');
     await prepared.hook('node-pre-deletion', '20', 'exit 0');
-    const { status, results, not_run } = await ask('b');
+    const { status, results, not_run } = await requestRun('b');
     assert.deepEqual([status, not_run], ['error', ['20']]);
     const [{ duration_ms, ...veto } = { duration_ms: -1 }] = results;
     assert.ok(duration_ms >= 0);
     assert.deepEqual(veto, { hook: '10', status: 'error', reason: 'exit code 3', message: 'in use' });
     await prepared.hook('node-pre-deletion', '10', 'exit 0');
-    assert.equal((await ask('b')).status, 'ok');
+    assert.equal((await requestRun('b')).status, 'ok');
   });
 
   test('a repeated request shares the result of the run in progress', async () => {
@@ -249,12 +250,12 @@ describe('a runner', () => {
       '10',
       `echo asked >> $OUT; until [ -e ${prepared.dir}/go ]; do sleep 0.01; done`,
     );
-    await assert.rejects(ask('c', 300), { code: 'unavailable' });
-    const again = ask('c');
+    await assert.rejects(requestRun('c', 300), { code: 'unavailable' });
+    const repeated = requestRun('c');
     // The runner handles requests in order, so once this returns it has received the second one.
     await prepared.api.request(hooksProgress, {}, startCall(30_000));
     await writeFile(path.join(prepared.dir, 'go'), '');
-    assert.equal((await again).status, 'ok');
+    assert.equal((await repeated).status, 'ok');
     assert.deepEqual(
       (await prepared.out()).filter((line) => line === 'asked'),
       ['asked'],

@@ -23,10 +23,10 @@ async function prepareRunners() {
 while [ -e ${hold} ]; do sleep 0.2; done
 [ $COLONNADE_EVENT_TYPE != bad ] || { echo "failed on $HOST"; exit 1; }`,
   );
-  const linesOf = async (kind: string) =>
+  const readLines = async (kind: string) =>
     (await hosts.out()).filter((line) => line.startsWith(kind)).map((line) => line.split(' ').slice(1));
-  const starts = async () =>
-    (await linesOf('event')).map(([host, id = '', subject = '', pid]) => ({
+  const readStarts = async () =>
+    (await readLines('event')).map(([host, id = '', subject = '', pid]) => ({
       host,
       id,
       subject,
@@ -37,33 +37,33 @@ while [ -e ${hold} ]; do sleep 0.2; done
     for (let i = 0; i < count; i += 1)
       sent.push(await hosts.publishOfService('shop', type, {}, `/${i % 10}`));
   };
-  const untilLogged = (host: string, text: string, count = 1) =>
+  const waitForLog = (host: string, text: string, count = 1) =>
     waitFor(text, async () => (await hosts.logOf(host)).split(text).length > count, PATIENT);
   const readRuns = async () =>
     (await hosts.api.request(hooksHistory, { limit: 100, event: 'external-event' }, startCall(5000))).runs;
   return {
     ...hosts,
-    linesOf,
-    starts,
+    linesOf: readLines,
+    starts: readStarts,
     send,
-    untilLogged,
-    untilStandbys: (count: number) => untilLogged('a', 'a standby offers to run hooks', count),
-    startRunner: (HOST: string, more: Record<string, string> = {}) =>
+    untilLogged: waitForLog,
+    untilStandbys: (count: number) => waitForLog('a', 'a standby offers to run hooks', count),
+    startRunner: (HOST: string, overrides: Record<string, string> = {}) =>
       hosts.startProcess(HOST, {
         HOST,
         HOOKS_ENV: 'HOST',
         HOOKS_CONCURRENCY: '2',
         HOOKS_ON_STANDBYS: 'true',
         HOOKS_FAILOVER: HOST === 'a' ? 'first' : 'standby',
-        ...more,
+        ...overrides,
       }),
     /** Sends events, and returns once `running` of their hooks are being held. */
     async hold(count: number, running: number) {
-      const before = (await starts()).length;
+      const before = (await readStarts()).length;
       await writeFile(hold, '');
       await send(count);
-      await waitFor('held hooks', async () => (await starts()).length >= before + running, PATIENT);
-      return (await starts()).slice(before);
+      await waitFor('held hooks', async () => (await readStarts()).length >= before + running, PATIENT);
+      return (await readStarts()).slice(before);
     },
     release: () => rm(hold),
     /** Checks that each event's hook started once and in order, and returns the results that are not `ok`. */
@@ -72,7 +72,7 @@ while [ -e ${hold} ]; do sleep 0.2; done
       await waitFor('every event', isDone, PATIENT);
       const bySubject = (events: typeof sent) =>
         events.toSorted((a, b) => a.subject.localeCompare(b.subject)).map(({ id }) => id);
-      assert.deepEqual(bySubject(await starts()), bySubject(sent));
+      assert.deepEqual(bySubject(await readStarts()), bySubject(sent));
       const results = (await waitFor('the history', readRuns, PATIENT)).flatMap((run) => run.results);
       assert.equal(results.length, sent.length);
       return results.map(({ status }) => status).filter((status) => status !== 'ok');
@@ -189,7 +189,7 @@ for (const host of ['a', 'b'] as const) {
     await using runners = await prepareRunners();
     const started = { a: await runners.startRunner('a'), b: await runners.startRunner('b') };
     await runners.untilStandbys(1);
-    const onStandby = (await runners.hold(20, 4)).filter((one) => one.host === 'b');
+    const onStandby = (await runners.hold(20, 4)).filter((start) => start.host === 'b');
     await started[host][Symbol.asyncDispose]();
     assert.deepEqual(
       onStandby.map(({ pid }) => processBirth(pid)),

@@ -56,9 +56,9 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       logLines
         .map((line) => JSON.parse(line) as Record<string, unknown>)
         .filter(({ msg }) => msg === message),
-    async start(changes: Record<string, string> = {}) {
-      const all = { ...env, ...changes };
-      return stack.use(await createHookRunner(readHookRunnerConfig(all), { logger, env: all }));
+    async start(overrides: Record<string, string> = {}) {
+      const mergedEnv = { ...env, ...overrides };
+      return stack.use(await createHookRunner(readHookRunnerConfig(mergedEnv), { logger, env: mergedEnv }));
     },
     /** Adds a shell script for an event. The script can write to the file `$OUT`. */
     async hook(event: HookEventName, name: string, script: string) {
@@ -98,8 +98,8 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       subject = `/orders/${tick + 1}`,
     ): Promise<CloudEvent> {
       tick += 1;
-      const about = { id: `o-${tick}`, type, subject, time: '2026-01-31T12:00:00.000Z' };
-      const event = buildServiceEvent({ service, enrolment: 'e' }, { ...about, data: fromPlain(data) });
+      const attributes = { id: `o-${tick}`, type, subject, time: '2026-01-31T12:00:00.000Z' };
+      const event = buildServiceEvent({ service, enrolment: 'e' }, { ...attributes, data: fromPlain(data) });
       const payload = encode(zCloudEvent, event);
       const message = { subject: serviceEventSubject(service, type), msgId: eventMsgId(event), payload };
       await api.publishDurable(message, startCall(5000));
@@ -107,22 +107,24 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
     },
     /** Returns hook-runner's records in AUDIT, each formatted as `hook status`. */
     async audited(): Promise<string[]> {
-      const witness = await bus.witness();
-      const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+      const observer = await bus.witness();
+      const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
       const { first_seq, last_seq } = info.json<{ state: { first_seq: number; last_seq: number } }>().state;
-      const found: string[] = [];
+      const records: string[] = [];
       for (let seq = Math.max(1, first_seq); seq <= last_seq; seq += 1) {
-        const answer = await witness.request(
+        const reply = await observer.request(
           `$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`,
           JSON.stringify({ seq }),
         );
-        const bytes = Buffer.from(answer.json<{ message: { data: string } }>().message.data, 'base64');
+        const bytes = Buffer.from(reply.json<{ message: { data: string } }>().message.data, 'base64');
         for (const { objectRef, annotations } of decodeAuditMessage(bytes)) {
-          found.push(`${objectRef?.namespace} ${objectRef?.name} ${annotations?.['colonnade/hook-status']}`);
+          records.push(
+            `${objectRef?.namespace} ${objectRef?.name} ${annotations?.['colonnade/hook-status']}`,
+          );
         }
       }
-      await witness.close();
-      return found;
+      await observer.close();
+      return records;
     },
     [Symbol.asyncDispose]: () => stack.disposeAsync(),
   };

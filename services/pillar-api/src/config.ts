@@ -28,7 +28,7 @@ import { DELETION_HOOKS } from './minions/lifecycle.ts';
 import { exchangeSettings } from './subscriptions/settings.ts';
 
 /** @returns the comma-separated list that Fastify expects */
-const proxies: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
+const proxyList: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
 
 /** The settings of pillar-api, from which docs/reference/settings.md is generated. */
 export const settings = {
@@ -188,7 +188,7 @@ export const settings = {
     help: 'New minions registered per minute for each master, per process. The rest wait until their next request',
   }),
   ...auditSettings,
-  trustedProxies: optionalSetting('TRUSTED_PROXIES', proxies, {
+  trustedProxies: optionalSetting('TRUSTED_PROXIES', proxyList, {
     help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
   ...compatibilitySettings,

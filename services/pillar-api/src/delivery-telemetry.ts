@@ -3,7 +3,7 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 export type DeliveryTelemetry = ReturnType<typeof createDeliveryTelemetry>;
 
 export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
-  const faults = metrics.counter(
+  const failures = metrics.counter(
     'api_delivery_faults_total',
     'Errors while delivering events to subscribers',
     ['kind'],
@@ -11,20 +11,22 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
   const delivered = metrics.counter('api_events_delivered_total', "Events put into a subscriber's inbox", [
     'subscriber',
   ]);
-  const dead = metrics.counter('api_events_dead_total', "Events that became a subscriber's dead letters", [
-    'subscriber',
-  ]);
+  const deadLetters = metrics.counter(
+    'api_events_dead_total',
+    "Events that became a subscriber's dead letters",
+    ['subscriber'],
+  );
   const groups = metrics.gauge(
     'api_delivery_groups',
     'Groups of subscribers that this process serves, out of eight',
     [],
   );
   const warn = (kind: string, fields: object, text: string, count = 1) => {
-    faults.inc({ kind }, count);
+    failures.inc({ kind }, count);
     logger.warn(fields, text);
   };
   return {
-    countFailure: () => faults.inc({ kind: 'exchange' }),
+    countFailure: () => failures.inc({ kind: 'exchange' }),
     failed: (err: unknown, subscriber?: string) =>
       logger.warn({ err, subscriber }, 'cannot deliver events; retrying'),
     flow: metrics.flow,
@@ -39,11 +41,11 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
     },
     /** Starts a subscriber's series at zero, so that `rate` sees its first event. */
     serving(subscriber: string) {
-      for (const counter of [delivered, dead]) counter.inc({ subscriber }, 0);
+      for (const counter of [delivered, deadLetters]) counter.inc({ subscriber }, 0);
     },
     delivered: (subscriber: string, count: number) => delivered.inc({ subscriber }, count),
     deadLettered(subscriber: string, count: number) {
-      dead.inc({ subscriber }, count);
+      deadLetters.inc({ subscriber }, count);
       warn('dead_letter', { subscriber, count }, 'events became dead letters', count);
     },
     webhookFailed: (subscriber: string, eventId: string, attempt: number, why: string) =>

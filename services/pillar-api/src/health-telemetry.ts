@@ -10,12 +10,12 @@ export function createHealthTelemetry(metrics: Metrics): (findings: readonly Fin
     labels,
   );
   const warnings = metrics.gauge('health_warning', 'A warning that `colonnade health` shows', labels);
-  const fills = metrics.gauge(
+  const usedRatios = metrics.gauge(
     'health_used_ratio',
     'Fraction of a stream, inbox or disk that is in use',
     labels,
   );
-  const ends = metrics.gauge(
+  const expiries = metrics.gauge(
     'health_expiry_seconds',
     'Unix time at which a certificate or a master’s token expires, or the next backup becomes overdue',
     labels,
@@ -23,13 +23,13 @@ export function createHealthTelemetry(metrics: Metrics): (findings: readonly Fin
   const examinations = metrics.counter('health_examinations_total', 'Health examinations that finished', []);
   return (findings) => {
     examinations.inc();
-    for (const gauge of [problems, warnings, fills, ends]) gauge.reset();
+    for (const gauge of [problems, warnings, usedRatios, expiries]) gauge.reset();
     // API tokens get no expiry series here: there are too many, and `api_token_expiry_seconds` covers them.
     for (const { check, about, used, endsAtMs, problem, warning, wasProblem } of findings) {
       if (problem || wasProblem) problems.set({ check, about }, problem?.urgency === 'now' ? 2 : 1);
       else if (warning) warnings.set({ check, about }, 1);
-      if (used !== undefined) fills.set({ check, about }, used);
-      if (endsAtMs !== undefined && check !== 'token') ends.set({ check, about }, endsAtMs / 1000);
+      if (used !== undefined) usedRatios.set({ check, about }, used);
+      if (endsAtMs !== undefined && check !== 'token') expiries.set({ check, about }, endsAtMs / 1000);
     }
   };
 }

@@ -23,32 +23,32 @@ test('the leases keep the names that earlier versions use', () => {
 
 test('listeners are notified of a write that arrives during a poll, without waiting for the next one', async () => {
   let tick = 1;
-  let duringLook = () => {};
+  let onSnapshot = () => {};
   const changes = createFeed({
     async snapshot() {
       const clock = { incarnation: 'life', tick };
-      duringLook();
+      onSnapshot();
       return { clock, changed: [] } as unknown as EstateSnapshot;
     },
   });
-  const heard: number[] = [];
-  await changes.listen(({ clock }) => heard.push(clock.tick));
-  const parts = {
+  const receivedTicks: number[] = [];
+  await changes.listen(({ clock }) => receivedTicks.push(clock.tick));
+  const deps = {
     config: { changesPollMs: 3_600_000 },
     changes,
     events: {},
   };
-  await using job = startJob(estateJobs(parts as unknown as JobParts).streamChanges);
+  await using job = startJob(estateJobs(deps as unknown as JobParts).streamChanges);
   await job.idle();
   const write = () => {
     tick += 1;
     job.wake();
   };
-  duringLook = () => {
-    duringLook = () => {};
+  onSnapshot = () => {
+    onSnapshot = () => {};
     write();
   };
   write();
   await job.idle();
-  assert.deepEqual(heard, [2, 3]);
+  assert.deepEqual(receivedTicks, [2, 3]);
 });

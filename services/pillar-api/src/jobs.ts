@@ -44,11 +44,11 @@ export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiCon
   };
 }
 
-/** Returns a store that neither grants nor renews this process's leases while `declines` is true. */
-export function declineLeases(store: EstateStore, declines: () => boolean): EstateStore {
+/** Returns a store that neither grants nor renews this process's leases while `shouldDecline` is true. */
+export function declineLeases(store: EstateStore, shouldDecline: () => boolean): EstateStore {
   return {
     ...store,
-    acquireLease: async (...terms) => (declines() ? undefined : store.acquireLease(...terms)),
+    acquireLease: async (...args) => (shouldDecline() ? undefined : store.acquireLease(...args)),
   };
 }
 
@@ -77,7 +77,7 @@ export type JobParts = {
   recordRetired(): Promise<void>;
 };
 
-type Needs<Name extends keyof JobParts> = Pick<JobParts, Name>;
+type PickDeps<Name extends keyof JobParts> = Pick<JobParts, Name>;
 
 export type JobName =
   | keyof ReturnType<typeof estateJobs>
@@ -89,11 +89,11 @@ export type JobName =
   | keyof ReturnType<typeof eventJobs>;
 
 export function estateJobs(
-  parts: Needs<
+  deps: PickDeps<
     'config' | 'store' | 'relay' | 'taskStates' | 'changes' | 'events' | 'generator' | 'memberships'
   >,
 ) {
-  const { config, store, relay, taskStates, changes, events } = parts;
+  const { config, store, relay, taskStates, changes, events } = deps;
   const leases = leasesOf(store, config);
   return {
     // Woken by each write. The relay holds `leases.relay` between rounds, and uses it as a fence when it drops events
@@ -126,16 +126,16 @@ export function estateJobs(
     // Woken by each write. A pass runs at startup, after recipes or memberships change, and when a value is due.
     generateValues: {
       everyMs: 1000,
-      when: () => parts.generator.isDue(),
+      when: () => deps.generator.isDue(),
       lease: leases.generator,
-      run: (round) => parts.generator.run(round),
+      run: (round) => deps.generator.run(round),
       backoff: { firstMs: 1000, maxMs: 30_000 },
       logFailure: (error) => events.jobFailed('generateValues', error),
     },
     // Every process runs this without a lease, because the store rejects a duplicate repair.
     repairMemberships: {
       everyMs: 5000,
-      run: () => parts.memberships.run(),
+      run: () => deps.memberships.run(),
       logFailure: (error) => events.jobFailed('repairMemberships', error),
     },
     measureOutbox: {
@@ -147,9 +147,9 @@ export function estateJobs(
 }
 
 export function upkeepJobs(
-  parts: Needs<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>,
+  deps: PickDeps<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>,
 ) {
-  const { config, store, retention, rewrap, events } = parts;
+  const { config, store, retention, rewrap, events } = deps;
   const leases = leasesOf(store, config);
   return {
     trimHistory: {
@@ -172,19 +172,19 @@ export function upkeepJobs(
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.signIns,
-      run: () => sweepSignIns(store, parts.dateGuard),
+      run: () => sweepSignIns(store, deps.dateGuard),
       logFailure: (error) => events.jobFailed('sweepSignIns', error),
     },
     closeExpiredProposals: {
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.proposals,
-      run: () => closeExpired(parts.estate, parts.dateGuard),
+      run: () => closeExpired(deps.estate, deps.dateGuard),
       logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {
       everyMs: 60_000,
-      when: () => parts.dateGuard.trustedNowMs() !== undefined,
+      when: () => deps.dateGuard.trustedNowMs() !== undefined,
       run: () => sweepImports(store, events),
       logFailure: (error) => events.jobFailed('sweepImports', error),
     },
@@ -194,50 +194,50 @@ export function upkeepJobs(
 /** Every process runs these without a lease, because the store rejects a second deletion. */
 export function expiryJobs(
   config: PillarApiConfig,
-  parts: Needs<'estate' | 'auditor' | 'dateGuard' | 'events'>,
+  deps: PickDeps<'estate' | 'auditor' | 'dateGuard' | 'events'>,
 ) {
-  const keep = (days: number | undefined, find: FindExpired): Job => ({
+  const createExpiryJob = (days: number | undefined, find: FindExpired): Job => ({
     everyMs: 3_600_000,
     async run({ signal }) {
-      const nowMs = parts.dateGuard.trustedNowMs();
+      const nowMs = deps.dateGuard.trustedNowMs();
       if (days === undefined || nowMs === undefined) return;
-      await deleteExpired(parts, find(parts.estate, nowMs - days * 86_400_000), signal);
+      await deleteExpired(deps, find(deps.estate, nowMs - days * 86_400_000), signal);
     },
     backoff: { firstMs: 1000, maxMs: 600_000 },
-    logFailure: (error) => parts.events.jobFailed('deleteExpired', error),
+    logFailure: (error) => deps.events.jobFailed('deleteExpired', error),
   });
   return {
-    deleteOldTasks: keep(config.tasksKeepDays, findOldTasks),
-    deleteOldTokens: keep(config.tokensKeepDays, findOldTokens),
-    deleteOldPendingMinions: keep(config.pendingMinionsKeepDays, findOldPending),
+    deleteOldTasks: createExpiryJob(config.tasksKeepDays, findOldTasks),
+    deleteOldTokens: createExpiryJob(config.tokensKeepDays, findOldTokens),
+    deleteOldPendingMinions: createExpiryJob(config.pendingMinionsKeepDays, findOldPending),
   } satisfies JobTable;
 }
 
-export function identityJobs(parts: Needs<'events' | 'registerNewAdmin' | 'recordRetired'>) {
-  const { events } = parts;
+export function identityJobs(deps: PickDeps<'events' | 'registerNewAdmin' | 'recordRetired'>) {
+  const { events } = deps;
   return {
     // Runs until the token is registered.
     registerNewAdmin: {
-      run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
+      run: async () => ((await deps.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
       logFailure: (error) => events.jobFailed('registerNewAdmin', error),
     },
     // Runs until every bootstrap token retired at this startup has an audit record.
     recordRetired: {
-      run: parts.recordRetired,
+      run: deps.recordRetired,
       logFailure: (error) => events.jobFailed('recordRetired', error),
     },
   } satisfies JobTable;
 }
 
-export function httpJobs(parts: Needs<'denials'>) {
+export function httpJobs(deps: PickDeps<'denials'>) {
   return {
     // No `logFailure`: the report logs its own failure, along with the number of denials.
-    recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },
+    recordDenials: { everyMs: 1000, run: () => deps.denials.closeIfOver() },
   } satisfies JobTable;
 }
 
-export function healthJobs(parts: Needs<'store' | 'events' | 'examine' | 'evidence'>) {
-  const { store, events } = parts;
+export function healthJobs(deps: PickDeps<'store' | 'events' | 'examine' | 'evidence'>) {
+  const { store, events } = deps;
   return {
     measureTokenEnds: {
       everyMs: 300_000,
@@ -248,15 +248,15 @@ export function healthJobs(parts: Needs<'store' | 'events' | 'examine' | 'eviden
     measureHealth: {
       everyMs: 60_000,
       waitsFirst: true,
-      run: async () => void (await parts.examine(startCall(5000))),
+      run: async () => void (await deps.examine(startCall(5000))),
       logFailure: (error) => events.jobFailed('measureHealth', error),
     },
     // Looks again sooner while the states of minions are unknown, as they are at startup.
     watchMinionReports: {
       everyMs: 10_000,
       async run({ signal }) {
-        await parts.evidence.look(signal);
-        return parts.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
+        await deps.evidence.look(signal);
+        return deps.evidence.gap() === undefined ? undefined : { pauseMs: 2000 };
       },
       logFailure: (error) => events.jobFailed('watchMinionReports', error),
     },
@@ -264,21 +264,21 @@ export function healthJobs(parts: Needs<'store' | 'events' | 'examine' | 'eviden
 }
 
 export function eventJobs(
-  parts: Needs<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>,
+  deps: PickDeps<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>,
 ) {
-  const { config, store, subscriptions, events } = parts;
+  const { config, store, subscriptions, events } = deps;
   const leases = leasesOf(store, config);
   return {
     // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
     makeRoom: {
       everyMs: 10_000,
-      run: () => parts.room.make(),
+      run: () => deps.room.make(),
       backoff: { firstMs: 100, maxMs: 2000 },
       logFailure: (error) => events.jobFailed('makeRoom', error),
     },
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectExchange: {
-      run: () => subscriptions.connect().then(parts.wakeDelivery),
+      run: () => subscriptions.connect().then(deps.wakeDelivery),
       ...reportDelivery(events.delivery),
     },
     // Lets the other instances notice a lost host, and disconnects those that have gone silent.

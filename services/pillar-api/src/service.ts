@@ -22,6 +22,6 @@ export async function createPillarApi(
   stack.use(base.jobs.start());
   await serveBus(base, api);
   const url = await serveHttp(base, { events, api, denials });
-  const owned = stack.move();
-  return { url, announce: { url }, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  const resources = stack.move();
+  return { url, announce: { url }, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }

@@ -94,7 +94,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /proposals/:id/acknowledge': ROLES,
 };
 
-const OPEN = ['GET /sign-in', 'POST /sign-in', 'POST /sign-in/device'];
+const PUBLIC_ROUTES = ['GET /sign-in', 'POST /sign-in', 'POST /sign-in/device'];
 
 describe('access control', () => {
   let world: ApiWorld;
@@ -107,15 +107,15 @@ describe('access control', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const metricsOf = async ({ api, adminToken }: ApiWorld) => {
+  const fetchMetrics = async ({ api, adminToken }: ApiWorld) => {
     const headers = { authorization: `Bearer ${adminToken}` };
     return (await fetch(new URL('/metrics', api.url), { headers })).text();
   };
-  const pathOf = (url: string) =>
+  const toRequestPath = (url: string) =>
     url.replace(/:[a-z]+/gu, 'nothing').replace('/changes', '/changes?once=true');
 
   const routes = [...OPERATIONS.map(({ name }) => name), 'GET /metrics'].filter(
-    (name) => !OPEN.includes(name),
+    (name) => !PUBLIC_ROUTES.includes(name),
   );
 
   test('every exception names a route', () => {
@@ -130,35 +130,40 @@ describe('access control', () => {
     test(`${route}: ${allowed.join(', ')}`, async () => {
       const [method = '', url = ''] = route.split(' ');
       for (const [role, client] of clients) {
-        const answer = await client.send(method, pathOf(url));
+        const response = await client.send(method, toRequestPath(url));
         if (allowed.includes(role))
-          assert.ok(![401, 403].includes(answer.status), `${role}: ${answer.status}`);
-        else assertProblem(answer, 403, 'forbidden');
+          assert.ok(![401, 403].includes(response.status), `${role}: ${response.status}`);
+        else assertProblem(response, 403, 'forbidden');
       }
-      const response = await fetch(new URL(pathOf(url), world.api.url), { method });
+      const response = await fetch(new URL(toRequestPath(url), world.api.url), { method });
       assert.equal(response.status, 401);
       assert.match(response.headers.get('www-authenticate') ?? '', /^Bearer/u);
     });
   }
 
   test('only liveness and readiness are public, and anonymous callers cannot discover which paths exist', async () => {
-    const status = async (path: string) => (await fetch(new URL(path, world.api.url))).status;
+    const fetchStatus = async (path: string) => (await fetch(new URL(path, world.api.url))).status;
     assert.deepEqual(
-      [await status('/healthz'), await status('/readyz'), await status('/metrics'), await status('/nowhere')],
+      [
+        await fetchStatus('/healthz'),
+        await fetchStatus('/readyz'),
+        await fetchStatus('/metrics'),
+        await fetchStatus('/nowhere'),
+      ],
       [200, 200, 401, 401],
     );
   });
 
   test("a token's roles add up, so an editor who can read secrets may submit an encrypted value", async () => {
-    const both = await world.as(['editor', 'secret-reader']);
-    const made = await sendPlain(both, 'POST', '/pillars', {
+    const twoRoleClient = await world.as(['editor', 'secret-reader']);
+    const created = await sendPlain(twoRoleClient, 'POST', '/pillars', {
       tgt_type: 'root',
       name: 's',
       value: 'x',
       is_secret: true,
     });
-    assert.equal(made.status, 201);
-    const revealed = await both.send('POST', `/pillars/${plain(made).pid}/reveal`);
+    assert.equal(created.status, 201);
+    const revealed = await twoRoleClient.send('POST', `/pillars/${plain(created).pid}/reveal`);
     assert.equal(plain(revealed).value, 'x');
   });
 
@@ -174,8 +179,8 @@ describe('access control', () => {
 
   test('rejects a well-formed token that has the wrong secret, has an unknown ID or has expired', async () => {
     const { id, token } = await world.tokenOf(['viewer']);
-    const other = randomBytes(32).toString('base64url');
-    const expired = `col_${'e'.repeat(16)}_${other}`;
+    const wrongSecret = randomBytes(32).toString('base64url');
+    const expired = `col_${'e'.repeat(16)}_${wrongSecret}`;
     const store = await openSqliteStore({ path: world.storePath });
     const record = {
       id: 'e'.repeat(16),
@@ -195,8 +200,17 @@ describe('access control', () => {
       atMs: 1,
     });
     await store[Symbol.asyncDispose]();
-    for (const bad of [`col_${id}_${other}`, `col_${'f'.repeat(16)}_${other}`, expired, `${token}x`]) {
-      assertProblem(await createApiClient(world.api.url, bad).send('GET', '/masters'), 401, 'unauthorized');
+    for (const badToken of [
+      `col_${id}_${wrongSecret}`,
+      `col_${'f'.repeat(16)}_${wrongSecret}`,
+      expired,
+      `${token}x`,
+    ]) {
+      assertProblem(
+        await createApiClient(world.api.url, badToken).send('GET', '/masters'),
+        401,
+        'unauthorized',
+      );
     }
     assert.equal((await createApiClient(world.api.url, token).send('GET', '/masters')).status, 200);
   });
@@ -207,9 +221,9 @@ describe('access control', () => {
       ['cole', /valid only for POST \/identity\/enrol$/u],
     ] as const) {
       const client = createApiClient(world.api.url, `${prefix}_${'1'.repeat(16)}_${'a'.repeat(43)}`);
-      const answer = await sendPlain(client, 'POST', '/events', { id: '1', type: 'order.placed' });
-      assertProblem(answer, 401, 'unauthorized');
-      assert.match(String(plain(answer).detail), advice);
+      const response = await sendPlain(client, 'POST', '/events', { id: '1', type: 'order.placed' });
+      assertProblem(response, 401, 'unauthorized');
+      assert.match(String(plain(response).detail), advice);
     }
   });
 
@@ -225,9 +239,9 @@ describe('access control', () => {
     );
     const ann = createApiClient(world.api.url, token);
     assert.equal((await ann.send('POST', `/pillars/${secret.pid}/reveal`)).status, 200);
-    const listed = JSON.stringify(plain(await world.admin.send('GET', '/tokens?limit=500')));
-    assert.ok(listed.includes(id));
-    assert.ok(!listed.includes(token.slice(`col_${id}_`.length)));
+    const tokenListJson = JSON.stringify(plain(await world.admin.send('GET', '/tokens?limit=500')));
+    assert.ok(tokenListJson.includes(id));
+    assert.ok(!tokenListJson.includes(token.slice(`col_${id}_`.length)));
     const grantKey = path.join(world.dir, 'kms', 'readers', `${id}.json`);
     assert.ok(existsSync(grantKey));
     assert.equal((await world.admin.send('DELETE', `/tokens/${id}`)).status, 204);
@@ -237,14 +251,14 @@ describe('access control', () => {
   });
 
   test('the last admin token cannot be deleted, and one that was deleted does not come back', async () => {
-    await using own = await startWorld();
-    const bootstrap = own.adminToken.split('_')[1] ?? '';
-    assertProblem(await own.admin.send('DELETE', `/tokens/${bootstrap}`), 409, 'conflict');
-    const next = await own.as(['admin']);
-    assert.equal((await next.send('DELETE', `/tokens/${bootstrap}`)).status, 204);
-    await own.api.restart();
-    assertProblem(await own.admin.send('GET', '/masters'), 401, 'unauthorized');
-    assert.equal((await next.send('GET', '/masters')).status, 200);
+    await using isolatedWorld = await startWorld();
+    const bootstrap = isolatedWorld.adminToken.split('_')[1] ?? '';
+    assertProblem(await isolatedWorld.admin.send('DELETE', `/tokens/${bootstrap}`), 409, 'conflict');
+    const nextAdmin = await isolatedWorld.as(['admin']);
+    assert.equal((await nextAdmin.send('DELETE', `/tokens/${bootstrap}`)).status, 204);
+    await isolatedWorld.api.restart();
+    assertProblem(await isolatedWorld.admin.send('GET', '/masters'), 401, 'unauthorized');
+    assert.equal((await nextAdmin.send('GET', '/masters')).status, 200);
   });
 
   test('denials, tokens, masters, reveals and writes are audited with the user, action and outcome', async () => {
@@ -252,11 +266,11 @@ describe('access control', () => {
     const denied = await viewer.send('POST', '/pillars/some/reveal');
     await fetch(new URL('/masters', world.api.url));
     const reason = { 'colonnade-reason': 'New%20site' };
-    const made = await world.admin.send('POST', '/masters', { id: 'audited' }, reason);
+    const created = await world.admin.send('POST', '/masters', { id: 'audited' }, reason);
     const records = await auditRecords(world.bus);
-    const find = (auditID: string | null, stage: AuditEvent['stage']) =>
-      records.find((r) => r.auditID === auditID && r.stage === stage);
-    const denial = find(denied.headers.get('audit-id'), 'ResponseComplete');
+    const findRecord = (auditID: string | null, stage: AuditEvent['stage']) =>
+      records.find((record) => record.auditID === auditID && record.stage === stage);
+    const denial = findRecord(denied.headers.get('audit-id'), 'ResponseComplete');
     assert.deepEqual(
       [
         denial?.user.username,
@@ -280,46 +294,55 @@ describe('access control', () => {
         'forbidden',
       ],
     );
-    assert.ok(records.some((r) => r.user.username === 'system:anonymous' && r.responseStatus?.code === 401));
-    assert.ok(find(made.headers.get('audit-id'), 'RequestReceived'));
-    const done = find(made.headers.get('audit-id'), 'ResponseComplete');
+    assert.ok(
+      records.some(
+        (record) => record.user.username === 'system:anonymous' && record.responseStatus?.code === 401,
+      ),
+    );
+    assert.ok(findRecord(created.headers.get('audit-id'), 'RequestReceived'));
+    const creationRecord = findRecord(created.headers.get('audit-id'), 'ResponseComplete');
     assert.deepEqual(
-      [done?.responseStatus?.code, done?.annotations?.['colonnade/location']],
+      [creationRecord?.responseStatus?.code, creationRecord?.annotations?.['colonnade/location']],
       [201, '/masters/audited'],
     );
-    assert.equal(done?.annotations?.['colonnade/reason'], 'New site');
-    const text = JSON.stringify(records, (_, v) => (typeof v === 'bigint' ? String(v) : v));
-    const { token, bridge } = plain(made) as { token: { token: string }; bridge: { redis_password: string } };
+    assert.equal(creationRecord?.annotations?.['colonnade/reason'], 'New site');
+    const text = JSON.stringify(records, (_, value) => (typeof value === 'bigint' ? String(value) : value));
+    const { token, bridge } = plain(created) as {
+      token: { token: string };
+      bridge: { redis_password: string };
+    };
     for (const secret of [token.token, bridge.redis_password, world.adminToken])
       assert.ok(!text.includes(secret));
   });
 
   test('denials over the limit share one audit record and do not affect other callers', async () => {
-    await using own = await startWorld({ env: { DENIALS_PER_MINUTE: '3' } });
-    const viewer = await own.as(['viewer'], 'vera');
-    const strangers = () => fetch(new URL('/tokens', own.api.url), { method: 'POST' });
-    const before = (await auditRecords(own.bus)).length;
+    await using isolatedWorld = await startWorld({ env: { DENIALS_PER_MINUTE: '3' } });
+    const viewer = await isolatedWorld.as(['viewer'], 'vera');
+    const sendAnonymous = () => fetch(new URL('/tokens', isolatedWorld.api.url), { method: 'POST' });
+    const before = (await auditRecords(isolatedWorld.bus)).length;
     const statuses: number[] = [];
     for (let i = 0; i < 6; i += 1) {
-      const answer = await sendPlain(viewer, 'POST', '/tokens', {});
-      statuses.push(answer.status, (await strangers()).status);
-      if (answer.status !== 429) continue;
-      const waitS = Number(answer.headers.get('retry-after'));
+      const response = await sendPlain(viewer, 'POST', '/tokens', {});
+      statuses.push(response.status, (await sendAnonymous()).status);
+      if (response.status !== 429) continue;
+      const waitS = Number(response.headers.get('retry-after'));
       assert.ok(waitS > 1 && waitS <= 60, `Retry-After is ${waitS}`);
     }
     assert.deepEqual(statuses, [403, 401, 403, 401, 403, 401, 429, 429, 429, 429, 429, 429]);
-    assert.equal((await auditRecords(own.bus)).length - before, 6);
+    assert.equal((await auditRecords(isolatedWorld.bus)).length - before, 6);
     assert.equal((await viewer.send('GET', '/masters')).status, 200);
-    assert.equal((await own.admin.send('GET', '/tokens')).status, 200);
-    const metrics = await metricsOf(own);
+    assert.equal((await isolatedWorld.admin.send('GET', '/tokens')).status, 200);
+    const metrics = await fetchMetrics(isolatedWorld);
     assert.match(metrics, /colonnade_api_denials_suppressed_total\{[^}]*kind="user"[^}]*\} 3/u);
-    await own.api.kill('SIGTERM');
-    const told = (await auditRecords(own.bus)).filter(({ verb }) => verb === 'suppress');
+    await isolatedWorld.api.kill('SIGTERM');
+    const suppressionRecords = (await auditRecords(isolatedWorld.bus)).filter(
+      ({ verb }) => verb === 'suppress',
+    );
     assert.deepEqual(
-      told.map(({ annotations }) => annotations?.['colonnade/suppressed']),
+      suppressionRecords.map(({ annotations }) => annotations?.['colonnade/suppressed']),
       ['6'],
     );
-    assert.match(told[0]?.annotations?.['colonnade/sources'] ?? '', /user:vera=3/u);
+    assert.match(suppressionRecords[0]?.annotations?.['colonnade/sources'] ?? '', /user:vera=3/u);
   });
 
   test("a client's Audit-ID is kept when well formed, and a repeated one loses no record", async () => {
@@ -327,7 +350,7 @@ describe('access control', () => {
     assert.equal((await send('my-id-1')).headers.get('audit-id'), 'my-id-1');
     assert.equal((await send('my-id-1')).headers.get('audit-id'), 'my-id-1');
     assert.notEqual((await send('no good')).headers.get('audit-id'), 'no good');
-    const records = (await auditRecords(world.bus)).filter((r) => r.auditID === 'my-id-1');
-    assert.equal(records.filter((r) => r.stage === 'ResponseComplete').length, 2);
+    const records = (await auditRecords(world.bus)).filter((record) => record.auditID === 'my-id-1');
+    assert.equal(records.filter((record) => record.stage === 'ResponseComplete').length, 2);
   });
 });

@@ -35,7 +35,7 @@ test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
 
   // Wait longer before each kill, until the apply manages to commit.
   for (let delayMs = 200, isApplied = false; !isApplied; delayMs *= 1.25) {
-    const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+    const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
     const applying = admin.stream('POST', '/estate-files/apply', { body, headers }).catch(() => undefined);
     await setTimeout(delayMs);
     await world.api.kill('SIGKILL');

@@ -13,16 +13,16 @@ describe('every HTTP request', () => {
   after(() => world[Symbol.asyncDispose]());
 
   /** Sends raw bytes and returns the response's head and body, read until the connection closes. */
-  function exchange(head: string, body = ''): Promise<string> {
+  function sendRaw(head: string, body = ''): Promise<string> {
     const { hostname, port } = new URL(world.api.url);
     return new Promise((resolve, reject) => {
-      let answer = '';
+      let response = '';
       const socket = connect(Number(port), hostname, () => socket.write(`${head}\r\n\r\n${body}`));
       socket.on('data', (chunk) => {
-        answer += chunk.toString();
+        response += chunk.toString();
       });
       socket.on('error', reject);
-      socket.on('close', () => resolve(answer));
+      socket.on('close', () => resolve(response));
     });
   }
 
@@ -40,37 +40,40 @@ describe('every HTTP request', () => {
     ['GET', 'http://elsewhere.example/masters', '', 200, undefined],
     ['GET', '/masters', '\r\nUpgrade: websocket\r\nConnection: Upgrade', 200, undefined],
   ] as const;
-  for (const [index, [method, uri, more, status, code]] of CASES.entries()) {
-    for (const known of [true, false]) {
-      const name = `${method} ${uri.slice(0, 40)}${more.trim()} of ${known ? 'somebody' : 'a stranger'}`;
+  for (const [index, [method, uri, extraHeaders, status, code]] of CASES.entries()) {
+    for (const isAuthenticated of [true, false]) {
+      const name = `${method} ${uri.slice(0, 40)}${extraHeaders.trim()} of ${isAuthenticated ? 'somebody' : 'a stranger'}`;
       test(`is audited: ${name}`, async () => {
-        const id = `every-${index}-${known}`;
-        const who = known ? `\r\nAuthorization: Bearer ${world.adminToken}` : '';
-        const close = more.includes('Connection') ? '' : '\r\nConnection: close';
-        const sent = `${method} ${uri} HTTP/1.1\r\nHost: x\r\nAudit-ID: ${id}${who}${more}${close}`;
-        const answer = await exchange(more.includes('Upgrade') ? `${sent}, close` : sent);
-        const [wanted, reason] = known ? [status, code] : [401, 'unauthorized'];
-        assert.match(answer, new RegExp(`^HTTP/1.1 ${wanted} `, 'u'));
-        assert.match(answer, new RegExp(`\r\naudit-id: ${id}\r\n`, 'iu'));
-        if (wanted >= 400) assert.match(answer, new RegExp(`"code":"${reason}"`, 'u'));
-        const ended = async () =>
+        const id = `every-${index}-${isAuthenticated}`;
+        const authHeader = isAuthenticated ? `\r\nAuthorization: Bearer ${world.adminToken}` : '';
+        const close = extraHeaders.includes('Connection') ? '' : '\r\nConnection: close';
+        const requestHead = `${method} ${uri} HTTP/1.1\r\nHost: x\r\nAudit-ID: ${id}${authHeader}${extraHeaders}${close}`;
+        const response = await sendRaw(
+          extraHeaders.includes('Upgrade') ? `${requestHead}, close` : requestHead,
+        );
+        const [expectedStatus, reason] = isAuthenticated ? [status, code] : [401, 'unauthorized'];
+        assert.match(response, new RegExp(`^HTTP/1.1 ${expectedStatus} `, 'u'));
+        assert.match(response, new RegExp(`\r\naudit-id: ${id}\r\n`, 'iu'));
+        if (expectedStatus >= 400) assert.match(response, new RegExp(`"code":"${reason}"`, 'u'));
+        const findCompletedRecord = async () =>
           (await auditRecords(world.bus)).find(
             ({ auditID, stage }) => auditID === id && stage === 'ResponseComplete',
           );
-        const { requestURI, user, responseStatus } = await waitFor('the record', ended);
+        const { requestURI, user, responseStatus } = await waitFor('the record', findCompletedRecord);
         assert.deepEqual(
           [requestURI, user.username, responseStatus?.code, responseStatus?.reason],
-          [uri, known ? 'bootstrap-admin' : 'system:anonymous', wanted, reason],
+          [uri, isAuthenticated ? 'bootstrap-admin' : 'system:anonymous', expectedStatus, reason],
         );
       });
     }
   }
 
   test('is audited and rejected if it has no Host header', async () => {
-    const who = `Audit-ID: no-host\r\nAuthorization: Bearer ${world.adminToken}\r\nConnection: close`;
-    assert.match(await exchange(`GET /masters HTTP/1.1\r\n${who}`), /^HTTP\/1\.1 400 .*"field":"Host"/su);
-    const found = async () => (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'no-host');
-    assert.equal((await waitFor('the record', found)).responseStatus?.code, 400);
+    const headers = `Audit-ID: no-host\r\nAuthorization: Bearer ${world.adminToken}\r\nConnection: close`;
+    assert.match(await sendRaw(`GET /masters HTTP/1.1\r\n${headers}`), /^HTTP\/1\.1 400 .*"field":"Host"/su);
+    const findRecord = async () =>
+      (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'no-host');
+    assert.equal((await waitFor('the record', findRecord)).responseStatus?.code, 400);
   });
 
   test('is audited even if its body is never completed', async () => {
@@ -78,8 +81,8 @@ describe('every HTTP request', () => {
     const head = `POST /pillars HTTP/1.1\r\nHost: x\r\nAudit-ID: half\r\nAuthorization: Bearer ${world.adminToken}`;
     const rest = '\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"name":';
     const socket = connect(Number(port), hostname, () => socket.end(head + rest));
-    const found = async () => (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'half');
-    const { stage, user } = await waitFor('the record', found);
+    const findRecord = async () => (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'half');
+    const { stage, user } = await waitFor('the record', findRecord);
     assert.deepEqual([stage, user.username], ['ResponseComplete', 'bootstrap-admin']);
     socket.destroy();
   });

@@ -15,7 +15,7 @@ import {
   startWorld,
 } from './support.ts';
 
-const SILENT = `
+const SILENT_POLICY = `
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived, ResponseStarted, ResponseComplete, Panic]
@@ -26,11 +26,11 @@ rules:
 describe('with a policy that records nothing', () => {
   let world: ApiWorld;
   const dir = tempDir('audit-floors');
-  let asked = 0;
+  let requestCount = 0;
 
   before(async () => {
     const file = path.join((await dir).path, 'policy.yaml');
-    await writeFile(file, SILENT);
+    await writeFile(file, SILENT_POLICY);
     world = await startWorld({ env: { AUDIT_POLICY_FILE: file }, kmsEnv: { AUDIT_POLICY_FILE: file } });
   });
   after(async () => {
@@ -39,46 +39,46 @@ describe('with a policy that records nothing', () => {
   });
 
   /** Sends a request and finds both of its audit records. */
-  async function onRecord(
+  async function sendAudited(
     method: string,
     url: string,
     body?: object,
     headers: Record<string, string> = {},
   ): Promise<Awaited<ReturnType<typeof sendPlain>>> {
-    asked += 1;
-    const id = `floor-${asked}`;
-    const answer = await sendPlain(world.admin, method, url, body, { ...headers, 'audit-id': id });
-    const found = (await auditRecords(world.bus)).filter(({ auditID }) => auditID === id);
+    requestCount += 1;
+    const id = `floor-${requestCount}`;
+    const response = await sendPlain(world.admin, method, url, body, { ...headers, 'audit-id': id });
+    const records = (await auditRecords(world.bus)).filter(({ auditID }) => auditID === id);
     assert.deepEqual(
-      found.map(({ stage, level, user, annotations }) => [
+      records.map(({ stage, level, user, annotations }) => [
         ...[stage, level, user.username, annotations?.['colonnade/floor']],
       ]),
       [
         ['RequestReceived', 'Metadata', 'bootstrap-admin', 'true'],
         ['ResponseComplete', 'Metadata', 'bootstrap-admin', 'true'],
       ],
-      `${method} ${url}: ${answer.status} ${JSON.stringify(plain(answer))}`,
+      `${method} ${url}: ${response.status} ${JSON.stringify(plain(response))}`,
     );
-    return answer;
+    return response;
   }
 
   test('creating, replacing or deleting a secret is still audited', async () => {
     const secret = { name: 's', value: 'x', is_secret: true };
-    const made = await onRecord('POST', '/pillars', { tgt_type: 'root', ...secret });
-    const url = `/pillars/${plain(made).pid}`;
-    await onRecord('PUT', url, { value: 'y' }, { 'if-match': etagOfAnswer(made) });
-    await onRecord('DELETE', url, undefined, { 'if-match': etagOfAnswer(made) });
+    const created = await sendAudited('POST', '/pillars', { tgt_type: 'root', ...secret });
+    const url = `/pillars/${plain(created).pid}`;
+    await sendAudited('PUT', url, { value: 'y' }, { 'if-match': etagOfAnswer(created) });
+    await sendAudited('DELETE', url, undefined, { 'if-match': etagOfAnswer(created) });
     await sendPlain(world.admin, 'POST', '/collections', { id: 'c', name: 'c' });
     const schema = { type: 'object', properties: { s: { type: 'string' } } };
     const template = { id: 't', name: 't', schema };
-    const answer = await sendPlain(world.admin, 'POST', '/tasks/templates', template);
-    assert.equal(answer.status, 201, JSON.stringify(plain(answer)));
-    await onRecord('PUT', '/tasks/template/t/defaults', { pillars: [secret] });
-    const task = await onRecord('POST', '/tasks', { tpl_id: 't', collections: ['c'], pillars: [secret] });
+    const response = await sendPlain(world.admin, 'POST', '/tasks/templates', template);
+    assert.equal(response.status, 201, JSON.stringify(plain(response)));
+    await sendAudited('PUT', '/tasks/template/t/defaults', { pillars: [secret] });
+    const task = await sendAudited('POST', '/tasks', { tpl_id: 't', collections: ['c'], pillars: [secret] });
     assert.equal(task.status, 201, JSON.stringify(plain(task)));
-    const tag = { 'if-match': etagOfAnswer(task) };
-    await onRecord('DELETE', `/tasks/${plain(task).id}`, undefined, tag);
-    await onRecord('DELETE', '/tasks/templates/t', undefined, { 'if-match': etagOfAnswer(answer) });
+    const ifMatch = { 'if-match': etagOfAnswer(task) };
+    await sendAudited('DELETE', `/tasks/${plain(task).id}`, undefined, ifMatch);
+    await sendAudited('DELETE', '/tasks/templates/t', undefined, { 'if-match': etagOfAnswer(response) });
   });
 
   test("a forbidden reveal is still audited under the pillar's name, which the caller does not learn", async () => {
@@ -86,9 +86,15 @@ describe('with a policy that records nothing', () => {
     const { pid } = plain(await sendPlain(world.admin, 'POST', '/pillars', secret));
     const viewer = await world.as(['viewer'], 'vera');
     const reveal = (id: unknown) => sendPlain(viewer, 'POST', `/pillars/${id}/reveal`);
-    const [known, unknown] = [await reveal(pid), await reveal('0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11')];
-    assert.equal(known.status, 403);
-    assert.deepEqual({ ...plain(known), instance: '' }, { ...plain(unknown), instance: '' });
+    const [existingResponse, missingResponse] = [
+      await reveal(pid),
+      await reveal('0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11'),
+    ];
+    assert.equal(existingResponse.status, 403);
+    assert.deepEqual(
+      { ...plain(existingResponse), instance: '' },
+      { ...plain(missingResponse), instance: '' },
+    );
     const records = (await auditRecords(world.bus)).filter(({ user }) => user.username === 'vera');
     const record = records.find(({ objectRef }) => objectRef?.uid === pid);
     assert.deepEqual([record?.objectRef?.name, record?.responseStatus?.code], [secret.name, 403]);
@@ -108,34 +114,34 @@ describe('with a policy that records nothing', () => {
       ['PUT', '/services/s'],
       ['DELETE', '/services/s'],
     ] as const) {
-      await onRecord(method, url, method === 'DELETE' ? undefined : {});
+      await sendAudited(method, url, method === 'DELETE' ? undefined : {});
     }
   });
 
   test('creating an owner, placing a secret and running code are still audited', async () => {
-    const made = await onRecord('POST', '/collections', { id: 'mine', name: 'mine' });
-    assert.equal(made.status, 201, JSON.stringify(plain(made)));
-    const template = await onRecord('POST', '/tasks/templates', { id: 'u', name: 'u', schema: true });
+    const created = await sendAudited('POST', '/collections', { id: 'mine', name: 'mine' });
+    assert.equal(created.status, 201, JSON.stringify(plain(created)));
+    const template = await sendAudited('POST', '/tasks/templates', { id: 'u', name: 'u', schema: true });
     assert.equal(template.status, 201, JSON.stringify(plain(template)));
-    const tag = { 'if-match': etagOfAnswer(template) };
-    await onRecord('PUT', '/tasks/templates/u', { name: 'v', schema: true }, tag);
-    await onRecord('POST', '/generations', { all: true });
-    await onRecord('POST', '/hooks/policy-generation-started/run', { dry_run: true });
+    const ifMatch = { 'if-match': etagOfAnswer(template) };
+    await sendAudited('PUT', '/tasks/templates/u', { name: 'v', schema: true }, ifMatch);
+    await sendAudited('POST', '/generations', { all: true });
+    await sendAudited('POST', '/hooks/policy-generation-started/run', { dry_run: true });
   });
 
   test("crypto-kms's audit record names the user for whom it encrypted", async () => {
     const user = 'jürgen %0a';
     const client = await world.as(['editor'], user);
     const body = { tgt_type: 'root', name: 'mine', value: 'x', is_secret: true };
-    const made = await sendPlain(client, 'POST', '/pillars', body, { 'audit-id': 'sealed-for' });
-    assert.equal(made.status, 201, JSON.stringify(plain(made)));
-    const sealed = await waitFor('the record of the key service', async () =>
+    const created = await sendPlain(client, 'POST', '/pillars', body, { 'audit-id': 'sealed-for' });
+    assert.equal(created.status, 201, JSON.stringify(plain(created)));
+    const sealRecord = await waitFor('the record of the key service', async () =>
       (await readStream(world.bus, AUDIT_STREAM))
         .filter(({ subject }) => subject === auditSubject('crypto-kms'))
         .flatMap(({ data }) => [...decodeAuditMessage(data)])
         .find(({ verb, auditID }) => verb === 'seal' && auditID === 'sealed-for'),
     );
-    assert.equal(sealed.user.username, 'pillar-api');
-    assert.equal(sealed.annotations?.['colonnade/on-behalf-of'], user);
+    assert.equal(sealRecord.user.username, 'pillar-api');
+    assert.equal(sealRecord.annotations?.['colonnade/on-behalf-of'], user);
   });
 });

@@ -9,15 +9,15 @@ const NO_RESOURCE = new Set(['GET /whoami', 'GET /limits']);
 const routes: readonly Operation[] = OPERATIONS;
 
 test('every route maps to a resource, apart from the listed exceptions', () => {
-  const without = routes.filter(
+  const unmappedRoutes = routes.filter(
     ({ method, path: url }) =>
       describeRequest({ method, route: url, params: {}, query: {} }).objectRef === undefined,
   );
-  assert.deepEqual(new Set(without.map(({ method, path: url }) => `${method} ${url}`)), NO_RESOURCE);
+  assert.deepEqual(new Set(unmappedRoutes.map(({ method, path: url }) => `${method} ${url}`)), NO_RESOURCE);
 });
 
 /** Read-only requests that have a body. */
-const QUESTIONS = [
+const READS_WITH_BODY = [
   'POST /pillars/list',
   'POST /pillars/search',
   'POST /explain/preview',
@@ -25,7 +25,7 @@ const QUESTIONS = [
   'POST /estate-files/plan',
 ];
 /** A subscriber reads its own inbox. */
-const PULLS = ['POST /events/next', 'POST /events/ack'];
+const INBOX_ROUTES = ['POST /events/next', 'POST /events/ack'];
 /** Reads that expose a secret, a credential, the holders of credentials, or the whole estate. */
 const READS_WITH_FLOOR = [
   ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /estate-files', 'GET /audit', 'GET /exposure'],
@@ -33,10 +33,10 @@ const READS_WITH_FLOOR = [
 ];
 
 test('every route that changes something has a minimum audit level', () => {
-  const named = (wanted: (route: (typeof routes)[number]) => boolean) =>
-    routes.filter(wanted).map(({ method, path: url }) => `${method} ${url}`);
-  const without = named(({ method, floor }) => method !== 'GET' && !floor);
-  assert.deepEqual(without.toSorted(), [...QUESTIONS, ...PULLS].toSorted());
-  const reads = named(({ method, floor }) => method === 'GET' && floor);
+  const listRouteNames = (predicate: (route: (typeof routes)[number]) => boolean) =>
+    routes.filter(predicate).map(({ method, path: url }) => `${method} ${url}`);
+  const writesWithoutFloor = listRouteNames(({ method, floor }) => method !== 'GET' && !floor);
+  assert.deepEqual(writesWithoutFloor.toSorted(), [...READS_WITH_BODY, ...INBOX_ROUTES].toSorted());
+  const reads = listRouteNames(({ method, floor }) => method === 'GET' && floor);
   assert.deepEqual(reads.toSorted(), READS_WITH_FLOOR.toSorted());
 });

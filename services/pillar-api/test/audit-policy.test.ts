@@ -36,7 +36,7 @@ const SECRETS = [
 describe('with a policy that asks for every body', () => {
   let world: ApiWorld;
   let pid = '';
-  const shown: string[] = [];
+  const issuedSecrets: string[] = [];
   const dir = tempDir('audit-policy');
 
   before(async () => {
@@ -47,24 +47,26 @@ describe('with a policy that asks for every body', () => {
     await sendPlain(admin, 'POST', '/collections', { id: 'c1', name: 'one' });
     const target = { tgt_type: 'collection', collection_id: 'c1' };
     const secret = { ...target, name: 'password', value: SECRETS[0], is_secret: true };
-    const made = await sendPlain(admin, 'POST', '/pillars', secret);
-    pid = String(plain(made).pid);
-    const ifMatch = { 'if-match': etagOfAnswer(made) };
+    const created = await sendPlain(admin, 'POST', '/pillars', secret);
+    pid = String(plain(created).pid);
+    const ifMatch = { 'if-match': etagOfAnswer(created) };
     assert.equal(
       (await sendPlain(admin, 'PUT', `/pillars/${pid}`, { value: SECRETS[1] }, ifMatch)).status,
       409,
     );
     await sendPlain(admin, 'POST', '/pillars', { ...secret, unknown: 1 });
-    const twin = { ...target, name: 'password', value: SECRETS[2] };
-    assert.equal((await sendPlain(admin, 'POST', '/pillars', twin)).status, 409);
-    const former = await sendPlain(admin, 'POST', '/pillars', {
+    const duplicate = { ...target, name: 'password', value: SECRETS[2] };
+    assert.equal((await sendPlain(admin, 'POST', '/pillars', duplicate)).status, 409);
+    const secretToUnseal = await sendPlain(admin, 'POST', '/pillars', {
       ...secret,
       name: 'former',
       value: SECRETS[3],
     });
-    const unseal = `/pillars/${plain(former).pid}/unseal`;
-    const shownNow = await sendPlain(admin, 'POST', unseal, undefined, { 'if-match': etagOfAnswer(former) });
-    assert.equal(plain(shownNow).value, SECRETS[3]);
+    const unseal = `/pillars/${plain(secretToUnseal).pid}/unseal`;
+    const unsealResponse = await sendPlain(admin, 'POST', unseal, undefined, {
+      'if-match': etagOfAnswer(secretToUnseal),
+    });
+    assert.equal(plain(unsealResponse).value, SECRETS[3]);
     assert.equal(plain(await admin.send('POST', `/pillars/${pid}/reveal`)).value, SECRETS[0]);
     const token = plain(await sendPlain(admin, 'POST', '/tokens', { sub: 'x', roles: ['viewer'] }));
     const master = plain(await sendPlain(admin, 'POST', '/masters', { id: 'm1' }));
@@ -72,7 +74,11 @@ describe('with a policy that asks for every body', () => {
       token: { token: string };
       bridge: { redis_password: string };
     };
-    shown.push(String(token.token).split('_').slice(2).join('_'), masterToken.token, bridge.redis_password);
+    issuedSecrets.push(
+      String(token.token).split('_').slice(2).join('_'),
+      masterToken.token,
+      bridge.redis_password,
+    );
     await sendPlain(admin, 'POST', '/pillars', { tgt_type: 'root', name: 'open', value: 'plain-value' });
     await admin.send('GET', '/masters');
     await admin.send('GET', `/pillars/${pid}`);
@@ -88,7 +94,8 @@ describe('with a policy that asks for every body', () => {
     // The record of a read is stored in the background.
     const isRead = async () =>
       (await auditRecords(world.bus)).some(
-        (r) => r.verb === 'get' && r.objectRef?.uid === pid && r.stage.endsWith('Complete'),
+        (record) =>
+          record.verb === 'get' && record.objectRef?.uid === pid && record.stage.endsWith('Complete'),
       );
     await waitFor('the last record', isRead);
   });
@@ -99,16 +106,24 @@ describe('with a policy that asks for every body', () => {
 
   test('no record contains a secret', async () => {
     const records = await auditRecords(world.bus);
-    const text = JSON.stringify(records, (_, x) => (typeof x === 'bigint' ? String(x) : x));
-    assert.ok(shown.every((secret) => secret.length > 20));
-    assert.deepEqual(findTraces('AUDIT', Buffer.from(text), [...SECRETS, ...shown]), []);
+    const text = JSON.stringify(records, (_, value) => (typeof value === 'bigint' ? String(value) : value));
+    assert.ok(issuedSecrets.every((secret) => secret.length > 20));
+    assert.deepEqual(findTraces('AUDIT', Buffer.from(text), [...SECRETS, ...issuedSecrets]), []);
     assert.ok(text.includes('plain-value'), 'the plain value is there');
-    assert.ok(records.some((r) => r.responseObject !== undefined && r.objectRef?.subresource === 'reveal'));
+    assert.ok(
+      records.some(
+        (record) => record.responseObject !== undefined && record.objectRef?.subresource === 'reveal',
+      ),
+    );
   });
 
   test('a pillar is identified by its target and name, however it was requested', async () => {
-    const ofPillar = (await auditRecords(world.bus)).filter((r) => r.objectRef?.resource === 'pillars');
-    const refs = ofPillar.filter((r) => r.objectRef?.name === 'password').map((r) => r.objectRef);
+    const pillarRecords = (await auditRecords(world.bus)).filter(
+      (record) => record.objectRef?.resource === 'pillars',
+    );
+    const refs = pillarRecords
+      .filter((record) => record.objectRef?.name === 'password')
+      .map((record) => record.objectRef);
     assert.ok(refs.length >= 8);
     assert.ok(refs.every((ref) => ref?.namespace === 'collection:c1' && ref.apiGroup === 'colonnade'));
     assert.ok(refs.some((ref) => ref?.uid === pid && ref.subresource === 'reveal'));
@@ -116,10 +131,10 @@ describe('with a policy that asks for every body', () => {
 
   test("the policy's omissions are honored, except for creating a master", async () => {
     const records = await auditRecords(world.bus);
-    assert.ok(!records.some((r) => r.requestURI === '/healthz'));
-    const ofMasters = records.filter((r) => r.objectRef?.resource === 'masters');
+    assert.ok(!records.some((record) => record.requestURI === '/healthz'));
+    const masterRecords = records.filter((record) => record.objectRef?.resource === 'masters');
     assert.deepEqual(
-      ofMasters.map((r) => [r.verb, r.level, r.stage]),
+      masterRecords.map((record) => [record.verb, record.level, record.stage]),
       [
         ['create', 'Metadata', 'RequestReceived'],
         ['create', 'Metadata', 'ResponseComplete'],
@@ -132,12 +147,12 @@ describe('with a policy that asks for every body', () => {
       /^(?:im|ex)port$/u.test(objectRef?.subresource ?? ''),
     );
     assert.deepEqual(
-      records.map((r) => [
-        r.verb,
-        r.objectRef?.subresource,
-        r.level,
-        r.stage,
-        r.annotations?.['colonnade/floor'],
+      records.map((record) => [
+        record.verb,
+        record.objectRef?.subresource,
+        record.level,
+        record.stage,
+        record.annotations?.['colonnade/floor'],
       ]),
       [
         ['get', 'export', 'Metadata', 'RequestReceived', 'true'],
@@ -146,29 +161,35 @@ describe('with a policy that asks for every body', () => {
         ['create', 'import', 'Metadata', 'ResponseComplete', 'true'],
       ],
     );
-    assert.ok(records.every((r) => r.requestObject === undefined && r.responseObject === undefined));
+    assert.ok(
+      records.every((record) => record.requestObject === undefined && record.responseObject === undefined),
+    );
   });
 
   test("the KMS's records carry the request's Audit-ID, the user and the resource", async () => {
-    const [asked] = (await auditRecords(world.bus)).filter((r) => r.objectRef?.subresource === 'reveal');
-    const ofKms = (await readStream(world.bus, AUDIT_STREAM))
+    const [revealRecord] = (await auditRecords(world.bus)).filter(
+      (record) => record.objectRef?.subresource === 'reveal',
+    );
+    const kmsRecords = (await readStream(world.bus, AUDIT_STREAM))
       .filter(({ subject }) => subject === auditSubject('crypto-kms'))
       .flatMap(({ data }) => [...decodeAuditMessage(data)]);
-    const opened = ofKms.filter(({ verb, objectRef }) => verb === 'reveal' && objectRef?.name === 'password');
-    assert.deepEqual(
-      opened.map(({ auditID, user, objectRef }) => [auditID, user.username, objectRef?.name]),
-      [[asked?.auditID, 'bootstrap-admin', 'password']],
+    const kmsReveals = kmsRecords.filter(
+      ({ verb, objectRef }) => verb === 'reveal' && objectRef?.name === 'password',
     );
-    assert.ok(ofKms.some(({ verb, auditID }) => verb === 'seal' && auditID !== asked?.auditID));
+    assert.deepEqual(
+      kmsReveals.map(({ auditID, user, objectRef }) => [auditID, user.username, objectRef?.name]),
+      [[revealRecord?.auditID, 'bootstrap-admin', 'password']],
+    );
+    assert.ok(kmsRecords.some(({ verb, auditID }) => verb === 'seal' && auditID !== revealRecord?.auditID));
   });
 
   test('a repeated Audit-ID loses no KMS records either', async () => {
     const before = (await readStream(world.bus, AUDIT_STREAM)).length;
     for (let i = 0; i < 3; i += 1) {
-      const answer = await world.admin.send('POST', `/pillars/${pid}/reveal`, undefined, {
+      const response = await world.admin.send('POST', `/pillars/${pid}/reveal`, undefined, {
         'audit-id': 'again',
       });
-      assert.equal(answer.headers.get('audit-id'), 'again');
+      assert.equal(response.headers.get('audit-id'), 'again');
     }
     const added = (await readStream(world.bus, AUDIT_STREAM))
       .slice(before)

@@ -5,8 +5,8 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, assertProblem, plain, readStream, sendPlain, startWorld } from './support.ts';
 
 const YAML = 'application/yaml';
-const LINES = 'application/x-ndjson';
-const NONE = { created: 0, updated: 0, unchanged: 0 };
+const NDJSON = 'application/x-ndjson';
+const ZERO_COUNTS = { created: 0, updated: 0, unchanged: 0 };
 
 type Report = {
   acceptable: boolean;
@@ -40,9 +40,9 @@ async function send(method: string, path: string, body?: string, mediaType = YAM
   return { status: response.status, headers: response.headers, value, text };
 }
 
-const report = (answer: { status: number; value: unknown; text: string }): Report => {
-  assert.equal(answer.status, 200, answer.text);
-  return toPlain(answer.value as never) as Report;
+const parseReport = (response: { status: number; value: unknown; text: string }): Report => {
+  assert.equal(response.status, 200, response.text);
+  return toPlain(response.value as never) as Report;
 };
 
 const ESTATE = `# What people write.
@@ -75,63 +75,68 @@ value: hunter2-import
 
 describe('import, export and search', () => {
   test('a dry run shows the diff without writing, and confirming applies exactly that diff in one tick', async () => {
-    const clockBefore = report(await send('POST', '/import?dry_run=true', '')).clock;
-    const dry = report(await send('POST', '/import?dry_run=true', ESTATE));
-    assert.deepEqual([dry.acceptable, dry.problems], [true, []]);
-    assert.deepEqual(dry.counts, {
+    const clockBefore = parseReport(await send('POST', '/import?dry_run=true', '')).clock;
+    const dryRun = parseReport(await send('POST', '/import?dry_run=true', ESTATE));
+    assert.deepEqual([dryRun.acceptable, dryRun.problems], [true, []]);
+    assert.deepEqual(dryRun.counts, {
       collections: { created: 1, updated: 0, unchanged: 0 },
       masters: { created: 1, updated: 0, unchanged: 0 },
       minions: { created: 1, updated: 0, unchanged: 0 },
-      inventories: NONE,
-      templates: NONE,
-      tasks: NONE,
-      services: NONE,
+      inventories: ZERO_COUNTS,
+      templates: ZERO_COUNTS,
+      tasks: ZERO_COUNTS,
+      services: ZERO_COUNTS,
       pillars: { created: 5, updated: 0, unchanged: 0 },
     });
-    assert.equal(dry.diff.length, 8);
+    assert.equal(dryRun.diff.length, 8);
     assert.deepEqual(
-      dry.diff.find(({ key }) => key === 'base mode'),
+      dryRun.diff.find(({ key }) => key === 'base mode'),
       { line: 13, kind: 'pillar', op: 'create', key: 'base mode', is_secret: false, after: 644 },
     );
-    assert.ok(!JSON.stringify(dry).includes('hunter2'));
-    assert.equal(report(await send('POST', '/import?dry_run=true', '')).clock, clockBefore);
-    const done = report(await send('POST', `/import?confirm=${dry.confirm}`, ESTATE));
-    assert.deepEqual([done.clock, done.confirm, done.counts], [clockBefore + 1, dry.confirm, dry.counts]);
-    const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name_prefix: 'm' }));
+    assert.ok(!JSON.stringify(dryRun).includes('hunter2'));
+    assert.equal(parseReport(await send('POST', '/import?dry_run=true', '')).clock, clockBefore);
+    const importReport = parseReport(await send('POST', `/import?confirm=${dryRun.confirm}`, ESTATE));
     assert.deepEqual(
-      (found.items as { name: string; value: unknown; clock: number }[])
+      [importReport.clock, importReport.confirm, importReport.counts],
+      [clockBefore + 1, dryRun.confirm, dryRun.counts],
+    );
+    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name_prefix: 'm' }));
+    assert.deepEqual(
+      (searchResult.items as { name: string; value: unknown; clock: number }[])
         .map(({ name, value, clock }) => [name, value, clock])
         .sort(),
       [
-        ['mode', 644, done.clock],
-        ['motd', 'hello', done.clock],
-        ['motd', 'yes', done.clock],
+        ['mode', 644, importReport.clock],
+        ['motd', 'hello', importReport.clock],
+        ['motd', 'yes', importReport.clock],
       ],
     );
-    const again = report(
+    const secondReport = parseReport(
       await send(
         'POST',
         '/import',
-        ESTATE.replace(/is_secret: true\n.*\n/u, (all) => all).split(
+        ESTATE.replace(/is_secret: true\n.*\n/u, (match) => match).split(
           '---\nkind: pillar\ntgt_type: collection',
         )[0],
       ),
     );
     assert.deepEqual(
-      [again.clock, again.counts.pillars],
-      [done.clock, { created: 0, updated: 0, unchanged: 3 }],
+      [secondReport.clock, secondReport.counts.pillars],
+      [importReport.clock, { created: 0, updated: 0, unchanged: 3 }],
     );
-    const ofType = (all: readonly { type: string }[], what: string) =>
-      all.filter(({ type }) => type === `colonnade.${what}.v1`) as {
+    const filterByType = (events: readonly { type: string }[], eventType: string) =>
+      events.filter(({ type }) => type === `colonnade.${eventType}.v1`) as {
         type: string;
         data: { scopes: string[] };
       }[];
     const events = await waitFor('its events', async () => {
-      const all = (await readStream(world.bus, 'EVENTS')).map(({ data }) => JSON.parse(String(data)));
-      const isThere = ['estate.imported', 'minion.registered'].every((what) => ofType(all, what).length > 0);
-      return isThere ? all : undefined;
+      const allEvents = (await readStream(world.bus, 'EVENTS')).map(({ data }) => JSON.parse(String(data)));
+      const hasArrived = ['estate.imported', 'minion.registered'].every(
+        (eventType) => filterByType(allEvents, eventType).length > 0,
+      );
+      return hasArrived ? allEvents : undefined;
     });
-    const imported = ofType(events, 'estate.imported');
+    const imported = filterByType(events, 'estate.imported');
     assert.equal(imported.length, 1);
     assert.deepEqual(
       imported[0]?.data.scopes.sort(),
@@ -148,9 +153,9 @@ describe('import, export and search', () => {
     const lines = (await send('GET', '/export?format=json')).text;
     for (const [body, mediaType] of [
       [text, YAML],
-      [lines, LINES],
+      [lines, NDJSON],
     ] as const) {
-      const { counts, problems } = report(await send('POST', '/import?dry_run=true', body, mediaType));
+      const { counts, problems } = parseReport(await send('POST', '/import?dry_run=true', body, mediaType));
       assert.deepEqual(problems, []);
       assert.deepEqual(counts.pillars, { created: 0, updated: 0, unchanged: 5 });
       assert.deepEqual(counts.minions, { created: 0, updated: 0, unchanged: 1 });
@@ -162,61 +167,64 @@ describe('import, export and search', () => {
 
   test('a truncated export imports nothing wherever it was cut, unless it is in format version 1', async () => {
     for (const [format, mediaType] of [
-      ['json', LINES],
+      ['json', NDJSON],
       ['yaml', YAML],
     ] as const) {
-      const whole = (await send('GET', `/export?format=${format}`)).text.replaceAll('hello', `cut ${format}`);
-      const records = format === 'json' ? whole.split(/(?<=\n)/u) : whole.split(/(?=^---\n)/mu);
-      for (let kept = 1; kept < records.length; kept++) {
-        const cut = records.slice(0, kept).join('');
+      const fullExport = (await send('GET', `/export?format=${format}`)).text.replaceAll(
+        'hello',
+        `cut ${format}`,
+      );
+      const records = format === 'json' ? fullExport.split(/(?<=\n)/u) : fullExport.split(/(?=^---\n)/mu);
+      for (let keptCount = 1; keptCount < records.length; keptCount++) {
+        const truncated = records.slice(0, keptCount).join('');
         assertRefused(
-          await send('POST', '/import', cut, mediaType),
+          await send('POST', '/import', truncated, mediaType),
           422,
           'unprocessable',
           new RegExp(
-            `ends after ${kept === 2 ? '1 record' : `${kept - 1} records`}, without an end marker; export again.*nothing was imported`,
+            `ends after ${keptCount === 2 ? '1 record' : `${keptCount - 1} records`}, without an end marker; export again.*nothing was imported`,
             'u',
           ),
         );
-        const dry = report(await send('POST', '/import?dry_run=true', cut, mediaType));
-        assert.equal(dry.acceptable, false);
-        assert.match(dry.problems.at(-1)?.detail ?? '', /is truncated/u);
+        const dryRun = parseReport(await send('POST', '/import?dry_run=true', truncated, mediaType));
+        assert.equal(dryRun.acceptable, false);
+        assert.match(dryRun.problems.at(-1)?.detail ?? '', /is truncated/u);
       }
-      const hole = records.toSpliced(2, 1).join('');
-      const refused = await send('POST', '/import', hole, mediaType);
+      const withMissingRecord = records.toSpliced(2, 1).join('');
+      const refused = await send('POST', '/import', withMissingRecord, mediaType);
       assert.match(refused.text, /the export had \d+ records, but the file has \d+/u);
-      const found = plain(
+      const searchResult = plain(
         await sendPlain(world.admin, 'POST', '/pillars/search', { value: `cut ${format}` }),
       );
-      assert.deepEqual(found.items, []);
+      assert.deepEqual(searchResult.items, []);
       // Older releases wrote this format, in which truncation cannot be detected.
-      const old = records
+      const legacyExport = records
         .slice(0, -1)
         .join('')
         .replace(/("?version"?: ?)2/u, '$11')
         .replaceAll('cut ', 'old ');
-      report(await send('POST', '/import?dry_run=true', old, mediaType));
+      parseReport(await send('POST', '/import?dry_run=true', legacyExport, mediaType));
     }
   });
 
   test('a deleted secret is restored from an export with the same ciphertext', async () => {
     const lines = (await send('GET', '/export?format=json')).text.split('\n');
-    const line = lines.find((one) => one.includes('$enc')) ?? '';
-    const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
-    const [{ pid, etag } = { pid: '', etag: '' }] = found.items as { pid: string; etag: string }[];
+    const line = lines.find((candidate) => candidate.includes('$enc')) ?? '';
+    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
+    const [{ pid, etag } = { pid: '', etag: '' }] = searchResult.items as { pid: string; etag: string }[];
     assert.equal(
       (await sendPlain(world.admin, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': etag })).status,
       204,
     );
     assertRefused(
-      await send('POST', '/import', line.replace('"password"', '"other"'), LINES),
+      await send('POST', '/import', line.replace('"password"', '"other"'), NDJSON),
       422,
       'value_invalid',
       /line 1/u,
     );
-    report(await send('POST', '/import', line, LINES));
-    const back = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
-    const [item] = back.items as { pid: string; value: unknown }[];
+    parseReport(await send('POST', '/import', line, NDJSON));
+    const restored = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
+    const [item] = restored.items as { pid: string; value: unknown }[];
     assert.equal(item?.value, '*******');
     assert.equal(
       plain(await sendPlain(world.admin, 'POST', `/pillars/${item?.pid}/reveal`)).value,
@@ -225,36 +233,38 @@ describe('import, export and search', () => {
   });
 
   test('secrets are replaced only on request, and never become plain values', async () => {
-    const secret = (value: string, mark = 'true') =>
-      `{kind: pillar, tgt_type: collection, collection_id: web, name: password, is_secret: ${mark}, value: ${value}}`;
+    const buildSecretRecord = (value: string, isSecret = 'true') =>
+      `{kind: pillar, tgt_type: collection, collection_id: web, name: password, is_secret: ${isSecret}, value: ${value}}`;
     assertRefused(
-      await send('POST', '/import', secret('new')),
+      await send('POST', '/import', buildSecretRecord('new')),
       409,
       'secret_immutable',
       /line 1: value.*--replace-secrets/u,
     );
     assertRefused(
-      await send('POST', '/import?replace_secrets=true', secret('new', 'false')),
+      await send('POST', '/import?replace_secrets=true', buildSecretRecord('new', 'false')),
       422,
       'unprocessable',
       /is_secret/u,
     );
-    const { counts } = report(await send('POST', '/import?replace_secrets=true', secret('renewed')));
+    const { counts } = parseReport(
+      await send('POST', '/import?replace_secrets=true', buildSecretRecord('renewed')),
+    );
     assert.equal(counts.pillars?.updated, 1);
-    const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
-    const [{ pid } = { pid: '' }] = found.items as { pid: string }[];
+    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
+    const [{ pid } = { pid: '' }] = searchResult.items as { pid: string }[];
     assert.equal(plain(await sendPlain(world.admin, 'POST', `/pillars/${pid}/reveal`)).value, 'renewed');
   });
 
   test('a confirmation is rejected if the file or the affected records have changed', async () => {
     const file = '{kind: pillar, tgt_type: root, name: motd, value: third}';
-    const { confirm } = report(await send('POST', '/import?dry_run=true', file));
+    const { confirm } = parseReport(await send('POST', '/import?dry_run=true', file));
     const other = await send('POST', `/import?confirm=${confirm}`, file.replace('third', 'fourth'));
     assertRefused(other, 412, 'precondition_failed', /dry run/u);
-    const found = plain(
+    const searchResult = plain(
       await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'motd', tgt_type: 'root' }),
     );
-    const [{ pid, etag } = { pid: '', etag: '' }] = found.items as { pid: string; etag: string }[];
+    const [{ pid, etag } = { pid: '', etag: '' }] = searchResult.items as { pid: string; etag: string }[];
     const put = await sendPlain(
       world.admin,
       'PUT',
@@ -292,11 +302,11 @@ describe('import, export and search', () => {
       '{kind: service, id: shop, types: [{type: order.placed, schema: {type: flower}}]}',
       '{kind: service, id: shop, types: [{type: colonnade.pillar}]}',
       '{kind: service, id: shop, types: [], enrolment_ids: [aaaaaaaaaaaaaaaa]}',
-    ].map((one) => `---\n${one}\n`);
-    const dry = report(await send('POST', '/import?dry_run=true', file.join('')));
-    assert.equal(dry.acceptable, false);
-    const told = dry.problems.map(({ line, code }) => [line, code]);
-    assert.deepEqual(told, [
+    ].map((record) => `---\n${record}\n`);
+    const dryRun = parseReport(await send('POST', '/import?dry_run=true', file.join('')));
+    assert.equal(dryRun.acceptable, false);
+    const problems = dryRun.problems.map(({ line, code }) => [line, code]);
+    assert.deepEqual(problems, [
       [3, 'unprocessable'],
       [9, 'unprocessable'],
       [11, 'unprocessable'],
@@ -315,12 +325,12 @@ describe('import, export and search', () => {
       [37, 'unprocessable'],
       [39, 'unprocessable'],
     ]);
-    assert.match(dry.problems[0]?.detail ?? '', /a numeric key.*write `outline` in place of `value`/u);
-    for (const bad of file.slice(1)) {
-      const body = `${file[0]}${bad}`;
-      const answer = await send('POST', '/import', body);
-      assert.ok([409, 422].includes(answer.status), answer.text);
-      assert.match(answer.text, /line 3.*nothing was imported/u);
+    assert.match(dryRun.problems[0]?.detail ?? '', /a numeric key.*write `outline` in place of `value`/u);
+    for (const badRecord of file.slice(1)) {
+      const body = `${file[0]}${badRecord}`;
+      const response = await send('POST', '/import', body);
+      assert.ok([409, 422].includes(response.status), response.text);
+      assert.match(response.text, /line 3.*nothing was imported/u);
     }
     const { items } = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'fine' }));
     assert.deepEqual(items, []);
@@ -353,20 +363,27 @@ describe('import, export and search', () => {
 
   test('each kind of record needs its own permission, as do names that are special to Salt', async () => {
     const { token } = await world.tokenOf(['editor']);
-    const as = (body: string) => send('POST', '/import', body, YAML, token);
-    assert.equal((await as('{kind: pillar, tgt_type: root, name: by_editor, value: 1}')).status, 200);
-    assert.equal((await as('{kind: master, id: salt-a}')).status, 200, 'what changes nothing needs nothing');
+    const importWithToken = (body: string) => send('POST', '/import', body, YAML, token);
+    assert.equal(
+      (await importWithToken('{kind: pillar, tgt_type: root, name: by_editor, value: 1}')).status,
+      200,
+    );
+    assert.equal(
+      (await importWithToken('{kind: master, id: salt-a}')).status,
+      200,
+      'what changes nothing needs nothing',
+    );
     for (const body of [
       '{kind: master, id: salt-b}',
       '{kind: collection, id: c2, name: x, owner: somebody}',
       '{kind: pillar, tgt_type: root, name: schedule, value: {}}',
     ]) {
-      assertRefused(await as(body), 403, 'forbidden', /needs the permission/u);
+      assertRefused(await importWithToken(body), 403, 'forbidden', /needs the permission/u);
     }
     const sealed =
-      (await send('GET', '/export?format=json')).text.split('\n').find((one) => one.includes('$enc')) ?? '';
+      (await send('GET', '/export?format=json')).text.split('\n').find((line) => line.includes('$enc')) ?? '';
     const moved = sealed.replace('"password"', '"moved"');
-    assertRefused(await send('POST', '/import', moved, LINES, token), 403, 'forbidden', /secret:reveal/u);
+    assertRefused(await send('POST', '/import', moved, NDJSON, token), 403, 'forbidden', /secret:reveal/u);
     assertRefused(await send('GET', '/export', undefined, YAML, token), 403, 'forbidden', /secret:reveal/u);
     assert.equal((await send('GET', '/export?secrets=omit', undefined, YAML, token)).status, 200);
     const viewer = (await world.tokenOf(['viewer'])).token;
@@ -394,19 +411,19 @@ describe('import, export and search', () => {
     assert.deepEqual(await search({ since: '2999-01-01T00:00:00.000Z' }), []);
     assert.ok((await search({ until: '2999-01-01T00:00:00.000Z', tgt_type: 'collection' })).length === 1);
     for (const since of ['yesterday', '2024-02-30T00:00:00.000Z', '2024-13-01T00:00:00.000Z']) {
-      const answer = await sendPlain(world.admin, 'POST', '/pillars/search', { since });
-      assertProblem(answer, 422, 'unprocessable', 'since');
+      const response = await sendPlain(world.admin, 'POST', '/pillars/search', { since });
+      assertProblem(response, 422, 'unprocessable', 'since');
     }
   });
 });
 
 function assertRefused(
-  answer: { status: number; value: unknown; text: string },
+  response: { status: number; value: unknown; text: string },
   status: number,
   code: string,
   detail: RegExp,
 ) {
-  const problem = toPlain((answer.value ?? fromPlain({})) as never) as { code?: string; detail?: string };
-  assert.deepEqual([answer.status, problem.code], [status, code], answer.text);
+  const problem = toPlain((response.value ?? fromPlain({})) as never) as { code?: string; detail?: string };
+  assert.deepEqual([response.status, problem.code], [status, code], response.text);
   assert.match(problem.detail ?? '', detail);
 }

@@ -25,7 +25,7 @@ export type Rights = { mayReveal(name: string): boolean; mayJoin: boolean };
 /** A reference, or a secret identified by its field ID or pid. */
 type Leaf = { pillar: Pillar; path: string; tag: string; content: string };
 
-function leavesOf(pillar: Pillar): Leaf[] {
+function listLeaves(pillar: Pillar): Leaf[] {
   if (pillar.outline === undefined)
     return pillar.is_secret ? [{ pillar, path: '', tag: '!sealed', content: pillar.pid }] : [];
   const visit = (value: unknown, path: string): Leaf[] =>
@@ -35,18 +35,18 @@ function leavesOf(pillar: Pillar): Leaf[] {
   return visit(pillar.outline, '');
 }
 
-function placeOf({ pillar, path }: Leaf): string {
+function describeLocation({ pillar, path }: Leaf): string {
   return `${pillar.name}${path} in ${pillar.tgt_id}`;
 }
 
-const SECRET = '\0secret ';
+const SECRET_PREFIX = '\0secret ';
 /** The placeholder for the value of a broken reference. */
 const MISSING = '\0missing';
 
 /** Returns the pillar that a reference points to and the path within it, or undefined if there is no such value. */
-function targetOf(reference: string, pillars: readonly Pillar[]) {
+function findTarget(reference: string, pillars: readonly Pillar[]) {
   const [name, key] = reference.split(':');
-  const pillar = pillars.find((one) => one.name === name);
+  const pillar = pillars.find((candidate) => candidate.name === name);
   const exists = key === undefined || Object.hasOwn(Object(pillar?.outline ?? pillar?.value), key);
   return pillar !== undefined && exists ? { pillar, key } : undefined;
 }
@@ -54,34 +54,38 @@ function targetOf(reference: string, pillars: readonly Pillar[]) {
 /** Returns the secrets that a leaf resolves to within these pillars. */
 function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[] = []): Leaf[] {
   if (leaf.tag === '!sealed') return [leaf];
-  const target = trail.includes(leaf.content) ? undefined : targetOf(leaf.content, pillars);
-  return (target === undefined ? [] : leavesOf(target.pillar))
+  const target = trail.includes(leaf.content) ? undefined : findTarget(leaf.content, pillars);
+  return (target === undefined ? [] : listLeaves(target.pillar))
     .filter(({ path }) => target?.key === undefined || path === `:${target.key}`)
-    .flatMap((one) => resolve(one, pillars, [...trail, leaf.content]));
+    .flatMap((targetLeaf) => resolve(targetLeaf, pillars, [...trail, leaf.content]));
 }
 
 /** Returns a minion's merged pillar, with each secret replaced by its identifier. */
 function merge({ pillars }: State, minion: Minion | undefined): Record<string, unknown> {
-  const own = pillars.filter(({ tgt_id }) => minion?.collections.includes(tgt_id));
-  const contentOf = ({ outline, is_secret, pid, value, ciphertext = '' }: Pillar) =>
-    outline ?? (is_secret ? SECRET + pid + ciphertext : value);
-  const fill = (value: unknown, trail: readonly string[]): unknown => {
+  const minionPillars = pillars.filter(({ tgt_id }) => minion?.collections.includes(tgt_id));
+  const getContent = ({ outline, is_secret, pid, value, ciphertext = '' }: Pillar) =>
+    outline ?? (is_secret ? SECRET_PREFIX + pid + ciphertext : value);
+  const resolveValue = (value: unknown, trail: readonly string[]): unknown => {
     if (typeof value !== 'object' || value === null) return value;
-    if (Array.isArray(value)) return value.map((item) => fill(item, trail));
-    if ('!sealed' in value) return SECRET + value['!sealed'];
+    if (Array.isArray(value)) return value.map((item) => resolveValue(item, trail));
+    if ('!sealed' in value) return SECRET_PREFIX + value['!sealed'];
     if (!('!secret-ref' in value))
-      return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, fill(member, trail)]));
+      return Object.fromEntries(
+        Object.entries(value).map(([key, member]) => [key, resolveValue(member, trail)]),
+      );
     const reference = String(value['!secret-ref']);
-    const target = trail.includes(reference) ? undefined : targetOf(reference, own);
+    const target = trail.includes(reference) ? undefined : findTarget(reference, minionPillars);
     if (target === undefined) return MISSING;
-    const content = contentOf(target.pillar);
-    const found = fill(target.key === undefined ? content : Object(content)[target.key], [
+    const content = getContent(target.pillar);
+    const resolved = resolveValue(target.key === undefined ? content : Object(content)[target.key], [
       ...trail,
       reference,
     ]);
-    return isBroken(found) ? MISSING : found;
+    return isBroken(resolved) ? MISSING : resolved;
   };
-  return Object.fromEntries(own.map((pillar) => [pillar.name, fill(contentOf(pillar), [])]));
+  return Object.fromEntries(
+    minionPillars.map((pillar) => [pillar.name, resolveValue(getContent(pillar), [])]),
+  );
 }
 
 function isBroken(value: unknown): boolean {
@@ -97,10 +101,17 @@ export const keyOf = ({ master, id }: Minion) => `${master}/${id}`;
  * minions are omitted.
  */
 function mergeAll(before: State, after: State) {
-  const gone = before.minions.find((one) => !after.minions.map(keyOf).includes(keyOf(one)));
+  const removedMinion = before.minions.find(
+    (candidate) => !after.minions.map(keyOf).includes(keyOf(candidate)),
+  );
   return after.minions.map((minion) => {
-    const former = before.minions.find((one) => keyOf(one) === keyOf(minion)) ?? gone;
-    return { key: keyOf(former ?? minion), had: merge(before, former), has: merge(after, minion) };
+    const previousMinion =
+      before.minions.find((candidate) => keyOf(candidate) === keyOf(minion)) ?? removedMinion;
+    return {
+      key: keyOf(previousMinion ?? minion),
+      had: merge(before, previousMinion),
+      has: merge(after, minion),
+    };
   });
 }
 
@@ -115,32 +126,38 @@ export function differenceOf(
   after: State,
   mask: string,
 ): Map<string, Record<string, unknown>> {
-  const masked = (value: unknown) =>
+  const maskSecrets = (value: unknown) =>
     value &&
     JSON.parse(
-      JSON.stringify(value, (_, one) => (typeof one === 'string' && one.startsWith(SECRET) ? mask : one)),
+      JSON.stringify(value, (_, member) =>
+        typeof member === 'string' && member.startsWith(SECRET_PREFIX) ? mask : member,
+      ),
     );
-  const kindOf = (value: unknown) => (Array.isArray(value) ? 'list' : typeof value);
-  const diff = (had: unknown, has: unknown, path: readonly string[]): [string, unknown][] => {
-    if (typeof has !== 'object' || kindOf(had) !== kindOf(has))
-      return had === has ? [] : [[path.join(':'), masked(has)]];
-    const keys = Object.keys({ ...(had as object), ...has });
-    return keys.flatMap((key) => diff(Object(had)[key], Object(has)[key], [...path, key]));
+  const getKind = (value: unknown) => (Array.isArray(value) ? 'list' : typeof value);
+  const diff = (previous: unknown, current: unknown, path: readonly string[]): [string, unknown][] => {
+    if (typeof current !== 'object' || getKind(previous) !== getKind(current))
+      return previous === current ? [] : [[path.join(':'), maskSecrets(current)]];
+    const keys = Object.keys({ ...(previous as object), ...current });
+    return keys.flatMap((key) => diff(Object(previous)[key], Object(current)[key], [...path, key]));
   };
-  const whole = mergeAll(before, after).filter(({ had, has }) => !isBroken([had, has]));
-  return new Map(whole.map(({ key, had, has }) => [key, Object.fromEntries(diff(had, has, []))]));
+  const validMerges = mergeAll(before, after).filter(({ had, has }) => !isBroken([had, has]));
+  return new Map(validMerges.map(({ key, had, has }) => [key, Object.fromEntries(diff(had, has, []))]));
 }
 
 /** Returns the members of a collection that a change removes, and those whose pillar or memberships it changes. */
 export function findTouched(before: State, after: State, collection: string) {
   const isMember = (minion?: Minion) => minion?.collections.includes(collection) ?? false;
-  const find = ({ minions }: State, minion: Minion) => minions.find((one) => keyOf(one) === keyOf(minion));
-  const viewOf = (state: State, minion?: Minion) => [minion?.collections, merge(state, minion)];
+  const find = ({ minions }: State, minion: Minion) =>
+    minions.find((candidate) => keyOf(candidate) === keyOf(minion));
+  const getMinionView = (state: State, minion?: Minion) => [minion?.collections, merge(state, minion)];
   return {
     removed: before.minions.filter((minion) => isMember(minion) && !find(after, minion)).map(keyOf),
     changed: after.minions
       .filter((minion) => isMember(minion) || isMember(find(before, minion)))
-      .filter((minion) => !isDeepStrictEqual(viewOf(before, find(before, minion)), viewOf(after, minion)))
+      .filter(
+        (minion) =>
+          !isDeepStrictEqual(getMinionView(before, find(before, minion)), getMinionView(after, minion)),
+      )
       .map(keyOf),
   };
 }
@@ -150,20 +167,35 @@ export function createSecretWatch(): (before: State, after: State, rights: Right
   /** The last known locations of each secret. */
   const lastSeen = new Map<string, Leaf[]>();
   return (before, after, { mayReveal, mayJoin }) => {
-    const earlier = before.pillars.flatMap(leavesOf);
-    const secrets = earlier.filter(({ tag }) => tag === '!sealed');
-    for (const [mark, leaves] of Map.groupBy(secrets, ({ content }) => content)) lastSeen.set(mark, leaves);
-    for (const leaf of after.pillars.flatMap(leavesOf)) {
-      const known = leaf.tag === '!sealed' ? lastSeen.get(leaf.content) : earlier;
+    const previousLeaves = before.pillars.flatMap(listLeaves);
+    const secrets = previousLeaves.filter(({ tag }) => tag === '!sealed');
+    for (const [secretId, leaves] of Map.groupBy(secrets, ({ content }) => content))
+      lastSeen.set(secretId, leaves);
+    for (const leaf of after.pillars.flatMap(listLeaves)) {
+      const knownLeaves = leaf.tag === '!sealed' ? lastSeen.get(leaf.content) : previousLeaves;
       // A secret that has not been seen before was created by this change.
-      if (known === undefined) continue;
-      if (known.some((one) => one.content === leaf.content && placeOf(one) === placeOf(leaf))) continue;
-      for (const source of leaf.tag === '!sealed' ? known : resolve(leaf, after.pillars))
-        assert.ok(mayReveal(source.pillar.name), `${placeOf(source)} has leaked to ${placeOf(leaf)}`);
+      if (knownLeaves === undefined) continue;
+      if (
+        knownLeaves.some(
+          (candidate) =>
+            candidate.content === leaf.content && describeLocation(candidate) === describeLocation(leaf),
+        )
+      )
+        continue;
+      for (const source of leaf.tag === '!sealed' ? knownLeaves : resolve(leaf, after.pillars))
+        assert.ok(
+          mayReveal(source.pillar.name),
+          `${describeLocation(source)} has leaked to ${describeLocation(leaf)}`,
+        );
     }
     for (const { master, id, collections } of after.minions) {
-      const was = before.minions.find((one) => one.master === master && one.id === id)?.collections ?? [];
-      assert.ok(mayJoin || collections.every((one) => was.includes(one)), `${master}/${id} is a new reader`);
+      const previousCollections =
+        before.minions.find((candidate) => candidate.master === master && candidate.id === id)?.collections ??
+        [];
+      assert.ok(
+        mayJoin || collections.every((collection) => previousCollections.includes(collection)),
+        `${master}/${id} is a new reader`,
+      );
     }
   };
 }

@@ -38,9 +38,9 @@ type Role = keyof typeof RIGHTS;
 export type Stage = { world: ApiWorld; masters: readonly [string, string]; store: EstateStore };
 
 const REASON = { 'colonnade-reason': 'Testing' };
-const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+const EMPTY_QUERY = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 const SECRET = { '!secret': 'hunter2' };
-const FIRST = {
+const INITIAL_PILLARS = {
   main: { value: 'hunter2', is_secret: true },
   issue: { value: 'hunter2', is_secret: true },
   files: {
@@ -53,11 +53,11 @@ const FIRST = {
   app_db: { outline: { pw: { '!secret-ref': 'main' }, own: SECRET } },
   app_motd: { outline: { text: 'Welcome' } },
 };
-type Name = keyof typeof FIRST;
+type PillarName = keyof typeof INITIAL_PILLARS;
 const TEXTS = [
   'Welcome',
   SECRET,
-  ...['main', 'app_db:pw', 'app_db:own'].map((to) => ({ '!secret-ref': to })),
+  ...['main', 'app_db:pw', 'app_db:own'].map((target) => ({ '!secret-ref': target })),
 ];
 export const KINDS = [
   'write',
@@ -81,25 +81,25 @@ export const KINDS = [
 export type Step = {
   role: Role;
   kind: (typeof KINDS)[number] | 'deleteMinion';
-  name: Name;
+  name: PillarName;
   pick: number;
   way: 'route' | 'force' | 'import' | 'proposal' | 'approval' | 'emergency';
 };
 
 /** The outcome that a preview predicted. A change that would write nothing has no effects. */
-type Foreseen = { isAccepted: boolean; effects?: Effects | undefined };
-type Planned = { effects?: Effects; digest?: string };
-type Taken = { isAccepted: boolean; mayBreak: boolean; foreseen: Foreseen };
+type Prediction = { isAccepted: boolean; effects?: Effects | undefined };
+type ProposalPlan = { effects?: Effects; digest?: string };
+type StepResult = { isAccepted: boolean; mayBreak: boolean; foreseen: Prediction };
 
 export const anyStep: fc.Arbitrary<Step> = fc.record({
   role: fc.constantFrom<Role>('admin', 'editor', 'editor', 'narrow', 'ofMinions'),
   kind: fc.constantFrom(...KINDS),
-  name: fc.constantFrom(...(Object.keys(FIRST) as Name[])),
+  name: fc.constantFrom(...(Object.keys(INITIAL_PILLARS) as PillarName[])),
   pick: fc.nat(59),
   way: fc.constantFrom('route', 'proposal', 'force', 'import'),
 });
 
-export const step = (role: Role, kind: Step['kind'], name: Name, pick = 0): Step => ({
+export const step = (role: Role, kind: Step['kind'], name: PillarName, pick = 0): Step => ({
   role,
   kind,
   name,
@@ -108,7 +108,7 @@ export const step = (role: Role, kind: Step['kind'], name: Name, pick = 0): Step
 });
 
 /** Four ways to put a password into a banner. Every run tries them, regardless of the seed. */
-const BANNERS = [
+const BANNER_LEAK_STEPS = [
   step('editor', 'copy', 'files'),
   ...[step('admin', 'write', 'banner'), step('editor', 'undo', 'banner')],
   step('narrow', 'write', 'app_motd', 3),
@@ -116,14 +116,14 @@ const BANNERS = [
 ];
 
 /** Steps that every run includes: each kind of change as a proposal, and changes that must not run hooks. */
-const DOORS = [
+const ENTRY_POINT_STEPS = [
   ...KINDS.map((kind): Step => ({ ...step('admin', kind, 'app_motd', 2), way: 'proposal' })),
   step('ofMinions', 'renameMinion', 'main'),
   step('admin', 'deleteOwner', 'main'),
 ];
 
 /** A whole secret, and the target of a reference, move to a collection whose member has them already, and back. */
-const MOVES = (['issue', 'main'] as const).flatMap((name) => [
+const MOVE_STEPS = (['issue', 'main'] as const).flatMap((name) => [
   step('admin', 'move', name, 1),
   step('admin', 'undo', name),
   step('admin', 'move', name),
@@ -141,37 +141,37 @@ export async function createClients(world: ApiWorld): Promise<Record<Role, ApiCl
 }
 
 /** @param hookRuns grows each time the deletion hooks run */
-export async function checkRandomChanges(stage: Stage, hookRuns: readonly unknown[]): Promise<void> {
-  const { world } = stage;
+export async function checkRandomChanges(context: Stage, hookRuns: readonly unknown[]): Promise<void> {
+  const { world } = context;
   const clients = await createClients(world);
   const run = async (steps: Step[]) => {
-    const scene = await openScene(stage);
-    const watchSecrets = createSecretWatch();
-    let before = await scene.read();
-    const first = scene.clock();
+    const scenario = await openScene(context);
+    const assertNoLeaks = createSecretWatch();
+    let before = await scenario.read();
+    const startClock = scenario.clock();
     const expected: string[] = [];
-    for (const one of steps) {
+    for (const step of steps) {
       const hooksBefore = hookRuns.length;
       // Nothing records that two encryptions of a whole secret are equal, so a restore must report any other one.
-      const isRestore = one.kind === 'undo' || one.kind === 'restoreScope';
-      const forEffects = (state: State) => (isRestore ? withCiphertexts(stage, state) : state);
-      const earlier = await forEffects(before);
-      const { isAccepted, mayBreak, foreseen } = await scene.take(one, clients[one.role]);
-      const after = await scene.read();
+      const isRestore = step.kind === 'undo' || step.kind === 'restoreScope';
+      const toComparableState = (state: State) => (isRestore ? withCiphertexts(context, state) : state);
+      const comparableBefore = await toComparableState(before);
+      const { isAccepted, mayBreak, foreseen: prediction } = await scenario.take(step, clients[step.role]);
+      const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
-      const isDeletion = isAccepted && one.kind === 'renameMinion';
+      const isDeletion = isAccepted && step.kind === 'renameMinion';
       assert.equal(hookRuns.length - hooksBefore, Number(isDeletion), 'the hooks run once for each deletion');
-      watchSecrets(before, after, RIGHTS[one.role]);
+      assertNoLeaks(before, after, RIGHTS[step.role]);
       if (!mayBreak)
         assert.deepEqual(newlyFailing(before, after), [], 'a door that refuses has broken a merge');
-      assert.equal(foreseen.isAccepted, isAccepted, 'the preview and the write disagree');
-      if (isAccepted) assertEffects(earlier, await forEffects(after), foreseen.effects);
-      const isImport = one.way === 'import' && (one.kind === 'write' || one.kind === 'copy');
-      for (const subject of changedIn(before, after))
-        expected.push(`${scene.clock()} ${isImport ? 'estate' : subject}`);
+      assert.equal(prediction.isAccepted, isAccepted, 'the preview and the write disagree');
+      if (isAccepted) assertEffects(comparableBefore, await toComparableState(after), prediction.effects);
+      const isImport = step.way === 'import' && (step.kind === 'write' || step.kind === 'copy');
+      for (const subject of listChangedSubjects(before, after))
+        expected.push(`${scenario.clock()} ${isImport ? 'estate' : subject}`);
       before = after;
     }
-    assert.deepEqual(await readEvents(world, first, await scene.end()), new Set(expected));
+    assert.deepEqual(await readEvents(world, startClock, await scenario.end()), new Set(expected));
   };
   await fc.assert(
     fc.asyncProperty(
@@ -179,7 +179,7 @@ export async function checkRandomChanges(stage: Stage, hookRuns: readonly unknow
       run,
     ),
     {
-      examples: [[[...BANNERS, ...DOORS]], [MOVES]],
+      examples: [[[...BANNER_LEAK_STEPS, ...ENTRY_POINT_STEPS]], [MOVE_STEPS]],
       numRuns: 2 + generatedCases(20, 10),
       endOnFailure: true,
     },
@@ -188,8 +188,12 @@ export async function checkRandomChanges(stage: Stage, hookRuns: readonly unknow
 
 async function withCiphertexts({ store }: Stage, state: State): Promise<State> {
   const stored = await store.pickPillars({ pid: state.pillars.map(({ pid }) => pid) });
-  const ciphertextOf = (pid: string) => Object(stored.find((one) => one.pid === pid)?.value).$enc?.ct_b64;
-  return { ...state, pillars: state.pillars.map((one) => ({ ...one, ciphertext: ciphertextOf(one.pid) })) };
+  const getCiphertext = (pid: string) =>
+    Object(stored.find((pillar) => pillar.pid === pid)?.value).$enc?.ct_b64;
+  return {
+    ...state,
+    pillars: state.pillars.map((pillar) => ({ ...pillar, ciphertext: getCiphertext(pillar.pid) })),
+  };
 }
 
 /** Fails unless the effects match the difference that the model predicts. */
@@ -210,24 +214,28 @@ function assertEffects(before: State, after: State, effects: Effects | undefined
 /**
  * Returns the changes that events must announce: the pid of each changed pillar, and `minion` if any minion changed.
  */
-function changedIn(before: State, after: State): string[] {
-  const versionsOf = ({ pillars, minions }: State) =>
+function listChangedSubjects(before: State, after: State): string[] {
+  const collectVersions = ({ pillars, minions }: State) =>
     new Set([
       ...pillars.map(({ pid, clock }) => `${pid} ${clock}`),
       ...minions.map((minion) => `minion ${keyOf(minion)} ${minion.clock}`),
     ]);
-  return [...versionsOf(before).symmetricDifference(versionsOf(after))].map((one) => one.replace(/ .*/u, ''));
+  return [...collectVersions(before).symmetricDifference(collectVersions(after))].map((version) =>
+    version.replace(/ .*/u, ''),
+  );
 }
 
 /** Returns the clock and subject of each estate event between two clocks, except proposal events. */
-function readEvents({ bus }: ApiWorld, first: number, end: number): Promise<Set<string>> {
+function readEvents({ bus }: ApiWorld, startClock: number, endClock: number): Promise<Set<string>> {
   return waitFor('the last event', async () => {
     const events = (await readStream(bus, EVENTS_STREAM))
       .map(({ data }) => JSON.parse(String(data)))
-      .filter(({ source, clock }) => source === ESTATE_SOURCE && Number(clock) > first);
-    if (!events.some(({ clock }) => Number(clock) === end)) return undefined;
-    const own = events.filter(({ clock, type }) => Number(clock) < end && !type.includes('.proposal.'));
-    return new Set(own.map(({ clock, type, data }) => `${clock} ${data.pid ?? type.split('.')[1]}`));
+      .filter(({ source, clock }) => source === ESTATE_SOURCE && Number(clock) > startClock);
+    if (!events.some(({ clock }) => Number(clock) === endClock)) return undefined;
+    const changeEvents = events.filter(
+      ({ clock, type }) => Number(clock) < endClock && !type.includes('.proposal.'),
+    );
+    return new Set(changeEvents.map(({ clock, type, data }) => `${clock} ${data.pid ?? type.split('.')[1]}`));
   });
 }
 
@@ -239,17 +247,17 @@ export async function openScene(
   { world: { admin }, masters, store }: Stage,
   guard?: { approver: ApiClient; trusted: string[] },
 ) {
-  const ask = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
-    const answer = await sendPlain(admin, method, url, body, headers);
-    assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
-    return plain(answer);
+  const sendOk = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
+    const response = await sendPlain(admin, method, url, body, headers);
+    assert.ok(response.status < 300, JSON.stringify(plain(response)));
+    return plain(response);
   };
   const prefix = randomUUID().slice(0, 8);
   const ids = [`${prefix}-a`, `${prefix}-b`] as const;
   const inCollection = (id: string) => ({ tgt_type: 'collection', collection_id: id });
-  for (const id of ids) await ask('POST', '/collections', { id, name: id });
+  for (const id of ids) await sendOk('POST', '/collections', { id, name: id });
   for (const [i, id] of ids.entries())
-    await ask(
+    await sendOk(
       'PUT',
       `/masters/${masters[0]}/minions/${id}`,
       { collections: ids.slice(0, i + 1) },
@@ -257,8 +265,8 @@ export async function openScene(
     );
   const owner = `${randomUUID().slice(0, 8)}-owner`;
   const ownerUrl = `/masters/${masters[0]}/minions/${owner}`;
-  await ask('PUT', ownerUrl, { collections: [] }, { 'if-none-match': '*' });
-  await ask('POST', '/pillars', {
+  await sendOk('PUT', ownerUrl, { collections: [] }, { 'if-none-match': '*' });
+  await sendOk('POST', '/pillars', {
     tgt_type: 'minion',
     master: masters[0],
     minion_id: owner,
@@ -266,104 +274,109 @@ export async function openScene(
     value: 1,
   });
   const versions = new Map<string, Pillar[]>();
-  for (const [name, content] of Object.entries(FIRST))
+  for (const [name, content] of Object.entries(INITIAL_PILLARS))
     versions.set(name, [
-      (await ask('POST', '/pillars', { ...inCollection(ids[0]), name, ...content })) as Pillar,
+      (await sendOk('POST', '/pillars', { ...inCollection(ids[0]), name, ...content })) as Pillar,
     ]);
   if (guard !== undefined)
-    await ask(
+    await sendOk(
       'PUT',
       `/protections/${ids[1]}`,
       { collection: ids[1], approvers: ['lead'], trusted: guard.trusted },
       { 'if-none-match': '*' },
     );
-  const firsts = [...versions.values()].flat();
-  const scopes = ids.map((id) => String(firsts[0]?.pillarenv).replace(ids[0], id));
+  const initialPillars = [...versions.values()].flat();
+  const scopes = ids.map((id) => String(initialPillars[0]?.pillarenv).replace(ids[0], id));
   const clocks = new Set<number>();
   let state: State;
 
   async function read(): Promise<State> {
-    const pillars = (await ask('POST', '/pillars/search', { scopes })).items as Pillar[];
-    for (const known of versions.values()) {
-      const now = pillars.find(({ pid }) => pid === known[0]?.pid);
-      if (now !== undefined && now.clock !== known.at(-1)?.clock) known.push(now);
+    const pillars = (await sendOk('POST', '/pillars/search', { scopes })).items as Pillar[];
+    for (const history of versions.values()) {
+      const current = pillars.find(({ pid }) => pid === history[0]?.pid);
+      if (current !== undefined && current.clock !== history.at(-1)?.clock) history.push(current);
     }
     clocks.add(Math.max(...[...versions.values()].flat().map(({ clock }) => clock)));
-    const listed = (await ask('GET', `/minions?search=${prefix}`)).items as Minion[];
+    const minions = (await sendOk('GET', `/minions?search=${prefix}`)).items as Minion[];
     // Leave out each minion's state, which changes without a write. The clock changes with any of its other fields.
     state = {
       pillars,
-      minions: listed.map(({ master, id, collections, clock }) => ({ master, id, collections, clock })),
+      minions: minions.map(({ master, id, collections, clock }) => ({ master, id, collections, clock })),
     };
     return state;
   }
 
   /** A restore preview, used to read the current ETag. The unknown pid means that it can never be refused. */
-  const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true, pids: [randomUUID()] };
-  const readClock = async () => (await store.snapshot(NOTHING)).clock.tick;
+  const anyRestore = {
+    pillarenv: scopes[1],
+    at: initialPillars[0]?.clock,
+    dry_run: true,
+    pids: [randomUUID()],
+  };
+  const readClock = async () => (await store.snapshot(EMPTY_QUERY)).clock.tick;
   let clock = await readClock();
   /** Makes one final write and returns its clock. */
-  const end = async () => Number((await ask('POST', '/collections', { name: `${prefix}-end` })).clock);
+  const end = async () => Number((await sendOk('POST', '/collections', { name: `${prefix}-end` })).clock);
 
   /** Every stored record and event advances the clock, so a rejected change must leave it untouched. */
-  async function withoutTrace<T extends { isAccepted: boolean }>(attempt: () => Promise<T>): Promise<T> {
+  async function runWithClockCheck<T extends { isAccepted: boolean }>(attempt: () => Promise<T>): Promise<T> {
     const result = await attempt();
-    const earlier = clock;
+    const previousClock = clock;
     clock = await readClock();
-    if (!result.isAccepted) assert.equal(clock, earlier, 'a refused change has moved the clock');
+    if (!result.isAccepted) assert.equal(clock, previousClock, 'a refused change has moved the clock');
     return result;
   }
 
-  async function take({ kind, name, pick, way }: Step, client: ApiClient): Promise<Taken> {
+  async function runStep({ kind, name, pick, way }: Step, client: ApiClient): Promise<StepResult> {
     const choose = <T>(options: readonly T[]) => options[pick % options.length] as T;
-    const known = versions.get(name) ?? [];
-    const last = known.at(-1) as Pillar;
+    const history = versions.get(name) ?? [];
+    const last = history.at(-1) as Pillar;
     const url = `/pillars/${last.pid}`;
     const minion = choose(state.minions);
     const minionUrl = `/masters/${minion.master}/minions/${minion.id}`;
-    const isOfMinion = kind === 'deleteMinion' || KINDS.indexOf(kind) >= KINDS.indexOf('join');
-    const isForced = way === 'force' && !isOfMinion;
-    const attempt = (method: string, to: string, body?: object, headers?: Record<string, string>) =>
-      withoutTrace(async () => {
-        const answer = await sendPlain(client, method, to, body, { ...REASON, ...headers });
-        assert.ok(answer.status < 500, JSON.stringify(plain(answer)));
-        return { isAccepted: answer.status < 300, id: answer.status === 202 && plain(answer).id };
+    const isMinionChange = kind === 'deleteMinion' || KINDS.indexOf(kind) >= KINDS.indexOf('join');
+    const isForced = way === 'force' && !isMinionChange;
+    const attempt = (method: string, path: string, body?: object, headers?: Record<string, string>) =>
+      runWithClockCheck(async () => {
+        const response = await sendPlain(client, method, path, body, { ...REASON, ...headers });
+        assert.ok(response.status < 500, JSON.stringify(plain(response)));
+        return { isAccepted: response.status < 300, id: response.status === 202 && plain(response).id };
       });
     /** A proposal serves as the preview. Then it is either applied, or closed in favor of a direct write. */
     const send = async (
       method: string,
-      to: string,
+      path: string,
       body?: object,
       headers: Record<string, string> = { 'if-match': '*' },
-    ): Promise<Taken> => {
+    ): Promise<StepResult> => {
       const query = isForced ? '?force=true' : '';
-      const { id, ...foreseen } = await attempt(
+      const { id, ...prediction } = await attempt(
         method,
-        `${to}${query ? `${query}&` : '?'}propose=true`,
+        `${path}${query ? `${query}&` : '?'}propose=true`,
         body,
         headers,
       );
-      const { effects, digest } = (id ? await ask('GET', `/proposals/${id}/effects`) : {}) as Planned;
+      const { effects, digest } = (id ? await sendOk('GET', `/proposals/${id}/effects`) : {}) as ProposalPlan;
       const isApplied = id && (way === 'proposal' || way === 'approval');
       if (id && way === 'approval' && guard !== undefined) {
         await sendPlain(guard.approver, 'POST', `/proposals/${id}/approve`, { digest });
         clock = await readClock();
       }
       if (id && !isApplied)
-        clock = Number((await ask('POST', `/proposals/${id}/close`, undefined, REASON)).clock);
+        clock = Number((await sendOk('POST', `/proposals/${id}/close`, undefined, REASON)).clock);
       const { isAccepted } = isApplied
         ? await attempt('POST', `/proposals/${id}/apply`)
-        : await attempt(method, to + (way === 'emergency' ? '?emergency=true' : query), body, headers);
-      return { isAccepted, mayBreak: isForced || isOfMinion, foreseen: { ...foreseen, effects } };
+        : await attempt(method, path + (way === 'emergency' ? '?emergency=true' : query), body, headers);
+      return { isAccepted, mayBreak: isForced || isMinionChange, foreseen: { ...prediction, effects } };
     };
-    const write = async (outline: unknown): Promise<Taken> => {
+    const write = async (outline: unknown): Promise<StepResult> => {
       // An import would create a second pillar with the name of a deleted one.
       if (way !== 'import' || !state.pillars.some(({ pid }) => pid === last.pid))
         return await send('PUT', `${url}/outline`, { outline });
       const record = { kind: 'pillar', ...inCollection(last.tgt_id), name: last.name, outline };
-      const foreseen = await importRecord(client, record, '&dry_run=true&effects=true');
-      const { isAccepted } = await withoutTrace(() => importRecord(client, record));
-      return { isAccepted, mayBreak: true, foreseen };
+      const prediction = await importRecord(client, record, '&dry_run=true&effects=true');
+      const { isAccepted } = await runWithClockCheck(() => importRecord(client, record));
+      return { isAccepted, mayBreak: true, foreseen: prediction };
     };
     switch (kind) {
       case 'write':
@@ -380,7 +393,7 @@ export async function openScene(
         return await send(
           'POST',
           `${url}/restore`,
-          { tick: choose(known).clock },
+          { tick: choose(history).clock },
           exists ? undefined : { 'if-none-match': '*' },
         );
       }
@@ -395,14 +408,14 @@ export async function openScene(
           pillarenv: last.pillarenv,
           at: [...clocks].at(-Math.min(clocks.size, 1 + (pick % 4))),
         };
-        const { etag } = await ask('POST', '/scopes/restore', { ...anyRestore, ...body });
+        const { etag } = await sendOk('POST', '/scopes/restore', { ...anyRestore, ...body });
         return await send('POST', '/scopes/restore', body, { 'if-match': String(etag) });
       }
       case 'join':
         return await send('PUT', minionUrl, { collections: choose([[], [ids[0]], [ids[1]], ids, [ids[0]]]) });
       case 'moveMinion':
         return await send('POST', `${minionUrl}/move`, {
-          master: masters.find((one) => one !== minion.master),
+          master: masters.find((master) => master !== minion.master),
         });
       case 'renameMinion':
         return await send('POST', `${minionUrl}/move`, { id: `${minion.id}x` });
@@ -412,15 +425,15 @@ export async function openScene(
         return await send('DELETE', ownerUrl);
     }
   }
-  return { guarded: ids[1], read, clock: () => clock, take, end };
+  return { guarded: ids[1], read, clock: () => clock, take: runStep, end };
 }
 
-async function importRecord(client: ApiClient, record: object, query = ''): Promise<Foreseen> {
+async function importRecord(client: ApiClient, record: object, query = ''): Promise<Prediction> {
   const body = new Blob([`${JSON.stringify(record)}\n`]).stream();
   const headers = { 'content-type': BULK_MEDIA_TYPES.json };
   return await client.stream('POST', `/import?replace_secrets=true${query}`, { body, headers }).then(
-    async (answer) => {
-      const { acceptable, effects } = (await answer.json()) as { acceptable: boolean; effects?: Effects };
+    async (response) => {
+      const { acceptable, effects } = (await response.json()) as { acceptable: boolean; effects?: Effects };
       return { isAccepted: acceptable, effects };
     },
     (error) => {

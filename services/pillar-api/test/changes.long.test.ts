@@ -26,14 +26,14 @@ async function listen(url: string, token: string, lastEventId?: string): Promise
       events.push(...parts.filter((part) => !part.startsWith(':')).map(parse));
     }
   };
-  const ended = read().catch(() => {});
+  const done = read().catch(() => {});
   return {
     events,
-    ended,
+    ended: done,
     auditId: response.headers.get('audit-id'),
     async [Symbol.asyncDispose]() {
       stop.abort();
-      await ended;
+      await done;
     },
   };
 }
@@ -43,7 +43,7 @@ function parse(part: string): Event {
   return { name: field('event'), id: field('id'), data: JSON.parse(field('data')) as Event['data'] };
 }
 
-const keysOf = ({ events }: Listener) => events.flatMap(({ data }) => data.changed ?? []);
+const listChangedKeys = ({ events }: Listener) => events.flatMap(({ data }) => data.changed ?? []);
 
 describe('the change stream', () => {
   let world: ApiWorld;
@@ -54,20 +54,20 @@ describe('the change stream', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const write = (name: string, where: object = { tgt_type: 'root' }, more: object = {}) =>
-    sendPlain(world.admin, 'POST', '/pillars', { ...where, name, value: 'v4lue', ...more });
+  const write = (name: string, target: object = { tgt_type: 'root' }, overrides: object = {}) =>
+    sendPlain(world.admin, 'POST', '/pillars', { ...target, name, value: 'v4lue', ...overrides });
   const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
-  const until = (condition: () => boolean) => waitFor('the events', condition);
+  const waitUntil = (condition: () => boolean) => waitFor('the events', condition);
 
   test('announces a write to every reader in every process, without its value', async () => {
     const second = await world.startApi();
-    await using here = await listen(world.api.url, world.adminToken);
-    await using there = await listen(second.url, world.adminToken);
+    await using localListener = await listen(world.api.url, world.adminToken);
+    await using remoteListener = await listen(second.url, world.adminToken);
     await write('told');
     await write('told_secret', inCollection('web'), { is_secret: true });
-    for (const reader of [here, there]) {
-      await until(() => keysOf(reader).some((key) => key.startsWith('scope:collection:web')));
-      assert.ok(keysOf(reader).includes('scope:base'));
+    for (const reader of [localListener, remoteListener]) {
+      await waitUntil(() => listChangedKeys(reader).some((key) => key.startsWith('scope:collection:web')));
+      assert.ok(listChangedKeys(reader).includes('scope:base'));
       assert.deepEqual([reader.events[0]?.name, reader.events[0]?.data], ['ready', {}]);
       assert.ok(!JSON.stringify(reader.events).includes('v4lue'));
       const clocks = reader.events.flatMap(({ data }) => data.clock ?? []);
@@ -80,33 +80,37 @@ describe('the change stream', () => {
 
   test('a reader that resumes misses nothing, even in another process or after writes in between', async () => {
     const second = await world.startApi();
-    let last = '';
+    let lastEventId = '';
     {
       await using first = await listen(world.api.url, world.adminToken);
       await write('before');
-      await until(() => keysOf(first).includes('scope:base'));
-      last = first.events.at(-1)?.id ?? '';
+      await waitUntil(() => listChangedKeys(first).includes('scope:base'));
+      lastEventId = first.events.at(-1)?.id ?? '';
     }
     await write('meanwhile', inCollection('db'));
-    const during = Promise.all(
+    const concurrentWrites = Promise.all(
       Array.from({ length: 20 }, (_, i) => write(`during_${i}`, inCollection('web'))),
     );
-    await using again = await listen(second.url, world.adminToken, last);
-    await during;
-    await until(() => keysOf(again).some((key) => key.startsWith('scope:collection:web')));
-    assert.ok(keysOf(again).some((key) => key.startsWith('scope:collection:db')));
-    const now = await listen(world.api.url, world.adminToken);
-    await until(() => now.events.length > 0);
-    const tick = Number(now.events[0]?.id.split('.').at(-1));
-    await now[Symbol.asyncDispose]();
-    await until(() => Math.max(...again.events.flatMap(({ data }) => data.clock ?? [])) >= tick);
+    await using resumedListener = await listen(second.url, world.adminToken, lastEventId);
+    await concurrentWrites;
+    await waitUntil(() =>
+      listChangedKeys(resumedListener).some((key) => key.startsWith('scope:collection:web')),
+    );
+    assert.ok(listChangedKeys(resumedListener).some((key) => key.startsWith('scope:collection:db')));
+    const freshListener = await listen(world.api.url, world.adminToken);
+    await waitUntil(() => freshListener.events.length > 0);
+    const tick = Number(freshListener.events[0]?.id.split('.').at(-1));
+    await freshListener[Symbol.asyncDispose]();
+    await waitUntil(
+      () => Math.max(...resumedListener.events.flatMap(({ data }) => data.clock ?? [])) >= tick,
+    );
   });
 
   test('sends a reset for a different or past incarnation of the estate, and rejects a malformed ID', async () => {
-    await using other = await listen(world.api.url, world.adminToken, 'another-life.3');
-    await until(() => other.events.some(({ name }) => name === 'reset'));
-    const bad = await world.admin.send('GET', '/changes', undefined, { 'last-event-id': 'no id' });
-    assertProblem(bad, 400, 'bad_request', 'Last-Event-ID');
+    await using otherListener = await listen(world.api.url, world.adminToken, 'another-life.3');
+    await waitUntil(() => otherListener.events.some(({ name }) => name === 'reset'));
+    const badIdResponse = await world.admin.send('GET', '/changes', undefined, { 'last-event-id': 'no id' });
+    assertProblem(badIdResponse, 400, 'bad_request', 'Last-Event-ID');
   });
 
   test('scoped roles see only changes within their scope', async () => {
@@ -117,10 +121,10 @@ describe('the change stream', () => {
     await write('hidden', inCollection('db'));
     await sendPlain(world.admin, 'POST', '/masters', { id: 'hidden' });
     await write('shown', inCollection('web'));
-    await until(() => keysOf(sam).length > 0);
+    await waitUntil(() => listChangedKeys(sam).length > 0);
     assert.ok(
-      keysOf(sam).every((key) => key.startsWith('scope:collection:web')),
-      String(keysOf(sam)),
+      listChangedKeys(sam).every((key) => key.startsWith('scope:collection:web')),
+      String(listChangedKeys(sam)),
     );
   });
 
@@ -128,34 +132,34 @@ describe('the change stream', () => {
     const { token } = await world.tokenOf(['viewer'], 'greedy');
     await using stack = new AsyncDisposableStack();
     for (let i = 0; i < 8; i += 1) stack.use(await listen(world.api.url, token));
-    const ask = () =>
+    const openStream = () =>
       fetch(new URL('/changes', world.api.url), { headers: { authorization: `Bearer ${token}` } });
-    const ninth = await ask();
+    const ninth = await openStream();
     assert.equal(ninth.status, 429);
     await stack.disposeAsync();
     await waitFor('it', async () => {
-      const again = await ask();
-      await again.body?.cancel();
-      return again.status === 200 || undefined;
+      const retry = await openStream();
+      await retry.body?.cancel();
+      return retry.status === 200 || undefined;
     });
   });
 
   test('the audit record is at stage ResponseStarted while the stream is open, and completes when it closes', async () => {
     const reader = await listen(world.api.url, world.adminToken);
-    const stages = async () =>
+    const readStages = async () =>
       (await auditRecords(world.bus))
         .filter(({ auditID }) => auditID === reader.auditId)
         .map(({ stage }) => stage);
-    await waitFor('it', async () => (await stages()).includes('ResponseStarted') || undefined);
-    assert.ok(!(await stages()).includes('ResponseComplete'));
+    await waitFor('it', async () => (await readStages()).includes('ResponseStarted') || undefined);
+    assert.ok(!(await readStages()).includes('ResponseComplete'));
     await reader[Symbol.asyncDispose]();
-    await waitFor('it', async () => (await stages()).includes('ResponseComplete') || undefined);
+    await waitFor('it', async () => (await readStages()).includes('ResponseComplete') || undefined);
   });
 
   test('a process that shuts down notifies its readers and ends their streams', async () => {
     const third = await world.startApi();
     await using reader = await listen(third.url, world.adminToken);
-    await until(() => reader.events.length > 0);
+    await waitUntil(() => reader.events.length > 0);
     await third.kill('SIGTERM');
     await reader.ended;
     assert.deepEqual(reader.events.at(-1)?.data, { code: 'unavailable' });

@@ -35,76 +35,78 @@ describe('collections with a rule', () => {
     send('PUT', `/collections/${id}/rule`, rule, api);
   const register = async (id: string, collections: string[] = []) => {
     const url = `/masters/m1/minions/${id}`;
-    const there = (await world.admin.send('GET', url)).headers.get('etag');
-    const condition: Record<string, string> =
-      there === null ? { 'if-none-match': '*' } : { 'if-match': there };
-    const answer = await sendPlain(world.admin, 'PUT', url, { collections }, condition);
-    assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
-    return plain(answer);
+    const etag = (await world.admin.send('GET', url)).headers.get('etag');
+    const condition: Record<string, string> = etag === null ? { 'if-none-match': '*' } : { 'if-match': etag };
+    const response = await sendPlain(world.admin, 'PUT', url, { collections }, condition);
+    assert.ok(response.status < 300, JSON.stringify(plain(response)));
+    return plain(response);
   };
-  const tell = (id: string, facts: object) =>
+  const sendInventory = (id: string, facts: object) =>
     sendPlain(world.admin, 'POST', '/inventories', { master: 'm1', minion_id: id, ...facts });
-  const memberships = async (id: string) => {
+  const fetchMemberships = async (id: string) => {
     const { collections, rule_collections = [] } = plain(
       await world.admin.send('GET', `/masters/m1/minions/${id}`),
     );
     return { named: collections, ruled: rule_collections };
   };
-  const members = async (collection: string) => {
-    const answer = await world.admin.send('GET', `/masters/m1/minions?collection=${collection}`);
-    return (plain(answer).items as { id: string }[]).map(({ id }) => id);
+  const fetchMembers = async (collection: string) => {
+    const response = await world.admin.send('GET', `/masters/m1/minions?collection=${collection}`);
+    return (plain(response).items as { id: string }[]).map(({ id }) => id);
   };
 
   test('setting a rule adds every matching minion, and removing the rule removes them', async () => {
-    await tell('web-1', { os: { name: 'Debian' }, roles: ['edge'] });
+    await sendInventory('web-1', { os: { name: 'Debian' }, roles: ['edge'] });
     await register('web-1', ['named']);
-    await tell('db-1', { os: { name: 'AlmaLinux' } });
+    await sendInventory('db-1', { os: { name: 'AlmaLinux' } });
     await register('db-1');
     await register('mute-1');
-    await tell('pending-1', { os: { name: 'Debian' } });
-    const set = await setRule('debian', DEBIAN);
-    assert.equal(set.status, 200);
-    assert.deepEqual(plain(set).rule, DEBIAN);
-    assert.deepEqual(await members('debian'), ['web-1']);
-    assert.deepEqual(await memberships('web-1'), { named: ['named'], ruled: ['debian'] });
+    await sendInventory('pending-1', { os: { name: 'Debian' } });
+    const setResponse = await setRule('debian', DEBIAN);
+    assert.equal(setResponse.status, 200);
+    assert.deepEqual(plain(setResponse).rule, DEBIAN);
+    assert.deepEqual(await fetchMembers('debian'), ['web-1']);
+    assert.deepEqual(await fetchMemberships('web-1'), { named: ['named'], ruled: ['debian'] });
     // A rename keeps the rule.
     const renamed = await send('PATCH', '/collections/debian', { name: 'Debian' });
     assert.deepEqual(plain(renamed).rule, DEBIAN);
     await setRule('debian', { ...DEBIAN, op: 'ne' });
-    assert.deepEqual(await members('debian'), ['db-1']);
-    const ended = await send('DELETE', '/collections/debian/rule');
-    assert.equal(plain(ended).rule, undefined);
-    assert.deepEqual(await members('debian'), []);
+    assert.deepEqual(await fetchMembers('debian'), ['db-1']);
+    const deleteResponse = await send('DELETE', '/collections/debian/rule');
+    assert.equal(plain(deleteResponse).rule, undefined);
+    assert.deepEqual(await fetchMembers('debian'), []);
   });
 
   test('a preview lists the minions that match, join and leave, and writes nothing', async () => {
     const preview = async (rule: object | null, id = 'debian') =>
       await sendPlain(world.admin, 'POST', `/collections/${id}/rule/preview`, { rule });
-    const some = (...ids: string[]) => ({ count: ids.length, minions: ids.map((id) => `m1/${id}`) });
+    const toMinionSummary = (...ids: string[]) => ({
+      count: ids.length,
+      minions: ids.map((id) => `m1/${id}`),
+    });
     await setRule('debian', DEBIAN);
     await register('mute-1', ['debian']);
-    const other = {
+    const otherRule = {
       any: [
         { ...DEBIAN, op: 'ne' },
         { field: 'minion_id', op: 'eq', value: 'mute-1' },
       ],
     };
-    assert.deepEqual(plain(await preview(other)), {
-      matching: some('db-1', 'mute-1'),
-      joining: some('db-1'),
-      leaving: some('web-1'),
+    assert.deepEqual(plain(await preview(otherRule)), {
+      matching: toMinionSummary('db-1', 'mute-1'),
+      joining: toMinionSummary('db-1'),
+      leaving: toMinionSummary('web-1'),
     });
     assert.deepEqual(plain(await preview(DEBIAN)), {
-      matching: some('web-1'),
-      joining: some(),
-      leaving: some(),
+      matching: toMinionSummary('web-1'),
+      joining: toMinionSummary(),
+      leaving: toMinionSummary(),
     });
     assert.deepEqual(plain(await preview(null)), {
-      matching: some(),
-      joining: some(),
-      leaving: some('web-1'),
+      matching: toMinionSummary(),
+      joining: toMinionSummary(),
+      leaving: toMinionSummary('web-1'),
     });
-    assert.deepEqual(await members('debian'), ['mute-1', 'web-1']);
+    assert.deepEqual(await fetchMembers('debian'), ['mute-1', 'web-1']);
     assertProblem(await preview(DEBIAN, 'nothing'), 404, 'not_found');
     await register('mute-1');
   });
@@ -112,30 +114,30 @@ describe('collections with a rule', () => {
   test('an inventory, a registration or an explicit membership takes effect immediately', async () => {
     await setRule('debian', DEBIAN);
     await setRule('edge', { field: 'roles', op: 'eq', value: 'edge' });
-    assert.deepEqual((await memberships('web-1')).ruled, ['debian', 'edge']);
-    await tell('web-1', { os: { name: 'Ubuntu' }, roles: ['edge'] });
-    assert.deepEqual((await memberships('web-1')).ruled, ['edge']);
+    assert.deepEqual((await fetchMemberships('web-1')).ruled, ['debian', 'edge']);
+    await sendInventory('web-1', { os: { name: 'Ubuntu' }, roles: ['edge'] });
+    assert.deepEqual((await fetchMemberships('web-1')).ruled, ['edge']);
     assert.deepEqual((await register('pending-1')).rule_collections, ['debian']);
     // An explicit membership remains after the rule stops matching.
     assert.equal((await register('pending-1', ['debian'])).rule_collections, undefined);
-    await tell('pending-1', { os: { name: 'OpenBSD' } });
-    assert.deepEqual(await memberships('pending-1'), { named: ['debian'], ruled: [] });
+    await sendInventory('pending-1', { os: { name: 'OpenBSD' } });
+    assert.deepEqual(await fetchMemberships('pending-1'), { named: ['debian'], ruled: [] });
     await register('pending-1');
-    assert.deepEqual(await memberships('pending-1'), { named: [], ruled: [] });
+    assert.deepEqual(await fetchMemberships('pending-1'), { named: [], ruled: [] });
   });
 
   test('each membership change produces an event', async () => {
     await register('told-1');
-    await tell('told-1', { os: { name: 'Debian' }, roles: ['edge'] });
-    await tell('told-1', { os: { name: 'Debian' }, roles: ['edge'], hostname: 'same' });
-    await tell('told-1', {});
-    const told = await waitFor('the events', async () => {
+    await sendInventory('told-1', { os: { name: 'Debian' }, roles: ['edge'] });
+    await sendInventory('told-1', { os: { name: 'Debian' }, roles: ['edge'], hostname: 'same' });
+    await sendInventory('told-1', {});
+    const receivedEvents = await waitFor('the events', async () => {
       const messages = await readStream(world.bus, EVENTS_STREAM);
       const events = messages.map(({ data }) => decode(zCloudEvent, data));
-      const mine = events.filter(({ subject }) => subject === '/masters/m1/minions/told-1');
-      return mine.length === 6 ? mine : undefined;
+      const minionEvents = events.filter(({ subject }) => subject === '/masters/m1/minions/told-1');
+      return minionEvents.length === 6 ? minionEvents : undefined;
     });
-    const updates = told.filter(({ type }) => type === 'colonnade.minion.updated.v1');
+    const updates = receivedEvents.filter(({ type }) => type === 'colonnade.minion.updated.v1');
     assert.deepEqual(
       updates.map(({ data }) => (toPlain(data) as { collections: string[] }).collections),
       [['debian', 'edge'], []],
@@ -143,11 +145,11 @@ describe('collections with a rule', () => {
   });
 
   test('an invalid rule is rejected and changes nothing', async () => {
-    await tell('web-1', { os: { name: 'Debian' } });
+    await sendInventory('web-1', { os: { name: 'Debian' } });
     const before = plain(await world.admin.send('GET', '/collections/debian'));
-    for (const bad of [{}, { field: 'kernel', op: 'exists' }, { ...DEBIAN, op: 'regex' }, { all: [] }]) {
-      const answer = await setRule('debian', bad);
-      assert.equal(answer.status, 422, JSON.stringify(plain(answer)));
+    for (const badRule of [{}, { field: 'kernel', op: 'exists' }, { ...DEBIAN, op: 'regex' }, { all: [] }]) {
+      const response = await setRule('debian', badRule);
+      assert.equal(response.status, 422, JSON.stringify(plain(response)));
     }
     const url = '/collections/debian/rule';
     assertProblem(await sendPlain(world.admin, 'PUT', url, DEBIAN), 428, 'precondition_required');
@@ -158,8 +160,8 @@ describe('collections with a rule', () => {
   });
 
   test('setting a rule needs permissions on all minions, because it can select any of them', async () => {
-    const part = await world.scoped([{ role: 'editor', collections: ['debian'] }]);
-    assertProblem(await setRule('debian', DEBIAN, part), 403, 'forbidden');
+    const scopedEditor = await world.scoped([{ role: 'editor', collections: ['debian'] }]);
+    assertProblem(await setRule('debian', DEBIAN, scopedEditor), 403, 'forbidden');
     const viewer = await world.as(['viewer']);
     assertProblem(await setRule('debian', DEBIAN, viewer), 403, 'forbidden');
     const editor = await world.as(['editor']);
@@ -172,78 +174,82 @@ describe('collections with a rule', () => {
     for (const os of ['Debian', 'Fedora', 'Debian']) {
       await Promise.all([
         setRule('debian', { ...DEBIAN, value: os }),
-        ...names.map((name) => tell(name, { os: { name: 'Debian' } })),
+        ...names.map((name) => sendInventory(name, { os: { name: 'Debian' } })),
       ]);
     }
-    const found = await members('debian');
+    const members = await fetchMembers('debian');
     assert.deepEqual(
-      names.filter((name) => found.includes(name)),
+      names.filter((name) => members.includes(name)),
       names,
     );
   });
 
   test("a minion's ETag covers all its memberships", async () => {
-    await tell('web-1', { os: { name: 'Debian' } });
+    await sendInventory('web-1', { os: { name: 'Debian' } });
     const url = '/masters/m1/minions/web-1';
     const etag = etagOfAnswer(await world.admin.send('GET', url));
-    await tell('web-1', { os: { name: 'Ubuntu' } });
-    const late = await sendPlain(world.admin, 'PUT', url, { collections: [] }, { 'if-match': etag });
-    assertProblem(late, 412, 'precondition_failed');
+    await sendInventory('web-1', { os: { name: 'Ubuntu' } });
+    const staleResponse = await sendPlain(world.admin, 'PUT', url, { collections: [] }, { 'if-match': etag });
+    assertProblem(staleResponse, 412, 'precondition_failed');
   });
 
   test('a rule is exported with its collection, and an import can set, keep or remove it', async () => {
-    const move = async (method: string, path: string, body?: string) => {
+    const sendNdjson = async (method: string, path: string, body?: string) => {
       const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' };
-      const answer = await fetch(new URL(path, world.api.url), {
+      const response = await fetch(new URL(path, world.api.url), {
         method,
         headers,
         ...(body ? { body } : {}),
       });
-      const text = await answer.text();
-      assert.equal(answer.status, 200, text);
+      const text = await response.text();
+      assert.equal(response.status, 200, text);
       return text;
     };
-    const ruleOf = async (id: string) => plain(await world.admin.send('GET', `/collections/${id}`)).rule;
-    const all = { all: [DEBIAN, { field: 'properties.load', op: 'eq', value: 1.5 }] };
+    const fetchRule = async (id: string) => plain(await world.admin.send('GET', `/collections/${id}`)).rule;
+    const combinedRule = { all: [DEBIAN, { field: 'properties.load', op: 'eq', value: 1.5 }] };
     await sendPlain(world.admin, 'POST', '/collections', { id: 'carried', name: 'carried' });
-    assert.equal((await setRule('carried', all)).status, 200);
-    await tell('carried-1', { os: { name: 'Debian' }, properties: { load: 1.5 } });
+    assert.equal((await setRule('carried', combinedRule)).status, 200);
+    await sendInventory('carried-1', { os: { name: 'Debian' }, properties: { load: 1.5 } });
     await register('carried-1');
-    const lines = (await move('GET', '/export?format=json')).split('\n');
-    const line = lines.find((one) => one.includes('"id":"carried"')) ?? '';
-    assert.deepEqual(JSON.parse(line).rule, all);
-    const text = await move('GET', '/export?format=yaml');
+    const lines = (await sendNdjson('GET', '/export?format=json')).split('\n');
+    const line = lines.find((candidate) => candidate.includes('"id":"carried"')) ?? '';
+    assert.deepEqual(JSON.parse(line).rule, combinedRule);
+    const text = await sendNdjson('GET', '/export?format=yaml');
     assert.match(text, /id: carried\n(?:.*\n)*?rule:\n/u);
     const put = async (record: object) => {
-      const done = JSON.parse(await move('POST', '/import', JSON.stringify(record)));
-      return done.counts.collections as { updated: number; unchanged: number };
+      const report = JSON.parse(await sendNdjson('POST', '/import', JSON.stringify(record)));
+      return report.counts.collections as { updated: number; unchanged: number };
     };
     assert.equal((await put(JSON.parse(line))).unchanged, 1);
     // Omitting the rule keeps it, null removes it and its members, and importing the export restores it.
     await put({ kind: 'collection', id: 'carried', name: 'renamed' });
-    assert.deepEqual(await ruleOf('carried'), all);
-    assert.deepEqual(await members('carried'), ['carried-1']);
+    assert.deepEqual(await fetchRule('carried'), combinedRule);
+    assert.deepEqual(await fetchMembers('carried'), ['carried-1']);
     assert.equal((await put({ kind: 'collection', id: 'carried', name: 'renamed', rule: null })).updated, 1);
-    assert.equal(await ruleOf('carried'), undefined);
-    assert.deepEqual(await members('carried'), []);
+    assert.equal(await fetchRule('carried'), undefined);
+    assert.deepEqual(await fetchMembers('carried'), []);
     await put(JSON.parse(line));
-    assert.deepEqual(await ruleOf('carried'), all);
-    assert.deepEqual(await members('carried'), ['carried-1']);
+    assert.deepEqual(await fetchRule('carried'), combinedRule);
+    assert.deepEqual(await fetchMembers('carried'), ['carried-1']);
     await put({ kind: 'collection', id: 'carried-2', name: 'new', rule: DEBIAN });
-    assert.ok((await members('carried-2')).includes('carried-1'));
+    assert.ok((await fetchMembers('carried-2')).includes('carried-1'));
   });
 
   test('an import rejects a record with an invalid rule', async () => {
-    const body = (rule: unknown) =>
+    const buildBody = (rule: unknown) =>
       JSON.stringify({ kind: 'collection', id: 'debian', name: 'debian', rule });
-    const refused = async (text: string) => {
+    const tryImport = async (text: string) => {
       const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' };
-      const answer = await fetch(new URL('/import', world.api.url), { method: 'POST', headers, body: text });
-      return [answer.status, await answer.text()] as const;
+      const response = await fetch(new URL('/import', world.api.url), {
+        method: 'POST',
+        headers,
+        body: text,
+      });
+      return [response.status, await response.text()] as const;
     };
     const before = plain(await world.admin.send('GET', '/collections/debian'));
     for (const rule of ['web', {}, { field: 'kernel', op: 'exists' }, { all: [] }]) {
-      const [status, text] = await refused(body(rule));
+      const [status, text] = await tryImport(buildBody(rule));
       assert.equal(status, 422, text);
       assert.match(text, /line 1: rule.*nothing was imported/u);
     }

@@ -31,8 +31,8 @@ describe('the estate over HTTP', () => {
       ['c2', 'c1'],
       ['c3', 'c2'],
     ]) {
-      const made = await sendPlain(admin, 'POST', '/collections', { id, name: `n-${id}`, parent_id });
-      assert.equal(made.status, 201);
+      const created = await sendPlain(admin, 'POST', '/collections', { id, name: `n-${id}`, parent_id });
+      assert.equal(created.status, 201);
     }
     const put = await putMinion('web-1', ['c1', 'c3'], { 'if-none-match': '*' });
     assert.equal(put.status, 201);
@@ -62,8 +62,13 @@ describe('the estate over HTTP', () => {
       }),
     );
     const collection = plain(await create({ tgt_type: 'collection', tgt_id: 'c3', name: 'r', value: 1 }));
-    const seen = [root, minion, collection].map((p) => [p.tgt_type, p.tgt_id, p.pillarenv, p.created_by]);
-    assert.deepEqual(seen, [
+    const summaries = [root, minion, collection].map((pillar) => [
+      pillar.tgt_type,
+      pillar.tgt_id,
+      pillar.pillarenv,
+      pillar.created_by,
+    ]);
+    assert.deepEqual(summaries, [
       ['root', 'root', 'base', 'bootstrap-admin'],
       ['minion', 'web-1', 'minion_id:web-1;master:m1', 'bootstrap-admin'],
       ['collection', 'c3', 'collection:c3;user:bootstrap-admin', 'bootstrap-admin'],
@@ -73,24 +78,24 @@ describe('the estate over HTTP', () => {
   test('values round-trip unchanged: integers, floats, 64-bit numbers, any string and unusual keys', async () => {
     const value =
       '{"":null,"__proto__":{"constructor":1},"big":-9223372036854775808,"float":1.0,"int":1,"list":[[],{},true],"small":1e-07,"text":"\\u2028 ж 😀 \\u0000"}';
-    const made = await world.admin.send(
+    const created = await world.admin.send(
       'POST',
       '/pillars',
       parseValue(`{"tgt_type":"root","name":"kinds","value":${value}}`),
     );
-    assert.equal(made.status, 201);
-    const pid = plain(made).pid;
-    const got = (await world.admin.send('GET', `/pillars/${pid}`)).value as { value: never };
-    assert.equal(canonicalText(got.value), canonicalText(parseValue(value)));
+    assert.equal(created.status, 201);
+    const pid = plain(created).pid;
+    const fetched = (await world.admin.send('GET', `/pillars/${pid}`)).value as { value: never };
+    assert.equal(canonicalText(fetched.value), canonicalText(parseValue(value)));
     const secret = await world.admin.send(
       'POST',
       '/pillars',
       parseValue(`{"tgt_type":"root","name":"secret kinds","is_secret":true,"value":${value}}`),
     );
-    const shown = (await world.admin.send('POST', `/pillars/${plain(secret).pid}/reveal`)).value as {
+    const revealed = (await world.admin.send('POST', `/pillars/${plain(secret).pid}/reveal`)).value as {
       value: never;
     };
-    assert.equal(canonicalText(shown.value), canonicalText(parseValue(value)));
+    assert.equal(canonicalText(revealed.value), canonicalText(parseValue(value)));
   });
 
   test('creating a pillar returns the same representation as reading it afterward', async () => {
@@ -102,18 +107,18 @@ describe('the estate over HTTP', () => {
     ];
     for (const [i, content] of contents.entries()) {
       const body = parseValue(`{"tgt_type":"root","name":"as read ${i}",${content}}`);
-      const made = await world.admin.call('POST', '/pillars', body);
-      const read = await world.admin.call('GET', `/pillars/${plain(made).pid}`);
-      assert.equal(orderedText(made.value ?? null), orderedText(read.value ?? null));
-      await world.admin.call('DELETE', `/pillars/${plain(made).pid}`, undefined, {
-        'if-match': etagOfAnswer(made),
+      const created = await world.admin.call('POST', '/pillars', body);
+      const fetched = await world.admin.call('GET', `/pillars/${plain(created).pid}`);
+      assert.equal(orderedText(created.value ?? null), orderedText(fetched.value ?? null));
+      await world.admin.call('DELETE', `/pillars/${plain(created).pid}`, undefined, {
+        'if-match': etagOfAnswer(created),
       });
     }
   });
 
   test('a secret is encrypted before it is stored, masked wherever it is shown, and revealed on request', async () => {
     const secret = 'correct horse battery staple';
-    const made = await create({
+    const created = await create({
       tgt_type: 'minion',
       minion_id: 'web-1',
       master: 'm1',
@@ -121,7 +126,7 @@ describe('the estate over HTTP', () => {
       value: secret,
       is_secret: true,
     });
-    const { pid, value } = plain(made);
+    const { pid, value } = plain(created);
     assert.equal(value, '*******');
     assert.equal(plain(await world.admin.send('GET', `/pillars/${pid}`)).value, '*******');
     assert.equal((await list({ minion_id: 'web-1', name: 's' })).items[0]?.value, '*******');
@@ -129,7 +134,7 @@ describe('the estate over HTTP', () => {
       items: { value: unknown }[];
     };
     assert.deepEqual(
-      versions.items.map((v) => v.value),
+      versions.items.map((version) => version.value),
       ['*******'],
     );
     const revealed = await world.admin.send('POST', `/pillars/${pid}/reveal`);
@@ -146,34 +151,38 @@ describe('the estate over HTTP', () => {
   });
 
   test('an encrypted value is stored as is if it decrypts for this pillar', async () => {
-    const made = await create({ tgt_type: 'root', name: 'carried', value: 'cargo', is_secret: true });
+    const created = await create({ tgt_type: 'root', name: 'carried', value: 'cargo', is_secret: true });
     await using reader = await openSqliteReader({ path: world.storePath });
-    const sealed = async () => {
+    const readSealedValue = async () => {
       const query = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
-      return (await reader.snapshot(query)).scopes.get('base')?.find((p) => p.name === 'carried')?.value;
+      return (await reader.snapshot(query)).scopes.get('base')?.find((pillar) => pillar.name === 'carried')
+        ?.value;
     };
-    const before = await sealed();
-    await world.admin.send('DELETE', `/pillars/${plain(made).pid}`, undefined, {
-      'if-match': etagOfAnswer(made),
+    const before = await readSealedValue();
+    await world.admin.send('DELETE', `/pillars/${plain(created).pid}`, undefined, {
+      'if-match': etagOfAnswer(created),
     });
     assert.ok(before !== undefined);
-    const again = await world.admin.send('POST', '/pillars', {
+    const recreated = await world.admin.send('POST', '/pillars', {
       tgt_type: 'root',
       name: 'carried',
       is_secret: true,
       value: before,
     });
-    assert.equal(again.status, 201, JSON.stringify(plain(again)));
-    assert.equal(canonicalText((await sealed()) ?? null), canonicalText(before));
-    assert.equal(plain(await world.admin.send('POST', `/pillars/${plain(again).pid}/reveal`)).value, 'cargo');
+    assert.equal(recreated.status, 201, JSON.stringify(plain(recreated)));
+    assert.equal(canonicalText((await readSealedValue()) ?? null), canonicalText(before));
+    assert.equal(
+      plain(await world.admin.send('POST', `/pillars/${plain(recreated).pid}/reveal`)).value,
+      'cargo',
+    );
   });
 
   test('an ETag is never reused, even after reverting a change or recreating a pillar', async () => {
     const seen = new Set<string>();
-    let made = await create({ tgt_type: 'root', name: 'etag', value: 1 });
+    let created = await create({ tgt_type: 'root', name: 'etag', value: 1 });
     for (let round = 0; round < 3; round += 1) {
-      const first = etagOfAnswer(made);
-      const url = `/pillars/${plain(made).pid}`;
+      const first = etagOfAnswer(created);
+      const url = `/pillars/${plain(created).pid}`;
       const second = etagOfAnswer(
         await sendPlain(world.admin, 'PUT', url, { value: 2 }, { 'if-match': first }),
       );
@@ -193,44 +202,50 @@ describe('the estate over HTTP', () => {
         404,
         'not_found',
       );
-      made = await create({ tgt_type: 'root', name: 'etag', value: 1 });
+      created = await create({ tgt_type: 'root', name: 'etag', value: 1 });
     }
-    const list = `"nope.x.1", ${etagOfAnswer(made)}`;
+    const list = `"nope.x.1", ${etagOfAnswer(created)}`;
     assert.equal(
-      (await world.admin.send('DELETE', `/pillars/${plain(made).pid}`, undefined, { 'if-match': list }))
+      (await world.admin.send('DELETE', `/pillars/${plain(created).pid}`, undefined, { 'if-match': list }))
         .status,
       204,
     );
   });
 
   test('the history of a pillar outlives it', async () => {
-    const made = await create({ tgt_type: 'root', name: 'history', value: 'a' });
-    const url = `/pillars/${plain(made).pid}`;
-    const put = await sendPlain(world.admin, 'PUT', url, { value: 'b' }, { 'if-match': etagOfAnswer(made) });
+    const created = await create({ tgt_type: 'root', name: 'history', value: 'a' });
+    const url = `/pillars/${plain(created).pid}`;
+    const put = await sendPlain(
+      world.admin,
+      'PUT',
+      url,
+      { value: 'b' },
+      { 'if-match': etagOfAnswer(created) },
+    );
     await world.admin.call('DELETE', url, undefined, { 'if-match': etagOfAnswer(put) });
     const { items } = plain(await world.admin.send('GET', `${url}/versions`)) as {
       items: { op: string; value: string }[];
     };
     assert.deepEqual(
-      items.map((v) => [v.op, v.value]),
+      items.map((version) => [version.op, version.value]),
       [
         ['create', 'a'],
         ['update', 'b'],
         ['delete', 'b'],
       ],
     );
-    const page = async (query: string) =>
+    const fetchPage = async (query: string) =>
       plain(await world.admin.send('GET', `${url}/versions?${query}`)) as {
         items: { op: string }[];
         next_cursor: string | null;
       };
-    const first = await page('limit=2');
+    const first = await fetchPage('limit=2');
     assert.deepEqual(
-      first.items.map((v) => v.op),
+      first.items.map((version) => version.op),
       ['create', 'update'],
     );
-    const second = await page(`limit=2&cursor=${first.next_cursor}`);
-    assert.deepEqual([second.items.map((v) => v.op), second.next_cursor], [['delete'], null]);
+    const second = await fetchPage(`limit=2&cursor=${first.next_cursor}`);
+    assert.deepEqual([second.items.map((version) => version.op), second.next_cursor], [['delete'], null]);
     assertProblem(await world.admin.send('GET', '/pillars/never/versions'), 404, 'not_found');
   });
 
@@ -253,34 +268,35 @@ describe('the estate over HTTP', () => {
           limit: 4,
           ...(cursor === null ? {} : { cursor }),
         });
-        pids.push(...page.items.map((p) => p.pid));
-        for (const p of page.items) assert.ok(['root', 'minion'].includes(String(p.tgt_type)));
+        pids.push(...page.items.map((pillar) => pillar.pid));
+        for (const pillar of page.items) assert.ok(['root', 'minion'].includes(String(pillar.tgt_type)));
         cursor = page.next_cursor;
       } while (cursor !== null);
       assert.equal(new Set(pids).size, pids.length);
       return pids.length;
     };
-    const all = await list({ limit: 500 });
-    assert.equal(await walk({}), all.items.length);
-    const count = (keep: (p: Record<string, unknown>) => boolean) => all.items.filter(keep).length;
+    const fullList = await list({ limit: 500 });
+    assert.equal(await walk({}), fullList.items.length);
+    const count = (predicate: (pillar: Record<string, unknown>) => boolean) =>
+      fullList.items.filter(predicate).length;
     assert.equal(
       await walk({ tgt_type: 'root' }),
-      count((p) => p.tgt_type === 'root'),
+      count((pillar) => pillar.tgt_type === 'root'),
     );
     assert.equal(
       await walk({ minion_id: 'db-1' }),
-      count((p) => p.tgt_id === 'db-1'),
+      count((pillar) => pillar.tgt_id === 'db-1'),
     );
     assert.equal(
       await walk({ master: 'm1' }),
-      count((p) => p.tgt_type === 'minion'),
+      count((pillar) => pillar.tgt_type === 'minion'),
     );
     assert.equal(
       await walk({ master: 'm1', minion_id: 'db-2' }),
-      count((p) => p.tgt_id === 'db-2'),
+      count((pillar) => pillar.tgt_id === 'db-2'),
     );
     // All filters apply together, and a minion's own pillars belong to no regular environment.
-    assert.ok(count((p) => p.tgt_id === 'db-2') > 0);
+    assert.ok(count((pillar) => pillar.tgt_id === 'db-2') > 0);
     assert.equal(await walk({ env: 'dev', minion_id: 'db-2' }), 0);
     assert.equal(await walk({ env: 'dev', minion_id: 'db-2', master: 'm1' }), 0);
     assert.equal(await walk({ name: 'page-3' }), 1);
@@ -307,16 +323,19 @@ describe('the estate over HTTP', () => {
     const second = await list({ minion_id: 'web-1', limit: 500, cursor: first.next_cursor });
     assert.equal(second.next_cursor, null);
     const names = [...first.items, ...second.items]
-      .map((p) => String(p.name))
+      .map((pillar) => String(pillar.name))
       .filter((name) => name.startsWith('large-'));
     assert.equal(new Set(names).size, 20);
   });
 
   test('a collection lists its ancestors, inherits its owner, can move, and can be deleted only when unused', async () => {
     const url = '/collections/c3';
-    const got = plain(await world.admin.send('GET', url)) as { ancestors: { id: string }[]; owner: string };
+    const fetched = plain(await world.admin.send('GET', url)) as {
+      ancestors: { id: string }[];
+      owner: string;
+    };
     assert.deepEqual(
-      got.ancestors.map((c) => c.id),
+      fetched.ancestors.map((ancestor) => ancestor.id),
       ['c1', 'c2'],
     );
     const child = await sendPlain(await world.as(['editor'], 'ed'), 'POST', '/collections', {
@@ -351,50 +370,54 @@ describe('the estate over HTTP', () => {
     const other = await sendPlain(await world.as(['editor'], 'ed'), 'POST', '/collections', {
       name: 'of ed',
     });
-    const across = await sendPlain(
+    const crossOwnerMove = await sendPlain(
       world.admin,
       'PATCH',
       `/collections/${plain(other).id}`,
       { parent_id: 'c1' },
       { 'if-match': etagOfAnswer(other) },
     );
-    assertProblem(across, 409, 'conflict', 'owner');
+    assertProblem(crossOwnerMove, 409, 'conflict', 'owner');
   });
 
   test("a collection's pillars can be found through the collection, and are named in conflicts", async () => {
     await sendPlain(world.admin, 'POST', '/collections', { id: 'found', name: 'found' });
     const pillar = { tgt_type: 'collection', collection_id: 'found', name: 'lost' };
     const { pid } = plain(await create({ ...pillar, value: 'canary-in-found', is_secret: true }));
-    const twin = await create({ ...pillar, value: 1 });
-    assertProblem(twin, 409, 'already_exists');
-    assert.ok(String(plain(twin).detail).endsWith(`: /pillars/${pid}`));
-    const got = await world.admin.send('GET', '/collections/found');
-    assert.deepEqual(plain(got).pillars, [{ pid, name: 'lost', is_secret: true }]);
-    assert.equal(plain(got).pillars_more, false);
-    const kept = await world.admin.send('DELETE', '/collections/found', undefined, {
-      'if-match': etagOfAnswer(got),
+    const duplicate = await create({ ...pillar, value: 1 });
+    assertProblem(duplicate, 409, 'already_exists');
+    assert.ok(String(plain(duplicate).detail).endsWith(`: /pillars/${pid}`));
+    const fetched = await world.admin.send('GET', '/collections/found');
+    assert.deepEqual(plain(fetched).pillars, [{ pid, name: 'lost', is_secret: true }]);
+    assert.equal(plain(fetched).pillars_more, false);
+    const refusedDeletion = await world.admin.send('DELETE', '/collections/found', undefined, {
+      'if-match': etagOfAnswer(fetched),
     });
-    assertProblem(kept, 409, 'conflict');
-    assert.match(String(plain(kept).detail), /has pillars: GET \/collections\/found names/u);
+    assertProblem(refusedDeletion, 409, 'conflict');
+    assert.match(String(plain(refusedDeletion).detail), /has pillars: GET \/collections\/found names/u);
     const inUse = { kind: 'collection', obstacle: 'pillars', summary: 'the collection has pillars' };
-    assert.deepEqual([plain(kept).reason, plain(kept).details], ['in_use', inUse]);
+    assert.deepEqual([plain(refusedDeletion).reason, plain(refusedDeletion).details], ['in_use', inUse]);
     const refused = await sendPlain(world.admin, 'POST', '/pillars/list', { tgt_type: 'collection' });
     assert.match(String(plain(refused).detail), /^tgt_type: must be .*GET \/collections\/\{id\}/u);
   });
 
   test('a minion keeps the order of its collections, and a master with minions cannot be deleted', async () => {
     const url = '/masters/m1/minions/web-1';
-    const got = await world.admin.send('GET', url);
-    assert.deepEqual(plain(got).collections, ['c1', 'c3']);
+    const fetched = await world.admin.send('GET', url);
+    assert.deepEqual(plain(fetched).collections, ['c1', 'c3']);
     assertProblem(await putMinion('web-1', [], { 'if-none-match': '*' }), 412, 'precondition_failed');
-    const put = await putMinion('web-1', ['c3', 'c1'], { 'if-match': etagOfAnswer(got) });
+    const put = await putMinion('web-1', ['c3', 'c1'], { 'if-match': etagOfAnswer(fetched) });
     assert.deepEqual([put.status, plain(put).collections], [200, ['c3', 'c1']]);
-    assertProblem(await putMinion('new', [], { 'if-match': etagOfAnswer(got) }), 412, 'precondition_failed');
+    assertProblem(
+      await putMinion('new', [], { 'if-match': etagOfAnswer(fetched) }),
+      412,
+      'precondition_failed',
+    );
     const members = plain(await world.admin.send('GET', '/masters/m1/minions?collection=c3')) as {
       items: { id: string }[];
     };
     assert.deepEqual(
-      members.items.map((m) => m.id),
+      members.items.map((minion) => minion.id),
       ['web-1'],
     );
     assertProblem(
@@ -408,15 +431,15 @@ describe('the estate over HTTP', () => {
       409,
       'conflict',
     );
-    const odd = 'mínion %2F "1"';
-    const made = await putMinion(odd, [], { 'if-none-match': '*' });
-    const found = await world.admin.send('GET', made.headers.get('location') ?? '');
-    assert.equal(plain(found).id, odd);
+    const unusualId = 'mínion %2F "1"';
+    const created = await putMinion(unusualId, [], { 'if-none-match': '*' });
+    const response = await world.admin.send('GET', created.headers.get('location') ?? '');
+    assert.equal(plain(response).id, unusualId);
   });
 
   test('registering a master returns everything a Salt admin needs, and its token can be replaced', async () => {
-    const made = await sendPlain(world.admin, 'POST', '/masters', { id: 'm2', token_lifetime_s: 3600 });
-    const { token, bridge, token_ids } = plain(made) as {
+    const created = await sendPlain(world.admin, 'POST', '/masters', { id: 'm2', token_lifetime_s: 3600 });
+    const { token, bridge, token_ids } = plain(created) as {
       token: { jti: string; token: string };
       bridge: { redis_user: string; redis_password: string; redis_acl_rules: string[] };
       token_ids: string[];
@@ -430,19 +453,19 @@ describe('the estate over HTTP', () => {
       'already_exists',
       'id',
     );
-    const next = plain(await world.admin.send('POST', '/masters/m2/tokens')) as { jti: string };
+    const nextToken = plain(await world.admin.send('POST', '/masters/m2/tokens')) as { jti: string };
     assert.equal((await world.admin.send('DELETE', `/masters/m2/tokens/${token.jti}`)).status, 204);
     assertProblem(await world.admin.send('DELETE', `/masters/m2/tokens/${token.jti}`), 404, 'not_found');
-    const now = await world.admin.send('GET', '/masters/m2');
-    assert.deepEqual(plain(now).token_ids, [next.jti]);
+    const current = await world.admin.send('GET', '/masters/m2');
+    assert.deepEqual(plain(current).token_ids, [nextToken.jti]);
     const put = await sendPlain(
       world.admin,
       'PUT',
       '/masters/m2',
       { envs: ['qa'], on_unknown_minion: 'refuse' },
-      { 'if-match': etagOfAnswer(now) },
+      { 'if-match': etagOfAnswer(current) },
     );
-    assert.deepEqual([plain(put).envs, plain(put).token_ids], [['qa'], [next.jti]]);
+    assert.deepEqual([plain(put).envs, plain(put).token_ids], [['qa'], [nextToken.jti]]);
     assert.equal(
       (await world.admin.send('DELETE', '/masters/m2', undefined, { 'if-match': etagOfAnswer(put) })).status,
       204,
@@ -458,18 +481,18 @@ describe('the estate over HTTP', () => {
 
   test('events describe what happened and never contain a value', async () => {
     const canary = 'canary-in-an-event';
-    const made = await create({ tgt_type: 'root', name: 'evented', value: canary });
-    const subject = `/pillars/${plain(made).pid}`;
+    const created = await create({ tgt_type: 'root', name: 'evented', value: canary });
+    const subject = `/pillars/${plain(created).pid}`;
     const event = await waitFor('the event', async () => {
-      const all = await readStream(world.bus, 'EVENTS');
-      return all.find((m) => m.data.includes(subject));
+      const messages = await readStream(world.bus, 'EVENTS');
+      return messages.find((message) => message.data.includes(subject));
     });
     assert.equal(event.subject, eventSubject('pillar.created'));
     assert.ok(!event.data.includes(canary));
     const { data, clock, type } = JSON.parse(event.data.toString()) as Record<string, unknown>;
     assert.equal(type, 'colonnade.pillar.created.v1');
-    assert.equal(clock, String(plain(made).clock));
-    const { tgt_type, tgt_id, pillarenv, pid } = plain(made);
+    assert.equal(clock, String(plain(created).clock));
+    const { tgt_type, tgt_id, pillarenv, pid } = plain(created);
     assert.deepEqual(data, { is_secret: false, name: 'evented', pid, pillarenv, tgt_id, tgt_type });
   });
 
@@ -479,50 +502,53 @@ describe('the estate over HTTP', () => {
 
   test('an explanation that is too large for a message suggests an alternative that works', async () => {
     const merger = await world.bus.as('pillar-merger');
-    const where = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
-    const made = plain(await create({ tgt_type: 'root', name: 'large', value: 1 }));
+    const target = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
+    const created = plain(await create({ tgt_type: 'root', name: 'large', value: 1 }));
     const keys = ['open', 'secret'].map((name) => ({
       name,
       is_secret: name === 'secret',
       value: null,
-      winner: { pid: String(made.pid), ...where },
+      winner: { pid: String(created.pid), ...target },
       overrode: [],
     }));
-    const tooLarge = route(mergerExplain, async ({ omit_values, pillarenv, ...asked }) => {
+    const tooLarge = route(mergerExplain, async ({ omit_values, pillarenv, ...request }) => {
       if (omit_values !== true)
         throw new ColonnadeError('too_large', 'the answer is too large for one message');
-      return { clock: Number(made.clock), ...asked, pillarenv, scopes: ['base'], keys };
+      return { clock: Number(created.clock), ...request, pillarenv, scopes: ['base'], keys };
     });
     await merger.serve({ name: 'pillar-merger', version: '0.1.0', description: 'test' }, [tooLarge]);
-    const answer = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1');
-    assertProblem(answer, 422, 'unprocessable', 'values');
-    assert.match(String(plain(answer).detail), /over 4 MiB: ask with values=omit/u);
-    const short = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1&values=omit');
-    const shown = (plain(short).keys as { value: unknown }[]).map(({ value }) => value);
-    assert.deepEqual([short.status, shown], [200, [null, null]]);
+    const response = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1');
+    assertProblem(response, 422, 'unprocessable', 'values');
+    assert.match(String(plain(response).detail), /over 4 MiB: ask with values=omit/u);
+    const shortResponse = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1&values=omit');
+    const values = (plain(shortResponse).keys as { value: unknown }[]).map(({ value }) => value);
+    assert.deepEqual([shortResponse.status, values], [200, [null, null]]);
   });
 
   test('HEAD returns the same status and headers as GET, without a body', async () => {
-    const made = await sendPlain(world.admin, 'POST', '/pillars', {
+    const created = await sendPlain(world.admin, 'POST', '/pillars', {
       tgt_type: 'root',
       name: 'head',
       value: 1,
     });
     const head = async (path: string, token = world.adminToken) => {
       const headers = { authorization: `Bearer ${token}` };
-      const answer = await fetch(new URL(path, world.api.url), { method: 'HEAD', headers });
-      assert.equal(await answer.text(), '');
-      return answer;
+      const response = await fetch(new URL(path, world.api.url), { method: 'HEAD', headers });
+      assert.equal(await response.text(), '');
+      return response;
     };
-    const found = await head(`/pillars/${plain(made).pid}`);
-    assert.deepEqual([found.status, found.headers.get('etag')], [200, etagOfAnswer(made)]);
+    const response = await head(`/pillars/${plain(created).pid}`);
+    assert.deepEqual([response.status, response.headers.get('etag')], [200, etagOfAnswer(created)]);
     const statuses = [];
     for (const path of ['/pillars/nothing', '/nowhere', '/masters', '/metrics', '/readyz', '/pillars/list'])
       statuses.push((await head(path)).status);
     assert.deepEqual(statuses, [404, 404, 200, 200, 200, 404]);
     assert.equal((await head('/masters', 'x')).status, 401);
-    const wrong = await world.admin.send('PATCH', '/masters');
-    assert.deepEqual([wrong.status, wrong.headers.get('allow')], [405, 'GET, HEAD, POST']);
+    const wrongMethodResponse = await world.admin.send('PATCH', '/masters');
+    assert.deepEqual(
+      [wrongMethodResponse.status, wrongMethodResponse.headers.get('allow')],
+      [405, 'GET, HEAD, POST'],
+    );
     for (const [method, path, status] of [
       ['QUERY', '/import', 405],
       ['PATCH', '/masters', 405],
@@ -530,8 +556,8 @@ describe('the estate over HTTP', () => {
     ] as const) {
       for (const type of ['application/yaml', 'text/csv']) {
         const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': type };
-        const answer = await fetch(new URL(path, world.api.url), { method, headers, body: 'a: 1' });
-        assert.equal(answer.status, status, `${method} ${path} ${type}`);
+        const response = await fetch(new URL(path, world.api.url), { method, headers, body: 'a: 1' });
+        assert.equal(response.status, status, `${method} ${path} ${type}`);
       }
     }
   });

@@ -13,7 +13,7 @@ import { plain, sendPlain } from './support.ts';
 
 export type ExampleRunner = Awaited<ReturnType<typeof startExampleRunner>>;
 
-type Way = {
+type SendOptions = {
   token?: string;
   query?: Record<string, string>;
   headers?: Record<string, string>;
@@ -24,45 +24,52 @@ type Way = {
  * Starts all services and returns a runner for the operations' examples. Some examples need a merger or hook-runner.
  */
 export async function startExampleRunner(storeEnv: Record<string, string> = {}) {
-  await using owned = new AsyncDisposableStack();
-  const roles = path.join(owned.use(await tempDir('examples')).path, 'roles.json');
-  await writeFile(roles, '[{"group":"g","role":"viewer"}]');
-  const issuer = owned.use(await startOidcIssuer('colonnade'));
-  const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles, ...storeEnv };
-  const stack = owned.use(await stackForTests({ env, exchangePort: 0 }));
+  await using resources = new AsyncDisposableStack();
+  const rolesFile = path.join(resources.use(await tempDir('examples')).path, 'roles.json');
+  await writeFile(rolesFile, '[{"group":"g","role":"viewer"}]');
+  const issuer = resources.use(await startOidcIssuer('colonnade'));
+  const env = {
+    OIDC_ISSUER: issuer.url,
+    OIDC_AUDIENCE: 'colonnade',
+    OIDC_ROLES_FILE: rolesFile,
+    ...storeEnv,
+  };
+  const stack = resources.use(await stackForTests({ env, exchangePort: 0 }));
   /** Values saved by earlier examples. */
-  const kept = new Map<string, unknown>();
+  const savedValues = new Map<string, unknown>();
 
-  const fill = (text: string) => text.replace(/\$(\w+)/gu, (_, name: string) => String(kept.get(name) ?? ''));
-  const pathOf = (route: string, { example: { params = {} } }: Step) =>
-    route.replace(/:(\w+)/gu, (_, name: string) => encodeURIComponent(fill(params[name] ?? '')));
+  const interpolate = (text: string) =>
+    text.replace(/\$(\w+)/gu, (_, name: string) => String(savedValues.get(name) ?? ''));
+  const buildPath = (route: string, { example: { params = {} } }: Step) =>
+    route.replace(/:(\w+)/gu, (_, name: string) => encodeURIComponent(interpolate(params[name] ?? '')));
 
-  async function conditionOf(step: Step): Promise<Record<string, string>> {
+  async function buildConditionHeaders(step: Step): Promise<Record<string, string>> {
     const { ifMatch } = step.operation;
     if (step.example.ifNoneMatch) return { 'if-none-match': '*' };
     if (ifMatch === undefined) return {};
     return {
-      'if-match': (await stack.api.send('GET', pathOf(ifMatch, step))).headers.get('etag') ?? '"none"',
+      'if-match': (await stack.api.send('GET', buildPath(ifMatch, step))).headers.get('etag') ?? '"none"',
     };
   }
 
-  async function send(step: Step, way: Way = {}): Promise<ApiAnswer> {
+  async function send(step: Step, options: SendOptions = {}): Promise<ApiAnswer> {
     const { method, path: route } = step.operation;
     const { text, body, bearer, query } = step.example;
-    const fields = Object.entries({ ...query, ...way.query }).map(([name, one]): [string, string] => [
+    const fields = Object.entries({ ...query, ...options.query }).map(([name, value]): [string, string] => [
       name,
-      fill(one),
+      interpolate(value),
     ]);
-    const url = pathOf(route, step) + (fields.length === 0 ? '' : `?${new URLSearchParams(fields)}`);
-    const token = bearer === undefined ? (way.token ?? stack.stack.secrets.adminToken) : fill(bearer);
-    const condition = way.withoutIfMatch ? {} : await conditionOf(step);
-    const headers = { authorization: `Bearer ${token}`, ...condition, ...way.headers };
+    const url = buildPath(route, step) + (fields.length === 0 ? '' : `?${new URLSearchParams(fields)}`);
+    const token =
+      bearer === undefined ? (options.token ?? stack.stack.secrets.adminToken) : interpolate(bearer);
+    const condition = options.withoutIfMatch ? {} : await buildConditionHeaders(step);
+    const headers = { authorization: `Bearer ${token}`, ...condition, ...options.headers };
     if (text === undefined)
       return await sendPlain(
         stack.api,
         method,
         url,
-        body && fillBody(body, (name) => kept.get(name.slice(1))),
+        body && fillBody(body, (name) => savedValues.get(name.slice(1))),
         headers,
       );
     const init = { method, body: text.body, headers: { ...headers, 'content-type': text.type } };
@@ -71,24 +78,26 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
   }
 
   /** Checks an example's response and saves the values that later examples need. */
-  async function finish(step: Step, first: ApiAnswer): Promise<void> {
+  async function finish(step: Step, firstResponse: ApiAnswer): Promise<void> {
     const { name: route, status } = step.operation;
     const { refused, later, keep = {} } = step.example;
-    let answer = first;
-    const shows = (field: string) =>
-      field.split('.').reduce<unknown>((at, key) => (at as Record<string, unknown>)?.[key], plain(answer));
+    let response = firstResponse;
+    const getField = (field: string) =>
+      field
+        .split('.')
+        .reduce<unknown>((parent, key) => (parent as Record<string, unknown>)?.[key], plain(response));
     if (later)
       await waitFor(route, async () => {
-        answer = await send(step);
-        return answer.status === status && Object.values(keep).every(shows);
+        response = await send(step);
+        return response.status === status && Object.values(keep).every(getField);
       });
-    assert.equal(answer.status, refused ?? status, JSON.stringify(plain(answer)));
+    assert.equal(response.status, refused ?? status, JSON.stringify(plain(response)));
     for (const [name, field] of Object.entries(keep)) {
-      assert.ok(['string', 'number'].includes(typeof shows(field)), `${field} of ${route}`);
-      kept.set(name, shows(field));
+      assert.ok(['string', 'number'].includes(typeof getField(field)), `${field} of ${route}`);
+      savedValues.set(name, getField(field));
     }
   }
 
-  const moved = owned.move();
-  return { stack, send, finish, [Symbol.asyncDispose]: () => moved.disposeAsync() };
+  const movedResources = resources.move();
+  return { stack, send, finish, [Symbol.asyncDispose]: () => movedResources.disposeAsync() };
 }

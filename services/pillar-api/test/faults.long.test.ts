@@ -15,24 +15,24 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
 
   before(async () => {
     world = await startWorld({ env: { OUTBOX_MAX_AGE_MS: '1000' } });
-    const made = await secret('kept');
-    assert.equal(made.status, 201);
-    pid = plain(made).pid;
+    const created = await createSecret('kept');
+    assert.equal(created.status, 201);
+    pid = plain(created).pid;
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const secret = (name: string) =>
+  const createSecret = (name: string) =>
     sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value: SECRET, is_secret: true });
-  const open = (name: string) =>
+  const createPlain = (name: string) =>
     sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value: 1 });
   const reveal = () => world.admin.send('POST', `/pillars/${pid}/reveal`);
-  const ready = async () => (await fetch(new URL('/readyz', world.api.url))).status;
-  const tick = async () => {
+  const fetchReadyStatus = async () => (await fetch(new URL('/readyz', world.api.url))).status;
+  const readTick = async () => {
     await using reader = await openSqliteReader({ path: world.storePath });
-    const none = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
-    return (await reader.snapshot(none)).clock.tick;
+    const emptyQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+    return (await reader.snapshot(emptyQuery)).clock.tick;
   };
-  const sizeAudit = async (maxAuditBytes: number) => {
+  const resizeAuditStream = async (maxAuditBytes: number) => {
     const provisioner = await world.bus.as('provisioner');
     await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes, replicas: 1 });
   };
@@ -42,9 +42,9 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
    * @returns a function that waits for a request to this endpoint
    */
   const stopKms = async ({ subject }: { subject: string }) => {
-    const witness = await world.bus.witness();
-    const requests = witness.subscribe(subject);
-    await witness.flush();
+    const observer = await world.bus.witness();
+    const requests = observer.subscribe(subject);
+    await observer.flush();
     await world.kms.kill('SIGSTOP');
     return () => waitFor(`a request on ${subject}`, () => requests.getReceived() > 0);
   };
@@ -52,20 +52,20 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
   test('without crypto-kms, secrets, tokens and keys return 503 and everything else keeps working', async () => {
     const { id } = await world.tokenOf(['secret-reader']);
     await world.kms.kill('SIGKILL');
-    const before = await tick();
-    for (const answer of [
-      await secret('unsealed'),
+    const before = await readTick();
+    for (const response of [
+      await createSecret('unsealed'),
       await reveal(),
       await sendPlain(world.admin, 'POST', '/tokens', { sub: 'x', roles: ['admin'] }),
       await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' }),
       await world.admin.send('DELETE', `/tokens/${id}`),
     ]) {
-      assertProblem(answer, 503, 'kms_unavailable');
-      assert.ok(answer.headers.get('retry-after'));
-      assert.ok(!JSON.stringify(plain(answer)).includes(SECRET));
+      assertProblem(response, 503, 'kms_unavailable');
+      assert.ok(response.headers.get('retry-after'));
+      assert.ok(!JSON.stringify(plain(response)).includes(SECRET));
     }
-    assert.equal(await tick(), before);
-    assert.equal((await open('meanwhile')).status, 201);
+    assert.equal(await readTick(), before);
+    assert.equal((await createPlain('meanwhile')).status, 201);
     assert.equal(
       (await sendPlain(world.admin, 'POST', '/tokens', { sub: 'x', roles: ['viewer'] })).status,
       201,
@@ -75,43 +75,43 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
   });
 
   test('when AUDIT is full, audited requests are rejected before they take effect', async () => {
-    await sizeAudit(1);
-    const before = await tick();
+    await resizeAuditStream(1);
+    const before = await readTick();
     const viewer = await world.admin.send('GET', '/masters');
     assert.equal(viewer.status, 200);
     const denied = await fetch(new URL('/masters', world.api.url));
     assert.equal(denied.status, 503);
-    for (const answer of [
+    for (const response of [
       await reveal(),
-      await open('unrecorded'),
-      await secret('unrecorded'),
+      await createPlain('unrecorded'),
+      await createSecret('unrecorded'),
       await world.admin.send('GET', '/tokens'),
     ]) {
-      assertProblem(answer, 503, 'audit_unavailable');
-      assert.ok(!JSON.stringify(plain(answer)).includes(SECRET));
-      assert.equal(answer.headers.get('location'), null);
+      assertProblem(response, 503, 'audit_unavailable');
+      assert.ok(!JSON.stringify(plain(response)).includes(SECRET));
+      assert.equal(response.headers.get('location'), null);
     }
-    assert.equal(await tick(), before);
-    await sizeAudit(16 * MIB);
+    assert.equal(await readTick(), before);
+    await resizeAuditStream(16 * MIB);
     assert.equal(plain(await reveal()).value, SECRET);
   });
 
   test('without NATS, reads keep working, everything else is rejected, and readiness fails', async () => {
     await world.bus.nats.kill('SIGKILL');
-    await waitFor('readiness to end', async () => (await ready()) === 503);
-    const before = await tick();
-    for (const answer of [await reveal(), await open('offline'), await secret('offline')]) {
-      assertProblem(answer, 503, 'audit_unavailable');
-      assert.equal(answer.headers.get('retry-after'), '1');
-      assert.ok(!JSON.stringify(plain(answer)).includes(SECRET));
+    await waitFor('readiness to end', async () => (await fetchReadyStatus()) === 503);
+    const before = await readTick();
+    for (const response of [await reveal(), await createPlain('offline'), await createSecret('offline')]) {
+      assertProblem(response, 503, 'audit_unavailable');
+      assert.equal(response.headers.get('retry-after'), '1');
+      assert.ok(!JSON.stringify(plain(response)).includes(SECRET));
     }
-    assert.equal(await tick(), before);
+    assert.equal(await readTick(), before);
     assert.equal((await world.admin.send('GET', `/pillars/${pid}`)).status, 200);
     assert.equal((await fetch(new URL('/healthz', world.api.url))).status, 200);
     await world.bus.nats.restart();
     await waitFor(
       'everything to be back',
-      async () => (await reveal()).status === 200 && (await ready()) === 200,
+      async () => (await reveal()).status === 200 && (await fetchReadyStatus()) === 200,
     );
   });
 
@@ -125,56 +125,56 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     } finally {
       await world.bus.nats.kill('SIGCONT');
     }
-    await waitFor('readiness', async () => (await ready()) === 200);
+    await waitFor('readiness', async () => (await fetchReadyStatus()) === 200);
   });
 
   test('events that cannot be published wait and fail readiness until they can', async () => {
     const provisioner = await world.bus.as('provisioner');
     await provisioner.provisionStreams({ maxEventsBytes: 1, maxAuditBytes: 16 * MIB, replicas: 1 });
-    assert.equal((await open('waiting')).status, 201);
-    await waitFor('the backlog to show', async () => (await ready()) === 503);
-    await sizeAudit(16 * MIB);
-    await waitFor('the backlog to be gone', async () => (await ready()) === 200);
+    assert.equal((await createPlain('waiting')).status, 201);
+    await waitFor('the backlog to show', async () => (await fetchReadyStatus()) === 503);
+    await resizeAuditStream(16 * MIB);
+    await waitFor('the backlog to be gone', async () => (await fetchReadyStatus()) === 200);
   });
 
   test('registering a minion while its master is being deleted causes a 409 that mentions the revoked tokens', async () => {
-    const made = await sendPlain(world.admin, 'POST', '/masters', { id: 'leaving' });
-    const untilAsked = await stopKms(kmsRevokeIdentity);
-    const headers = { 'if-match': made.headers.get('etag') ?? '' };
-    const underWay = world.admin.send('DELETE', '/masters/leaving', undefined, headers);
-    await untilAsked();
+    const created = await sendPlain(world.admin, 'POST', '/masters', { id: 'leaving' });
+    const waitForRequest = await stopKms(kmsRevokeIdentity);
+    const headers = { 'if-match': created.headers.get('etag') ?? '' };
+    const pendingResponse = world.admin.send('DELETE', '/masters/leaving', undefined, headers);
+    await waitForRequest();
     const minion = { collections: [] };
-    const none = { 'if-none-match': '*' };
-    const put = await sendPlain(world.admin, 'PUT', '/masters/leaving/minions/late', minion, none);
+    const ifNoneMatch = { 'if-none-match': '*' };
+    const put = await sendPlain(world.admin, 'PUT', '/masters/leaving/minions/late', minion, ifNoneMatch);
     await world.kms.kill('SIGCONT');
     assert.equal(put.status, 201);
-    const answer = await underWay;
-    assertProblem(answer, 409, 'conflict');
-    assert.match(String(plain(answer).detail), /tokens were revoked.*POST \/masters/u);
+    const response = await pendingResponse;
+    assertProblem(response, 409, 'conflict');
+    assert.match(String(plain(response).detail), /tokens were revoked.*POST \/masters/u);
   });
 
   test('requests in flight at SIGTERM are completed', async () => {
-    const untilAsked = await stopKms(kmsSeal);
-    const underWay = secret('last');
-    await untilAsked();
-    const gone = world.api.kill('SIGTERM');
+    const waitForRequest = await stopKms(kmsSeal);
+    const pendingResponse = createSecret('last');
+    await waitForRequest();
+    const exited = world.api.kill('SIGTERM');
     await world.kms.kill('SIGCONT');
-    assert.equal((await underWay).status, 201);
-    await gone;
+    assert.equal((await pendingResponse).status, 201);
+    await exited;
     assert.match(await readFile(world.api.logFile, 'utf8'), /"msg":"stopped".*\n$/u, 'it was ended by force');
     await world.api.restart();
-    assert.equal((await world.admin.send('GET', `/pillars/${plain(await underWay).pid}`)).status, 200);
+    assert.equal((await world.admin.send('GET', `/pillars/${plain(await pendingResponse).pid}`)).status, 200);
   });
 
   test('without a KEK, saving a secret returns 500 PillarEncryptionKeyNotConfigured', async () => {
-    await using own = await startWorld({ kmsEnv: { PILLARS_KEK_B64: '', KMS_ROOT_KEY_B64: '' } });
-    const answer = await sendPlain(own.admin, 'POST', '/pillars', {
+    await using isolatedWorld = await startWorld({ kmsEnv: { PILLARS_KEK_B64: '', KMS_ROOT_KEY_B64: '' } });
+    const response = await sendPlain(isolatedWorld.admin, 'POST', '/pillars', {
       tgt_type: 'root',
       name: 's',
       value: SECRET,
       is_secret: true,
     });
-    assertProblem(answer, 500, 'key_not_configured');
-    assert.equal(plain(answer).title, 'PillarEncryptionKeyNotConfigured');
+    assertProblem(response, 500, 'key_not_configured');
+    assert.equal(plain(response).title, 'PillarEncryptionKeyNotConfigured');
   });
 });

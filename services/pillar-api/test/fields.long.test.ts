@@ -14,15 +14,15 @@ import { startWorld } from './support.ts';
 
 type Fields = { [T in keyof FullRecords]?: readonly (keyof FullRecords[T])[] };
 
-const STAMPS = ['createdBy', 'updatedBy', 'createdAtMs', 'updatedAtMs'] as const;
+const STAMP_FIELDS = ['createdBy', 'updatedBy', 'createdAtMs', 'updatedAtMs'] as const;
 /** The kinds of records that an export has, each with the fields that it leaves behind. */
 const NOT_EXPORTED: Fields = {
   collections: [],
   masters: ['tokenIds'],
   minions: ['registeredBy'],
   inventories: ['receivedBy', 'receivedAtMs'],
-  templates: STAMPS,
-  tasks: STAMPS,
+  templates: STAMP_FIELDS,
+  tasks: STAMP_FIELDS,
   // A subscription is exported, but importing it needs an exchange, which this test doesn't start.
   services: ['enrolmentIds', 'subscription'],
   schemas: ['updatedBy', 'updatedAtMs'],
@@ -46,9 +46,14 @@ await writeFullRecords(store);
 async function startEmpty(name: string) {
   const file = path.join(world.dir, `${name}.sqlite`);
   const { url } = await world.startApi({ STORE_PATH: file });
-  const opened = stack.use(await openSqliteStore({ path: file }));
-  await opened.write({ by: 'ada', atMs: 0, mutations: [{ kind: 'reviews.switch', isOn: true }], events: [] });
-  return { user: { url, token: world.adminToken }, store: opened };
+  const emptyStore = stack.use(await openSqliteStore({ path: file }));
+  await emptyStore.write({
+    by: 'ada',
+    atMs: 0,
+    mutations: [{ kind: 'reviews.switch', isOn: true }],
+    events: [],
+  });
+  return { user: { url, token: world.adminToken }, store: emptyStore };
 }
 
 async function transfer({ url, token }: User, route: string, body?: string): Promise<string> {
@@ -59,10 +64,11 @@ async function transfer({ url, token }: User, route: string, body?: string): Pro
   return text;
 }
 
-function assertKept(found: FullRecords, leftBehind: Fields): void {
-  for (const [table, names] of Object.entries(leftBehind) as [keyof FullRecords, readonly string[]][]) {
-    const kept = (record: object) => Object.entries(record).filter(([name]) => !names.includes(name));
-    assert.deepEqual(kept(found[table]), kept(FULL[table]), table);
+function assertFieldsPreserved(actual: FullRecords, omittedFields: Fields): void {
+  for (const [table, names] of Object.entries(omittedFields) as [keyof FullRecords, readonly string[]][]) {
+    const pickPreservedFields = (record: object) =>
+      Object.entries(record).filter(([name]) => !names.includes(name));
+    assert.deepEqual(pickPreservedFields(actual[table]), pickPreservedFields(FULL[table]), table);
   }
 }
 
@@ -72,7 +78,7 @@ test('an export and an import keep every field', async () => {
   const subscription = '"subscription":{"events":["pillar.created"]},';
   assert.ok(exported.includes(subscription));
   await transfer(empty.user, '/import?format=json', exported.replace(subscription, ''));
-  assertKept(await readFullRecords(empty.store), NOT_EXPORTED);
+  assertFieldsPreserved(await readFullRecords(empty.store), NOT_EXPORTED);
 });
 
 test('a pull and an apply keep every field', async () => {
@@ -85,7 +91,7 @@ test('a pull and an apply keep every field', async () => {
   const { seen } = JSON.parse(pulled);
   const head = { kind: 'head', records: records.length, seen, repository: 'main', commit: 'b'.repeat(40) };
   await transfer(empty.user, '/estate-files/apply', [JSON.stringify(head), ...records].join('\n'));
-  assertKept(await readFullRecords(empty.store), NOT_PULLED);
+  assertFieldsPreserved(await readFullRecords(empty.store), NOT_PULLED);
 });
 
 test('changing one field by an import, and back by a request, keeps the others', async () => {
@@ -96,14 +102,14 @@ test('changing one field by an import, and back by a request, keeps the others',
     { kind: 'service', id: 'shop', types: [] },
     { kind: 'template', id: 'deploy', name: 'Other', schema: { type: 'object' } },
   ];
-  await transfer(source, '/import?format=json', changes.map((one) => JSON.stringify(one)).join('\n'));
+  await transfer(source, '/import?format=json', changes.map((change) => JSON.stringify(change)).join('\n'));
   await ok(source, 'PATCH /collections/web', { name: 'Web' }, ANY);
   await ok(source, 'PUT /masters/east', { envs: ['test'], on_unknown_minion: 'refuse' }, ANY);
   await ok(source, 'PUT /masters/east/minions/web-1', { collections: ['top'] }, ANY);
   await ok(source, 'PUT /services/shop', { types: [{ type: 'order.placed' }] }, ANY);
   await ok(source, 'PUT /tasks/templates/deploy', { name: 'Deploy', schema: { type: 'object' } }, ANY);
   await ok(source, 'PUT /repositories/main', { owns: [{ kind: 'all' }] }, ANY);
-  assertKept(await readFullRecords(store), {
+  assertFieldsPreserved(await readFullRecords(store), {
     collections: [],
     masters: [],
     minions: [],

@@ -20,15 +20,15 @@ test('a generated TypeScript client creates a pillar, and publishes and receives
   const modules = await ensureNpmPackages('openapi-client', PINS);
   await using world = await stackForTests({ exchangePort: 0 });
   const { dir, documentUrl, run, saveExample } = await openProject(world.stack);
-  const node = async (...args: string[]) => (await run(process.execPath, ...args)).stdout;
+  const runNode = async (...args: string[]) => (await run(process.execPath, ...args)).stdout;
   await symlink(modules, path.join(dir, 'node_modules'));
-  await node('node_modules/.bin/openapi-typescript', documentUrl, '-o', 'colonnade.d.ts');
+  await runNode('node_modules/.bin/openapi-typescript', documentUrl, '-o', 'colonnade.d.ts');
 
   await copyFile(new URL('generated-client/program.mts', import.meta.url), path.join(dir, 'program.mts'));
-  await node(...TYPE_CHECK, 'program.mts');
-  assert.equal(await node('program.mts'), 'batched binary short structured\n');
+  await runNode(...TYPE_CHECK, 'program.mts');
+  assert.equal(await runNode('program.mts'), 'batched binary short structured\n');
 
   await saveExample('automation/events.md', 'ts', 'shop.mts');
-  await node(...TYPE_CHECK, 'shop.mts');
-  assert.match(await node('shop.mts'), /^order\.placed \{ total: 42 \}/u);
+  await runNode(...TYPE_CHECK, 'shop.mts');
+  assert.match(await runNode('shop.mts'), /^order\.placed \{ total: 42 \}/u);
 });

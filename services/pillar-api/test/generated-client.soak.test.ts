@@ -8,7 +8,7 @@ import { stackForTests } from '../../../test/support/stack.ts';
 import { openProject } from './generated-client/project.ts';
 
 const PINS = ['openapi-python-client==0.26.2', 'mypy==2.5.0'];
-const MOST_MODELS = 500;
+const MAX_MODELS = 500;
 
 async function countModules(dir: string): Promise<number> {
   const files = await readdir(dir, { recursive: true });
@@ -29,7 +29,7 @@ test('a generated Python client has every operation, creates a pillar, and publi
 
   const models = await countModules(path.join(dir, 'colonnade_client/models'));
   t.diagnostic(`${models} models`);
-  assert.ok(models <= MOST_MODELS, `${models} models: name the repeated ones in src/openapi/names.ts`);
+  assert.ok(models <= MAX_MODELS, `${models} models: name the repeated ones in src/openapi/names.ts`);
   assert.equal(
     await countModules(path.join(dir, 'colonnade_client/api')),
     OPERATIONS.length,

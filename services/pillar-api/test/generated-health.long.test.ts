@@ -5,16 +5,16 @@ import { plain, sendPlain, startWorld } from './support.ts';
 
 test('a replica reports the value that another one could not generate', async () => {
   await using world = await startWorld();
-  const other = watchHealth((await world.startApi()).url, world.adminToken);
+  const otherHealth = watchHealth((await world.startApi()).url, world.adminToken);
   const send = async (method: string, url: string, body: object, headers = {}) => {
-    const answer = await sendPlain(world.admin, method, url, body, headers);
-    assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
+    const response = await sendPlain(world.admin, method, url, body, headers);
+    assert.ok(response.status < 300, JSON.stringify(plain(response)));
   };
-  await other.report();
+  await otherHealth.report();
   await send('POST', '/masters', { id: 'east' });
   const outline = { '!generate': { type: 'password', per: 'minion' } };
   await send('POST', '/pillars', { tgt_type: 'root', name: 'agent', outline });
   await world.kms.kill('SIGKILL');
   await send('PUT', '/masters/east/minions/web-1', { collections: [] }, { 'if-none-match': '*' });
-  await other.untilNamed('generated', /1 generated value of .* cannot be created/u);
+  await otherHealth.untilNamed('generated', /1 generated value of .* cannot be created/u);
 });

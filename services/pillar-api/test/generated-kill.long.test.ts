@@ -21,33 +21,35 @@ test(`each of ${MINIONS} minions gets exactly one value when pillar-api is kille
   });
   assert.equal(imported.status, 200, await imported.text());
   await using reader = await openEstateReader({ kind: 'sqlite', path: world.storePath });
-  const pillarsOf = async (some: readonly string[]) => {
-    const scopes = some.map((id) => minionEnv(id, 'east'));
-    const read = await reader.snapshot({
+  const readPillars = async (minionIds: readonly string[]) => {
+    const scopes = minionIds.map((id) => minionEnv(id, 'east'));
+    const snapshot = await reader.snapshot({
       since: undefined,
       scopes,
       collections: false,
       masters: [],
       minions: [],
     });
-    return scopes.flatMap((scope) => read.scopes.get(scope) ?? []);
+    return scopes.flatMap((scope) => snapshot.scopes.get(scope) ?? []);
   };
 
   const outline = { '!generate': { type: 'password', per: 'minion' } };
   await sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name: 'agent', outline });
-  await waitFor('the first batch', async () => (await pillarsOf(ids.slice(0, 1))).length > 0, { everyMs: 5 });
+  await waitFor('the first batch', async () => (await readPillars(ids.slice(0, 1))).length > 0, {
+    everyMs: 5,
+  });
   await world.api.kill('SIGKILL');
-  const early = await pillarsOf(ids);
+  const earlyPillars = await readPillars(ids);
   await Promise.all([world.api.restart(), world.startApi()]);
-  await waitFor('the last batch', async () => (await pillarsOf(ids.slice(-1))).length > 0, {
+  await waitFor('the last batch', async () => (await readPillars(ids.slice(-1))).length > 0, {
     limitMs: 300_000,
   });
 
-  const all = await pillarsOf(ids);
+  const allPillars = await readPillars(ids);
   assert.deepEqual(
-    all.map(({ tgtId }) => tgtId),
+    allPillars.map(({ tgtId }) => tgtId),
     ids,
   );
-  assert.deepEqual(all.slice(0, early.length), early);
-  assert.ok(all.every(({ createdAtMs, updatedAtMs }) => createdAtMs === updatedAtMs));
+  assert.deepEqual(allPillars.slice(0, earlyPillars.length), earlyPillars);
+  assert.ok(allPillars.every(({ createdAtMs, updatedAtMs }) => createdAtMs === updatedAtMs));
 });

@@ -17,7 +17,7 @@ import {
 
 describe('the history of a pillar', () => {
   let world: ApiWorld;
-  let names = 0;
+  let nameCount = 0;
 
   before(async () => {
     world = await startWorld({
@@ -27,13 +27,13 @@ describe('the history of a pillar', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const fresh = () => {
-    names += 1;
-    return `name-${names}`;
+  const nextName = () => {
+    nameCount += 1;
+    return `name-${nameCount}`;
   };
-  const create = (name: string, value: unknown, more: object = {}) =>
-    sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value, ...more });
-  const act = (pid: unknown, verb: string, body?: unknown, etag?: string, client = world.admin) =>
+  const create = (name: string, value: unknown, overrides: object = {}) =>
+    sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value, ...overrides });
+  const postAction = (pid: unknown, verb: string, body?: unknown, etag?: string, client = world.admin) =>
     sendPlain(
       client,
       'POST',
@@ -41,20 +41,22 @@ describe('the history of a pillar', () => {
       body,
       etag === undefined ? {} : { 'if-match': etag },
     );
-  const put = (answer: ApiAnswer, value: unknown) =>
+  const put = (response: ApiAnswer, value: unknown) =>
     sendPlain(
       world.admin,
       'PUT',
-      `/pillars/${pidOf(answer)}`,
+      `/pillars/${getPid(response)}`,
       { value },
-      { 'if-match': etagOfAnswer(answer) },
+      { 'if-match': etagOfAnswer(response) },
     );
-  const remove = (answer: ApiAnswer) =>
-    world.admin.send('DELETE', `/pillars/${pidOf(answer)}`, undefined, { 'if-match': etagOfAnswer(answer) });
+  const remove = (response: ApiAnswer) =>
+    world.admin.send('DELETE', `/pillars/${getPid(response)}`, undefined, {
+      'if-match': etagOfAnswer(response),
+    });
   const get = async (path: string, client = world.admin) => client.send('GET', path);
-  const pidOf = (answer: ApiAnswer) => plain(answer).pid as string;
-  const clockOf = (answer: ApiAnswer) => Number(plain(answer).clock);
-  const reveal = async (pid: unknown) => plain(await act(pid, 'reveal')).value;
+  const getPid = (response: ApiAnswer) => plain(response).pid as string;
+  const getClock = (response: ApiAnswer) => Number(plain(response).clock);
+  const reveal = async (pid: unknown) => plain(await postAction(pid, 'reveal')).value;
   const putMinion = (master: string, id: string, collections: string[] = []) =>
     sendPlain(
       world.admin,
@@ -63,7 +65,7 @@ describe('the history of a pillar', () => {
       { collections },
       { 'if-none-match': '*' },
     );
-  const opsOf = async (pid: unknown) => {
+  const fetchOps = async (pid: unknown) => {
     const { items } = plain(await get(`/pillars/${pid}/versions`));
     return (items as { op: string; name: string; value: unknown }[]).map(({ op, name, value }) => [
       op,
@@ -71,172 +73,219 @@ describe('the history of a pillar', () => {
       value,
     ]);
   };
-  const revive = (pid: unknown, tick: number) =>
+  const restoreDeleted = (pid: unknown, tick: number) =>
     sendPlain(world.admin, 'POST', `/pillars/${pid}/restore`, { tick }, { 'if-none-match': '*' });
 
   test('shows one version of a plain pillar, and the diff between two', async () => {
-    const made = await create(fresh(), { a: [1, 2], gone: 'x' });
-    const changed = await put(made, { a: [1, 2.5], new: null });
-    const pid = pidOf(made);
-    const one = plain(await get(`/pillars/${pid}/versions/${clockOf(made)}`));
-    assert.deepEqual([one.value, one.op, one.pillarenv], [{ a: [1, 2], gone: 'x' }, 'create', 'base']);
+    const created = await create(nextName(), { a: [1, 2], gone: 'x' });
+    const changed = await put(created, { a: [1, 2.5], new: null });
+    const pid = getPid(created);
+    const version = plain(await get(`/pillars/${pid}/versions/${getClock(created)}`));
+    assert.deepEqual(
+      [version.value, version.op, version.pillarenv],
+      [{ a: [1, 2], gone: 'x' }, 'create', 'base'],
+    );
     assertProblem(await get(`/pillars/${pid}/versions/1`), 404, 'not_found');
     assertProblem(await get(`/pillars/${pid}/versions/x`), 422, 'unprocessable');
-    const diff = plain(await get(`/pillars/${pid}/diff?from=${clockOf(made)}`));
+    const diff = plain(await get(`/pillars/${pid}/diff?from=${getClock(created)}`));
     assert.deepEqual(diff.changes, [
       { path: '/a/1', before: 2, after: 2.5 },
       { path: '/gone', before: 'x' },
       { path: '/new', after: null },
     ]);
-    assert.deepEqual([diff.value_changed, (diff.to as { clock: number }).clock], [true, clockOf(changed)]);
-    const back = plain(await get(`/pillars/${pid}/diff?from=${clockOf(changed)}&to=${clockOf(made)}`));
-    assert.deepEqual((back.changes as unknown[])[0], { path: '/a/1', before: 2.5, after: 2 });
+    assert.deepEqual([diff.value_changed, (diff.to as { clock: number }).clock], [true, getClock(changed)]);
+    const reverseDiff = plain(
+      await get(`/pillars/${pid}/diff?from=${getClock(changed)}&to=${getClock(created)}`),
+    );
+    assert.deepEqual((reverseDiff.changes as unknown[])[0], { path: '/a/1', before: 2.5, after: 2 });
     assertProblem(await get(`/pillars/${pid}/diff?from=1`), 422, 'unprocessable', 'from');
     assertProblem(await get('/pillars/nothing/diff?from=1'), 404, 'not_found');
   });
 
   test('a diff of secrets reveals only whether the ciphertext changed', async () => {
-    const made = await create(fresh(), 'hidden-value-0001', { is_secret: true });
-    const pid = pidOf(made);
-    const next = await act(pid, 'replace', { value: 'hidden-value-0002' }, etagOfAnswer(made));
-    const diff = await get(`/pillars/${pid}/diff?from=${clockOf(made)}&to=${clockOf(next)}`);
-    const same = await get(`/pillars/${pid}/diff?from=${clockOf(made)}&to=${clockOf(made)}`);
+    const created = await create(nextName(), 'hidden-value-0001', { is_secret: true });
+    const pid = getPid(created);
+    const replaced = await postAction(pid, 'replace', { value: 'hidden-value-0002' }, etagOfAnswer(created));
+    const diff = await get(`/pillars/${pid}/diff?from=${getClock(created)}&to=${getClock(replaced)}`);
+    const emptyDiff = await get(`/pillars/${pid}/diff?from=${getClock(created)}&to=${getClock(created)}`);
     assert.deepEqual([plain(diff).value_changed, plain(diff).changes], [true, []]);
-    assert.equal(plain(same).value_changed, false);
-    assert.ok(!JSON.stringify([plain(diff), plain(same)]).includes('ct_b64'));
+    assert.equal(plain(emptyDiff).value_changed, false);
+    assert.ok(!JSON.stringify([plain(diff), plain(emptyDiff)]).includes('ct_b64'));
   });
 
   test('an editor can replace a secret under the same pid, and a restore brings back the old value', async () => {
-    const made = await create(fresh(), 'old-secret', { is_secret: true });
-    const pid = pidOf(made);
+    const created = await create(nextName(), 'old-secret', { is_secret: true });
+    const pid = getPid(created);
     const editor = await world.as(['editor']);
-    assertProblem(await act(pid, 'replace', { value: 'x' }), 428, 'precondition_required');
-    const replaced = await act(pid, 'replace', { value: 'new-secret' }, etagOfAnswer(made), editor);
+    assertProblem(await postAction(pid, 'replace', { value: 'x' }), 428, 'precondition_required');
+    const replaced = await postAction(pid, 'replace', { value: 'new-secret' }, etagOfAnswer(created), editor);
     assert.deepEqual(
       [replaced.status, plain(replaced).value],
       [200, '*******'],
       JSON.stringify(plain(replaced)),
     );
     assert.equal(await reveal(pid), 'new-secret');
-    assertProblem(await act(pid, 'replace', { value: 'x' }, etagOfAnswer(made)), 412, 'precondition_failed');
-    const restored = await act(pid, 'restore', { tick: clockOf(made) }, etagOfAnswer(replaced), editor);
+    assertProblem(
+      await postAction(pid, 'replace', { value: 'x' }, etagOfAnswer(created)),
+      412,
+      'precondition_failed',
+    );
+    const restored = await postAction(
+      pid,
+      'restore',
+      { tick: getClock(created) },
+      etagOfAnswer(replaced),
+      editor,
+    );
     assert.equal(restored.status, 200, JSON.stringify(plain(restored)));
     assert.equal(await reveal(pid), 'old-secret');
-    const open = await create(fresh(), 1);
-    assertProblem(await act(pidOf(open), 'replace', { value: 2 }, etagOfAnswer(open)), 409, 'conflict');
+    const plainPillar = await create(nextName(), 1);
     assertProblem(
-      await act(pid, 'replace', { value: { $enc: 1 } }, etagOfAnswer(restored)),
+      await postAction(getPid(plainPillar), 'replace', { value: 2 }, etagOfAnswer(plainPillar)),
+      409,
+      'conflict',
+    );
+    assertProblem(
+      await postAction(pid, 'replace', { value: { $enc: 1 } }, etagOfAnswer(restored)),
       422,
       'value_invalid',
     );
   });
 
   test('a deleted pillar is restored under its original pid, with a new ETag', async () => {
-    const name = fresh();
-    const made = await create(name, 'first');
-    const changed = await put(made, 'second');
-    const pid = pidOf(made);
+    const name = nextName();
+    const created = await create(name, 'first');
+    const changed = await put(created, 'second');
+    const pid = getPid(created);
     assert.equal((await remove(changed)).status, 204);
-    assertProblem(await act(pid, 'restore', { tick: clockOf(made) }), 428, 'precondition_required');
     assertProblem(
-      await act(pid, 'restore', { tick: clockOf(made) }, etagOfAnswer(made)),
+      await postAction(pid, 'restore', { tick: getClock(created) }),
+      428,
+      'precondition_required',
+    );
+    assertProblem(
+      await postAction(pid, 'restore', { tick: getClock(created) }, etagOfAnswer(created)),
       412,
       'precondition_failed',
     );
-    const back = await revive(pid, clockOf(made));
+    const restored = await restoreDeleted(pid, getClock(created));
     assert.deepEqual(
-      [back.status, plain(back).value, plain(back).pid, plain(back).name],
+      [restored.status, plain(restored).value, plain(restored).pid, plain(restored).name],
       [200, 'first', pid, name],
     );
-    assert.ok(![etagOfAnswer(made), etagOfAnswer(changed)].includes(etagOfAnswer(back)));
+    assert.ok(![etagOfAnswer(created), etagOfAnswer(changed)].includes(etagOfAnswer(restored)));
     assert.deepEqual(
-      (await opsOf(pid)).map(([op]) => op),
+      (await fetchOps(pid)).map(([op]) => op),
       ['create', 'update', 'delete', 'restore'],
     );
-    assertProblem(await revive(pid, clockOf(made)), 412, 'precondition_failed');
-    assertProblem(await act(pid, 'restore', { tick: 1 }, etagOfAnswer(back)), 422, 'unprocessable', 'tick');
-    await remove(back);
-    const twin = await create(name, 'twin');
-    const refused = await revive(pid, clockOf(made));
+    assertProblem(await restoreDeleted(pid, getClock(created)), 412, 'precondition_failed');
+    assertProblem(
+      await postAction(pid, 'restore', { tick: 1 }, etagOfAnswer(restored)),
+      422,
+      'unprocessable',
+      'tick',
+    );
+    await remove(restored);
+    const duplicate = await create(name, 'twin');
+    const refused = await restoreDeleted(pid, getClock(created));
     assertProblem(refused, 409, 'already_exists');
-    assert.ok(String(plain(refused).detail).includes(pidOf(twin)));
+    assert.ok(String(plain(refused).detail).includes(getPid(duplicate)));
   });
 
   test('a restore never switches between plain and secret, and cannot bring back purged values', async () => {
-    const made = await create(fresh(), 'sealed-once', { is_secret: true });
-    const pid = pidOf(made);
-    const open = await act(pid, 'unseal', undefined, etagOfAnswer(made));
-    const refused = await act(pid, 'restore', { tick: clockOf(made) }, etagOfAnswer(open));
+    const created = await create(nextName(), 'sealed-once', { is_secret: true });
+    const pid = getPid(created);
+    const unsealed = await postAction(pid, 'unseal', undefined, etagOfAnswer(created));
+    const refused = await postAction(pid, 'restore', { tick: getClock(created) }, etagOfAnswer(unsealed));
     assertProblem(refused, 409, 'conflict');
     assert.match(String(plain(refused).detail), /seal/u);
-    const sealed = await act(pid, 'seal', undefined, etagOfAnswer(open));
-    const purged = await act(pid, 'restore', { tick: clockOf(open) }, etagOfAnswer(sealed));
+    const sealed = await postAction(pid, 'seal', undefined, etagOfAnswer(unsealed));
+    const purged = await postAction(pid, 'restore', { tick: getClock(unsealed) }, etagOfAnswer(sealed));
     assertProblem(purged, 409, 'conflict');
     assert.match(String(plain(purged).detail), /purged/u);
   });
 
   test('renaming or moving a plain pillar keeps its pid and produces events', async () => {
     await putMinion('m1', 'mover');
-    const [name, other] = [fresh(), fresh()];
-    const made = await create(name, { v: 1 });
-    const pid = pidOf(made);
+    const [name, otherName] = [nextName(), nextName()];
+    const created = await create(name, { v: 1 });
+    const pid = getPid(created);
     const editor = await world.as(['editor']);
-    const renamed = await act(pid, 'rename', { name: other }, etagOfAnswer(made), editor);
-    assert.deepEqual([renamed.status, plain(renamed).name, plain(renamed).pid], [200, other, pid]);
-    assertProblem(await act(pid, 'rename', { name: 'x' }, etagOfAnswer(made)), 412, 'precondition_failed');
+    const renamed = await postAction(pid, 'rename', { name: otherName }, etagOfAnswer(created), editor);
+    assert.deepEqual([renamed.status, plain(renamed).name, plain(renamed).pid], [200, otherName, pid]);
+    assertProblem(
+      await postAction(pid, 'rename', { name: 'x' }, etagOfAnswer(created)),
+      412,
+      'precondition_failed',
+    );
     const target = { tgt_type: 'minion', minion_id: 'mover', master: 'm1' };
-    const moved = await act(pid, 'move', target, etagOfAnswer(renamed), editor);
+    const moved = await postAction(pid, 'move', target, etagOfAnswer(renamed), editor);
     assert.deepEqual([moved.status, plain(moved).pillarenv], [200, 'minion_id:mover;master:m1']);
     assert.equal(
-      etagOfAnswer(await act(pid, 'move', target, etagOfAnswer(moved))),
+      etagOfAnswer(await postAction(pid, 'move', target, etagOfAnswer(moved))),
       etagOfAnswer(moved),
       'once is enough',
     );
     assertProblem(
-      await act(pid, 'move', { tgt_type: 'minion', minion_id: 'no', master: 'm1' }, '*'),
+      await postAction(pid, 'move', { tgt_type: 'minion', minion_id: 'no', master: 'm1' }, '*'),
       422,
       'unknown_minion',
     );
-    assertProblem(await act(pid, 'rename', { name: 'schedule' }, '*', editor), 403, 'forbidden');
-    assertProblem(await act(pid, 'rename', { name: '_errors' }, '*'), 422, 'unprocessable');
-    const twin = await create(other, 1);
-    assertProblem(await act(pid, 'move', { tgt_type: 'root' }, '*'), 409, 'already_exists');
-    assert.equal((await remove(twin)).status, 204);
+    assertProblem(await postAction(pid, 'rename', { name: 'schedule' }, '*', editor), 403, 'forbidden');
+    assertProblem(await postAction(pid, 'rename', { name: '_errors' }, '*'), 422, 'unprocessable');
+    const duplicate = await create(otherName, 1);
+    assertProblem(await postAction(pid, 'move', { tgt_type: 'root' }, '*'), 409, 'already_exists');
+    assert.equal((await remove(duplicate)).status, 204);
     await waitFor('its events', async () => {
-      const events = (await readStream(world.bus, 'EVENTS')).map((m) => decode(zCloudEvent, m.data));
-      const found = events.filter((e) => e.subject === `/pillars/${pid}`);
-      const from = (type: string) =>
-        (toPlain(found.find((e) => e.type.includes(type))?.data ?? null) as { from?: object } | null)?.from;
-      if (from('moved') === undefined) return false;
-      assert.deepEqual({ ...from('renamed') }, { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name });
+      const events = (await readStream(world.bus, 'EVENTS')).map((message) =>
+        decode(zCloudEvent, message.data),
+      );
+      const pillarEvents = events.filter((event) => event.subject === `/pillars/${pid}`);
+      const getOrigin = (type: string) =>
+        (
+          toPlain(pillarEvents.find((event) => event.type.includes(type))?.data ?? null) as {
+            from?: object;
+          } | null
+        )?.from;
+      if (getOrigin('moved') === undefined) return false;
+      assert.deepEqual(
+        { ...getOrigin('renamed') },
+        { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name },
+      );
       return true;
     });
   });
 
   test('moving a secret requires permission to read it, re-encrypts it, and keeps its old versions', async () => {
     await putMinion('m1', 'holder');
-    const name = fresh();
+    const name = nextName();
     const target = { tgt_type: 'minion', minion_id: 'holder', master: 'm1' };
-    const made = await create(name, 'moving-secret', { ...target, is_secret: true });
-    const pid = pidOf(made);
+    const created = await create(name, 'moving-secret', { ...target, is_secret: true });
+    const pid = getPid(created);
     const editor = await world.as(['editor']);
     for (const [verb, body] of [
       ['move', { tgt_type: 'root' }],
       ['rename', { name: 'z' }],
     ] as const)
-      assertProblem(await act(pid, verb, body, etagOfAnswer(made), editor), 403, 'forbidden');
-    const both = await world.as(['editor', 'secret-reader']);
-    const moved = await act(pid, 'move', { tgt_type: 'root' }, etagOfAnswer(made), both);
+      assertProblem(await postAction(pid, verb, body, etagOfAnswer(created), editor), 403, 'forbidden');
+    const revealingEditor = await world.as(['editor', 'secret-reader']);
+    const moved = await postAction(pid, 'move', { tgt_type: 'root' }, etagOfAnswer(created), revealingEditor);
     assert.deepEqual([moved.status, plain(moved).value], [200, '*******'], JSON.stringify(plain(moved)));
     assert.equal(await reveal(pid), 'moving-secret');
-    const next = await act(pid, 'replace', { value: 'later-secret' }, etagOfAnswer(moved));
+    const replaced = await postAction(pid, 'replace', { value: 'later-secret' }, etagOfAnswer(moved));
     assertProblem(
-      await act(pid, 'restore', { tick: clockOf(made) }, etagOfAnswer(next), editor),
+      await postAction(pid, 'restore', { tick: getClock(created) }, etagOfAnswer(replaced), editor),
       403,
       'forbidden',
     );
-    const back = await act(pid, 'restore', { tick: clockOf(made) }, etagOfAnswer(next), both);
-    assert.equal(back.status, 200, JSON.stringify(plain(back)));
+    const restored = await postAction(
+      pid,
+      'restore',
+      { tick: getClock(created) },
+      etagOfAnswer(replaced),
+      revealingEditor,
+    );
+    assert.equal(restored.status, 200, JSON.stringify(plain(restored)));
     assert.equal(await reveal(pid), 'moving-secret');
     const traces = await searchFolder(world.dir, ['moving-secret', 'later-secret']);
     assert.deepEqual(traces.traces, []);
@@ -247,21 +296,21 @@ describe('the history of a pillar', () => {
     const minion = await putMinion('m1', 'nomad', ['moving']);
     const target = { tgt_type: 'minion', minion_id: 'nomad', master: 'm1' };
     const secret = await create('key', 'nomad-secret', { ...target, is_secret: true });
-    const open = await create('motd', 'hi', target);
+    const plainPillar = await create('motd', 'hi', target);
     const move = (client = world.admin, etag = etagOfAnswer(minion), master = 'm2') =>
       sendPlain(client, 'POST', '/masters/m1/minions/nomad/move', { master }, { 'if-match': etag });
     assertProblem(await move(await world.as(['editor'])), 403, 'forbidden');
     assertProblem(await move(world.admin, etagOfAnswer(minion), 'm9'), 422, 'unknown_master');
     assertProblem(await move(world.admin, etagOfAnswer(minion), 'm1'), 409, 'conflict');
-    assertProblem(await move(world.admin, etagOfAnswer(open)), 412, 'precondition_failed');
-    const busy = await putMinion('m2', 'nomad', ['moving']);
+    assertProblem(await move(world.admin, etagOfAnswer(plainPillar)), 412, 'precondition_failed');
+    const conflictingMinion = await putMinion('m2', 'nomad', ['moving']);
     assertProblem(await move(), 409, 'already_exists');
     await sendPlain(
       world.admin,
       'PUT',
       '/masters/m2/minions/nomad',
       { collections: [] },
-      { 'if-match': etagOfAnswer(busy) },
+      { 'if-match': etagOfAnswer(conflictingMinion) },
     );
     const moved = await move();
     assert.deepEqual(
@@ -271,13 +320,13 @@ describe('the history of a pillar', () => {
     );
     assertProblem(await get('/masters/m1/minions/nomad'), 404, 'not_found');
     assert.equal(etagOfAnswer(await get('/masters/m2/minions/nomad')), etagOfAnswer(moved));
-    assert.equal(await reveal(pidOf(secret)), 'nomad-secret');
-    const now = plain(await get(`/pillars/${pidOf(open)}`));
-    assert.deepEqual([now.pillarenv, now.value], ['minion_id:nomad;master:m2', 'hi']);
-    const listed = plain(
+    assert.equal(await reveal(getPid(secret)), 'nomad-secret');
+    const current = plain(await get(`/pillars/${getPid(plainPillar)}`));
+    assert.deepEqual([current.pillarenv, current.value], ['minion_id:nomad;master:m2', 'hi']);
+    const listing = plain(
       await sendPlain(world.admin, 'POST', '/pillars/list', { master: 'm2', minion_id: 'nomad' }),
     );
-    assert.equal((listed.items as unknown[]).length, 2);
+    assert.equal((listing.items as unknown[]).length, 2);
   });
 
   test('a renamed minion keeps its collections and secrets, and counts as deleted and registered', async () => {
@@ -294,14 +343,14 @@ describe('the history of a pillar', () => {
     const renamed = plain(await rename({ id: 'new-name' }));
     assert.deepEqual([renamed.master, renamed.id, renamed.collections], ['m1', 'new-name', ['renaming']]);
     assertProblem(await get('/masters/m1/minions/old-name'), 404, 'not_found');
-    assert.equal(await reveal(pidOf(secret)), 'renamed-secret');
-    assert.equal(plain(await get(`/pillars/${pidOf(secret)}`)).pillarenv, 'minion_id:new-name;master:m1');
-    const told = await waitFor('the events', async () => {
+    assert.equal(await reveal(getPid(secret)), 'renamed-secret');
+    assert.equal(plain(await get(`/pillars/${getPid(secret)}`)).pillarenv, 'minion_id:new-name;master:m1');
+    const receivedEvents = await waitFor('the events', async () => {
       const events = (await readStream(world.bus, 'EVENTS')).map(({ data }) => JSON.parse(data.toString()));
-      const ofMinion = events.filter(({ subject }) => /minions\/(?:old|new)-name$/u.test(subject));
-      return ofMinion.length >= 3 && ofMinion.map(({ type, data }) => `${type} ${data.id}`);
+      const minionEvents = events.filter(({ subject }) => /minions\/(?:old|new)-name$/u.test(subject));
+      return minionEvents.length >= 3 && minionEvents.map(({ type, data }) => `${type} ${data.id}`);
     });
-    assert.deepEqual(told, [
+    assert.deepEqual(receivedEvents, [
       'colonnade.minion.registered.v1 old-name',
       'colonnade.minion.deleted.v1 old-name',
       'colonnade.minion.registered.v1 new-name',
@@ -309,30 +358,30 @@ describe('the history of a pillar', () => {
   });
 
   test('only an admin can purge a pillar, which also removes its history', async () => {
-    const made = await create(fresh(), 'purge-me-0000001');
-    const pid = pidOf(made);
+    const created = await create(nextName(), 'purge-me-0000001');
+    const pid = getPid(created);
     assertProblem(
-      await act(pid, 'purge', undefined, etagOfAnswer(made), await world.as(['editor'])),
+      await postAction(pid, 'purge', undefined, etagOfAnswer(created), await world.as(['editor'])),
       403,
       'forbidden',
     );
-    assertProblem(await act(pid, 'purge'), 428, 'precondition_required');
+    assertProblem(await postAction(pid, 'purge'), 428, 'precondition_required');
     assert.ok((await searchFolder(world.dir, ['purge-me-0000001'])).traces.length > 0);
-    assert.equal((await act(pid, 'purge', undefined, etagOfAnswer(made))).status, 204);
+    assert.equal((await postAction(pid, 'purge', undefined, etagOfAnswer(created))).status, 204);
     assert.deepEqual((await searchFolder(world.dir, ['purge-me-0000001'])).traces, []);
     for (const path of ['', '/versions', '/diff?from=1'])
       assertProblem(await get(`/pillars/${pid}${path}`), 404, 'not_found');
-    assertProblem(await revive(pid, clockOf(made)), 404, 'not_found');
-    assertProblem(await act(pid, 'purge'), 404, 'not_found');
-    const gone = await create(fresh(), 1);
-    await remove(gone);
-    assert.equal((await act(pidOf(gone), 'purge')).status, 204);
+    assertProblem(await restoreDeleted(pid, getClock(created)), 404, 'not_found');
+    assertProblem(await postAction(pid, 'purge'), 404, 'not_found');
+    const deletedPillar = await create(nextName(), 1);
+    await remove(deletedPillar);
+    assert.equal((await postAction(getPid(deletedPillar), 'purge')).status, 204);
   });
 
   test('retention reports its settings, and removes older versions on request', async () => {
     const settings = plain(await get('/history/retention', await world.as(['viewer'])));
     assert.deepEqual(settings, { keep_versions: 3, keep_days: null, run_ms: 0 });
-    let pillar = await create(fresh(), 0);
+    let pillar = await create(nextName(), 0);
     for (let i = 1; i < 6; i += 1) pillar = await put(pillar, i);
     assertProblem(
       await sendPlain(await world.as(['editor']), 'POST', '/history/retention'),
@@ -342,26 +391,26 @@ describe('the history of a pillar', () => {
     const run = plain(await sendPlain(world.admin, 'POST', '/history/retention'));
     assert.ok(Number(run.removed) >= 3 && run.finished === true, JSON.stringify(run));
     assert.deepEqual(
-      (await opsOf(pidOf(pillar))).map(([, , value]) => value),
+      (await fetchOps(getPid(pillar))).map(([, , value]) => value),
       [3, 4, 5],
     );
-    assert.equal(etagOfAnswer(await get(`/pillars/${pidOf(pillar)}`)), etagOfAnswer(pillar));
-    const again = plain(await sendPlain(world.admin, 'POST', '/history/retention'));
-    assert.deepEqual(again, { removed: 0, finished: true });
+    assert.equal(etagOfAnswer(await get(`/pillars/${getPid(pillar)}`)), etagOfAnswer(pillar));
+    const secondRun = plain(await sendPlain(world.admin, 'POST', '/history/retention'));
+    assert.deepEqual(secondRun, { removed: 0, finished: true });
   });
 
   describe('a whole scope', () => {
-    const scopeOf = (id: string) => `minion_id:${id};master:m1`;
-    const restore = (id: string, at: unknown, more: object = {}, etag?: string, client = world.admin) =>
+    const toScope = (id: string) => `minion_id:${id};master:m1`;
+    const restore = (id: string, at: unknown, overrides: object = {}, etag?: string, client = world.admin) =>
       sendPlain(
         client,
         'POST',
         '/scopes/restore',
-        { pillarenv: scopeOf(id), at, ...more },
+        { pillarenv: toScope(id), at, ...overrides },
         etag === undefined ? {} : { 'if-match': etag },
       );
-    const on = (id: string) => ({ tgt_type: 'minion', minion_id: id, master: 'm1' });
-    const valuesOf = async (id: string) => {
+    const toTarget = (id: string) => ({ tgt_type: 'minion', minion_id: id, master: 'm1' });
+    const fetchValues = async (id: string) => {
       const { items } = plain(
         await sendPlain(world.admin, 'POST', '/pillars/list', { master: 'm1', minion_id: id, limit: 500 }),
       );
@@ -372,145 +421,159 @@ describe('the history of a pillar', () => {
     /** Creates four pillars, then changes one, deletes one, renames one, adds one and replaces the secret. */
     const prepare = async (id: string) => {
       await putMinion('m1', id);
-      const changed = await create('changed', 1, on(id));
-      const deleted = await create('deleted', 2, on(id));
-      const renamed = await create('renamed', 3, on(id));
-      const secret = await create('secret', 'scope-secret-1', { ...on(id), is_secret: true });
-      const at = clockOf(secret);
+      const changed = await create('changed', 1, toTarget(id));
+      const deleted = await create('deleted', 2, toTarget(id));
+      const renamed = await create('renamed', 3, toTarget(id));
+      const secret = await create('secret', 'scope-secret-1', { ...toTarget(id), is_secret: true });
+      const at = getClock(secret);
       const time = plain(secret).updated_at;
       await waitFor('the next millisecond', async () => Date.now() > Date.parse(String(time)));
       await put(changed, 10);
       await remove(deleted);
-      await act(pidOf(renamed), 'rename', { name: 'other' }, etagOfAnswer(renamed));
-      await act(pidOf(secret), 'replace', { value: 'scope-secret-2' }, etagOfAnswer(secret));
-      const made = await create('made', 4, on(id));
-      return { at, time, made, secret, deleted };
+      await postAction(getPid(renamed), 'rename', { name: 'other' }, etagOfAnswer(renamed));
+      await postAction(getPid(secret), 'replace', { value: 'scope-secret-2' }, etagOfAnswer(secret));
+      const created = await create('made', 4, toTarget(id));
+      return { at, time, made: created, secret, deleted };
     };
-    const then = { changed: 1, deleted: 2, renamed: 3, secret: '*******' };
+    const originalValues = { changed: 1, deleted: 2, renamed: 3, secret: '*******' };
 
     test('is restored to a clock or a time after a preview, and the restore can be undone', async () => {
-      const { at, time, secret, deleted } = await prepare('s1');
-      const before = await valuesOf('s1');
-      const preview = await restore('s1', at, { dry_run: true });
-      const shown = plain(preview) as Record<string, { name: string }[]>;
-      const namesOf = (list: string) => (shown[list] ?? []).map(({ name }) => name).sort();
+      const { at: restoreClock, time, secret, deleted } = await prepare('s1');
+      const before = await fetchValues('s1');
+      const preview = await restore('s1', restoreClock, { dry_run: true });
+      const plan = plain(preview) as Record<string, { name: string }[]>;
+      const listNames = (list: string) => (plan[list] ?? []).map(({ name }) => name).sort();
       assert.deepEqual(
-        [namesOf('create'), namesOf('update'), namesOf('delete'), namesOf('conflicts')],
+        [listNames('create'), listNames('update'), listNames('delete'), listNames('conflicts')],
         [['deleted'], ['changed', 'renamed', 'secret'], ['made'], []],
-        JSON.stringify(shown),
+        JSON.stringify(plan),
       );
-      assert.deepEqual(await valuesOf('s1'), before);
-      const done = await restore('s1', at, {}, etagOfAnswer(preview), await world.as(['editor']));
-      assert.equal(done.status, 200, JSON.stringify(plain(done)));
-      assert.deepEqual(await valuesOf('s1'), then);
-      assert.equal(await reveal(pidOf(secret)), 'scope-secret-1');
-      assert.equal(plain(await get(`/pillars/${pidOf(deleted)}`)).value, 2);
-      const nothing = plain(await restore('s1', time, { dry_run: true }));
-      assert.deepEqual([nothing.create, nothing.update, nothing.delete, nothing.unchanged], [[], [], [], 4]);
-      const forth = await restore('s1', clockOf(preview), { dry_run: true });
-      assert.equal((await restore('s1', clockOf(preview), {}, etagOfAnswer(forth))).status, 200);
-      assert.deepEqual(await valuesOf('s1'), before);
+      assert.deepEqual(await fetchValues('s1'), before);
+      const restored = await restore(
+        's1',
+        restoreClock,
+        {},
+        etagOfAnswer(preview),
+        await world.as(['editor']),
+      );
+      assert.equal(restored.status, 200, JSON.stringify(plain(restored)));
+      assert.deepEqual(await fetchValues('s1'), originalValues);
+      assert.equal(await reveal(getPid(secret)), 'scope-secret-1');
+      assert.equal(plain(await get(`/pillars/${getPid(deleted)}`)).value, 2);
+      const emptyPlan = plain(await restore('s1', time, { dry_run: true }));
+      assert.deepEqual(
+        [emptyPlan.create, emptyPlan.update, emptyPlan.delete, emptyPlan.unchanged],
+        [[], [], [], 4],
+      );
+      const redoPreview = await restore('s1', getClock(preview), { dry_run: true });
+      assert.equal((await restore('s1', getClock(preview), {}, etagOfAnswer(redoPreview))).status, 200);
+      assert.deepEqual(await fetchValues('s1'), before);
     });
 
     test('requires a preview, and fails if anything has changed since', async () => {
-      const { at } = await prepare('s2');
-      assertProblem(await restore('s2', at), 428, 'precondition_required');
-      assertProblem(await restore('s2', at, {}, '*'), 428, 'precondition_required');
-      assertProblem(await restore('s2', at, {}, '"other.12345678.1"'), 412, 'precondition_failed');
-      const preview = await restore('s2', at, { dry_run: true });
-      await create('one-more', 5, on('s2'));
-      const before = await valuesOf('s2');
-      assertProblem(await restore('s2', at, {}, etagOfAnswer(preview)), 412, 'precondition_failed');
-      assert.deepEqual(await valuesOf('s2'), before);
-      const again = await restore('s2', at, { dry_run: true });
-      await create(fresh(), 'elsewhere');
+      const { at: restoreClock } = await prepare('s2');
+      assertProblem(await restore('s2', restoreClock), 428, 'precondition_required');
+      assertProblem(await restore('s2', restoreClock, {}, '*'), 428, 'precondition_required');
+      assertProblem(await restore('s2', restoreClock, {}, '"other.12345678.1"'), 412, 'precondition_failed');
+      const preview = await restore('s2', restoreClock, { dry_run: true });
+      await create('one-more', 5, toTarget('s2'));
+      const before = await fetchValues('s2');
+      assertProblem(await restore('s2', restoreClock, {}, etagOfAnswer(preview)), 412, 'precondition_failed');
+      assert.deepEqual(await fetchValues('s2'), before);
+      const secondPreview = await restore('s2', restoreClock, { dry_run: true });
+      await create(nextName(), 'elsewhere');
       assert.equal(
-        (await restore('s2', at, {}, etagOfAnswer(again))).status,
+        (await restore('s2', restoreClock, {}, etagOfAnswer(secondPreview))).status,
         200,
         'other scopes do not matter',
       );
-      assert.deepEqual(await valuesOf('s2'), then);
+      assert.deepEqual(await fetchValues('s2'), originalValues);
       assertProblem(await restore('s2', 1e9, { dry_run: true }), 422, 'unprocessable', 'at');
       assertProblem(await restore('s2', 'yesterday', { dry_run: true }), 422, 'unprocessable');
       assertProblem(
-        await restore('s2', at, { dry_run: true }, undefined, await world.as(['viewer'])),
+        await restore('s2', restoreClock, { dry_run: true }, undefined, await world.as(['viewer'])),
         403,
         'forbidden',
       );
     });
 
     test('lists conflicts and restores nothing, unless asked to restore only the rest', async () => {
-      const { at, made, secret, deleted } = await prepare('s3');
-      const now = await get(`/pillars/${pidOf(secret)}`);
-      await act(pidOf(secret), 'move', { tgt_type: 'root' }, etagOfAnswer(now));
-      const preview = await restore('s3', at, { dry_run: true });
-      assert.deepEqual(plain(preview).conflicts, [{ pid: pidOf(secret), name: 'secret', reason: 'moved' }]);
-      const before = await valuesOf('s3');
-      assertProblem(await restore('s3', at, {}, etagOfAnswer(preview)), 409, 'conflict');
-      assert.deepEqual(await valuesOf('s3'), before);
-      const pids = [pidOf(made), pidOf(deleted)];
-      const part = await restore('s3', at, { dry_run: true, pids });
-      assert.equal((await restore('s3', at, { pids }, etagOfAnswer(part))).status, 200);
-      assert.deepEqual(await valuesOf('s3'), { changed: 10, deleted: 2, other: 3 });
+      const { at: restoreClock, made: created, secret, deleted } = await prepare('s3');
+      const current = await get(`/pillars/${getPid(secret)}`);
+      await postAction(getPid(secret), 'move', { tgt_type: 'root' }, etagOfAnswer(current));
+      const preview = await restore('s3', restoreClock, { dry_run: true });
+      assert.deepEqual(plain(preview).conflicts, [{ pid: getPid(secret), name: 'secret', reason: 'moved' }]);
+      const before = await fetchValues('s3');
+      assertProblem(await restore('s3', restoreClock, {}, etagOfAnswer(preview)), 409, 'conflict');
+      assert.deepEqual(await fetchValues('s3'), before);
+      const pids = [getPid(created), getPid(deleted)];
+      const partialPreview = await restore('s3', restoreClock, { dry_run: true, pids });
+      assert.equal((await restore('s3', restoreClock, { pids }, etagOfAnswer(partialPreview))).status, 200);
+      assert.deepEqual(await fetchValues('s3'), { changed: 10, deleted: 2, other: 3 });
     });
 
     test('is restored in parts if it exceeds one transaction, and resumes where it stopped', async () => {
       await putMinion('m1', 's4');
-      const [first, second, gone] = [
-        await create('first', 1, on('s4')),
-        await create('second', 2, on('s4')),
-        await create('gone', 3, on('s4')),
+      const [first, second, deletedPillar] = [
+        await create('first', 1, toTarget('s4')),
+        await create('second', 2, toTarget('s4')),
+        await create('gone', 3, toTarget('s4')),
       ];
-      const at = clockOf(gone);
-      const before = await valuesOf('s4');
-      const away = await act(pidOf(second), 'rename', { name: 'third' }, etagOfAnswer(second));
-      await act(pidOf(first), 'rename', { name: 'second' }, etagOfAnswer(first));
-      await act(pidOf(second), 'rename', { name: 'first' }, etagOfAnswer(away));
-      await act(pidOf(second), 'rename', { name: 'last' }, '*');
-      await remove(gone);
-      const many = LIMITS.batchPillars + 5;
-      for (let from = 0; from < many; from += 20) {
-        const numbers = Array.from({ length: Math.min(20, many - from) }, (_, i) => from + i);
-        const made = await Promise.all(numbers.map((i) => create(`many-${i}`, i, on('s4'))));
-        for (const answer of made) assert.equal(answer.status, 201);
+      const restoreClock = getClock(deletedPillar);
+      const before = await fetchValues('s4');
+      const renamed = await postAction(getPid(second), 'rename', { name: 'third' }, etagOfAnswer(second));
+      await postAction(getPid(first), 'rename', { name: 'second' }, etagOfAnswer(first));
+      await postAction(getPid(second), 'rename', { name: 'first' }, etagOfAnswer(renamed));
+      await postAction(getPid(second), 'rename', { name: 'last' }, '*');
+      await remove(deletedPillar);
+      const pillarCount = LIMITS.batchPillars + 5;
+      for (let offset = 0; offset < pillarCount; offset += 20) {
+        const numbers = Array.from({ length: Math.min(20, pillarCount - offset) }, (_, i) => offset + i);
+        const created = await Promise.all(numbers.map((i) => create(`many-${i}`, i, toTarget('s4'))));
+        for (const response of created) assert.equal(response.status, 201);
       }
-      assert.equal((await create('gone', 'another', on('s4'))).status, 201);
+      assert.equal((await create('gone', 'another', toTarget('s4'))).status, 201);
 
       const limit = 90;
       const counts = { create: 0, update: 0, delete: 0 };
       const etags = new Set<string>();
-      let preview = await restore('s4', at, { dry_run: true, limit });
+      let preview = await restore('s4', restoreClock, { dry_run: true, limit });
       for (;;) {
         assert.equal(preview.status, 200, JSON.stringify(plain(preview)));
-        const shown = plain(preview) as Record<keyof typeof counts, unknown[]>;
-        for (const what of ['create', 'update', 'delete'] as const) counts[what] += shown[what].length;
+        const plan = plain(preview) as Record<keyof typeof counts, unknown[]>;
+        for (const action of ['create', 'update', 'delete'] as const) counts[action] += plan[action].length;
         etags.add(etagOfAnswer(preview));
         const { next_cursor: cursor } = plain(preview);
         if (cursor === null) break;
-        preview = await restore('s4', at, { dry_run: true, limit, cursor });
+        preview = await restore('s4', restoreClock, { dry_run: true, limit, cursor });
       }
-      assert.deepEqual(counts, { create: 1, update: 2, delete: many + 1 });
+      assert.deepEqual(counts, { create: 1, update: 2, delete: pillarCount + 1 });
       assert.equal(etags.size, 1, 'all parts of a preview are of its first clock');
 
-      const one = await restore('s4', at, { limit }, [...etags][0]);
-      assert.equal((plain(one).delete as unknown[]).length, limit);
-      assertProblem(await restore('s4', at, { limit }, [...etags][0]), 412, 'precondition_failed');
-      await create('meanwhile', 0, on('s4'));
-      const cursor = plain(one).next_cursor;
+      const firstBatch = await restore('s4', restoreClock, { limit }, [...etags][0]);
+      assert.equal((plain(firstBatch).delete as unknown[]).length, limit);
+      assertProblem(await restore('s4', restoreClock, { limit }, [...etags][0]), 412, 'precondition_failed');
+      await create('meanwhile', 0, toTarget('s4'));
+      const cursor = plain(firstBatch).next_cursor;
       assertProblem(
-        await restore('s4', at, { limit, cursor }, etagOfAnswer(one)),
+        await restore('s4', restoreClock, { limit, cursor }, etagOfAnswer(firstBatch)),
         412,
         'precondition_failed',
       );
 
-      let part = await restore('s4', at, { dry_run: true, limit: 1 });
-      for (let next: unknown; next !== null; next = plain(part).next_cursor) {
-        part = await restore('s4', at, next === undefined ? {} : { cursor: next }, etagOfAnswer(part));
-        assert.equal(part.status, 200, JSON.stringify(plain(part)));
+      let batch = await restore('s4', restoreClock, { dry_run: true, limit: 1 });
+      for (let nextCursor: unknown; nextCursor !== null; nextCursor = plain(batch).next_cursor) {
+        batch = await restore(
+          's4',
+          restoreClock,
+          nextCursor === undefined ? {} : { cursor: nextCursor },
+          etagOfAnswer(batch),
+        );
+        assert.equal(batch.status, 200, JSON.stringify(plain(batch)));
       }
-      assert.deepEqual(await valuesOf('s4'), before);
+      assert.deepEqual(await fetchValues('s4'), before);
       assertProblem(
-        await restore('s4', at, { dry_run: true, cursor: 'YzE6eA' }),
+        await restore('s4', restoreClock, { dry_run: true, cursor: 'YzE6eA' }),
         422,
         'unprocessable',
         'cursor',
@@ -519,22 +582,22 @@ describe('the history of a pillar', () => {
 
     test('frees a name held by another pillar in time, whichever part that pillar is in', async () => {
       await putMinion('m1', 's5');
-      const made = await Promise.all([1, 2, 3, 4].map((i) => create(`n-${i}`, i, on('s5'))));
-      const at = Math.max(...made.map(clockOf));
-      const before = await valuesOf('s5');
+      const created = await Promise.all([1, 2, 3, 4].map((i) => create(`n-${i}`, i, toTarget('s5'))));
+      const restoreClock = Math.max(...created.map(getClock));
+      const before = await fetchValues('s5');
       // Shift the names, so that each pillar takes the next one's name.
-      for (const [i, one] of [...made.entries()].reverse())
+      for (const [i, pillar] of [...created.entries()].reverse())
         assert.equal(
-          (await act(pidOf(one), 'rename', { name: `n-${i + 2}` }, etagOfAnswer(one))).status,
+          (await postAction(getPid(pillar), 'rename', { name: `n-${i + 2}` }, etagOfAnswer(pillar))).status,
           200,
         );
-      let part = await restore('s5', at, { dry_run: true, limit: 1 });
-      for (let next: unknown; next !== null; next = plain(part).next_cursor) {
-        const more = next === undefined ? {} : { cursor: next };
-        part = await restore('s5', at, { limit: 1, ...more }, etagOfAnswer(part));
-        assert.equal(part.status, 200, JSON.stringify(plain(part)));
+      let batch = await restore('s5', restoreClock, { dry_run: true, limit: 1 });
+      for (let nextCursor: unknown; nextCursor !== null; nextCursor = plain(batch).next_cursor) {
+        const overrides = nextCursor === undefined ? {} : { cursor: nextCursor };
+        batch = await restore('s5', restoreClock, { limit: 1, ...overrides }, etagOfAnswer(batch));
+        assert.equal(batch.status, 200, JSON.stringify(plain(batch)));
       }
-      assert.deepEqual(await valuesOf('s5'), before);
+      assert.deepEqual(await fetchValues('s5'), before);
     });
   });
 });

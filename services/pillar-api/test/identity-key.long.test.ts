@@ -19,7 +19,7 @@ type Version = {
 };
 
 /** A new key takes seconds to activate and each check is a request, so poll slowly. */
-const SELDOM = { everyMs: 500 };
+const SLOW_POLL = { everyMs: 500 };
 
 let world: ApiWorld;
 before(async () => {
@@ -29,57 +29,64 @@ before(async () => {
     kmsEnv: { KMS_KEY_PREPUBLISH_S: '5', KMS_KEY_UNDO_S: '3600' },
   });
   await post('/masters', { id: 'm1' });
-  const fresh = { 'if-none-match': '*' };
-  await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, fresh);
+  const ifNoneMatch = { 'if-none-match': '*' };
+  await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, ifNoneMatch);
   await post('/tasks/templates', { id: 'deploy', name: 'deploy', schema: { type: 'object' } });
 });
 after(() => world[Symbol.asyncDispose]());
 
 const post = (url: string, body?: object) => sendPlain(world.admin, 'POST', url, body);
-const versions = async (key = 'identity') =>
+const fetchVersions = async (key = 'identity') =>
   (plain(await world.admin.call('GET', '/keys')).items as Version[]).filter(({ name }) => name === key);
-const states = async () => (await versions()).map(({ kid, state, opens }) => [kid, state, opens]);
+const fetchStates = async () => (await fetchVersions()).map(({ kid, state, opens }) => [kid, state, opens]);
 
-async function newIdentity(): Promise<string> {
+async function createIdentity(): Promise<string> {
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
-  const made = plain(await post('/tasks', { tpl_id: 'deploy', minions, pillars: [] }));
-  return (made.identity as { token: string } | null)?.token ?? assert.fail(JSON.stringify(made));
+  const task = plain(await post('/tasks', { tpl_id: 'deploy', minions, pillars: [] }));
+  return (task.identity as { token: string } | null)?.token ?? assert.fail(JSON.stringify(task));
 }
-const kidOf = (token: string) => decodeProtectedHeader(token).kid;
-const ask = (token: string, url = world.api.url) => createApiClient(url, token).send('GET', '/identity');
+const getKid = (token: string) => decodeProtectedHeader(token).kid;
+const fetchIdentity = (token: string, url = world.api.url) =>
+  createApiClient(url, token).send('GET', '/identity');
 
-async function rotated(key: string): Promise<void> {
+async function rotateAndWait(key: string): Promise<void> {
   const { version } = plain(await world.admin.call('POST', `/keys/${key}/rotate`)) as Version;
   await waitFor(
     'the next version to be used',
-    async () => (await versions(key)).some((one) => one.version === version && one.state === 'active'),
-    SELDOM,
+    async () =>
+      (await fetchVersions(key)).some(
+        (candidate) => candidate.version === version && candidate.state === 'active',
+      ),
+    SLOW_POLL,
   );
 }
 
 test('is listed with the other key, and its tokens stay valid after a manual rotation', async () => {
-  const before = await newIdentity();
-  assert.deepEqual(await states(), [['identity-v1', 'active', true]]);
+  const before = await createIdentity();
+  assert.deepEqual(await fetchStates(), [['identity-v1', 'active', true]]);
   assert.deepEqual(
-    [(await versions())[0]?.purpose, (await versions('pillars'))[0]?.purpose],
+    [(await fetchVersions())[0]?.purpose, (await fetchVersions('pillars'))[0]?.purpose],
     ['sign', 'seal'],
   );
-  const next = plain(await world.admin.call('POST', '/keys/identity/rotate')) as Version;
-  assert.deepEqual([next.kid, next.state, next.purpose], ['identity-v2', 'prepublished', 'sign']);
-  assert.equal(kidOf(await newIdentity()), kidOf(before));
+  const nextVersion = plain(await world.admin.call('POST', '/keys/identity/rotate')) as Version;
+  assert.deepEqual(
+    [nextVersion.kid, nextVersion.state, nextVersion.purpose],
+    ['identity-v2', 'prepublished', 'sign'],
+  );
+  assert.equal(getKid(await createIdentity()), getKid(before));
   const after = await waitFor(
     'the next key to sign',
     async () => {
-      const token = await newIdentity();
-      return kidOf(token) === kidOf(before) ? undefined : token;
+      const token = await createIdentity();
+      return getKid(token) === getKid(before) ? undefined : token;
     },
-    SELDOM,
+    SLOW_POLL,
   );
-  assert.deepEqual(await states(), [
+  assert.deepEqual(await fetchStates(), [
     ['identity-v1', 'retired', true],
     ['identity-v2', 'active', true],
   ]);
-  assert.deepEqual([(await ask(before)).status, (await ask(after)).status], [200, 200]);
+  assert.deepEqual([(await fetchIdentity(before)).status, (await fetchIdentity(after)).status], [200, 200]);
 });
 
 test('encrypts no stored values, and only an admin can change it', async () => {
@@ -88,59 +95,59 @@ test('encrypts no stored values, and only an admin can change it', async () => {
   const editor = await world.as(['editor', 'secret-reader'], 'ann');
   assertProblem(await sendPlain(editor, 'POST', '/keys/identity/rotate'), 403, 'forbidden');
   assertProblem(await post('/keys/other/rotate'), 404, 'not_found');
-  assert.equal((await versions()).length, 2);
+  assert.equal((await fetchVersions()).length, 2);
 });
 
 test("barring a version rejects the tokens it signed, and leaves the store's encrypted values unchanged", async () => {
-  await rotated('pillars');
-  const [first] = await versions('pillars');
+  await rotateAndWait('pillars');
+  const [first] = await fetchVersions('pillars');
   assert.equal((await post('/keys/pillars/min-version', { version: 2 })).status, 200);
   assertProblem(await post('/keys/identity/destroy', { version: 1 }), 409, 'conflict');
   assertProblem(await post('/keys/identity/min-version', { version: 9 }), 404, 'not_found');
-  const good = await newIdentity();
-  await rotated('identity');
+  const validToken = await createIdentity();
+  await rotateAndWait('identity');
   // Make pillar-api read the keys now, so that it still trusts the key that is barred below.
-  assert.equal((await ask(good)).status, 200);
+  assert.equal((await fetchIdentity(validToken)).status, 200);
   assert.equal((await post('/keys/identity/min-version', { version: 3 })).status, 200);
   {
     await using store = await openSqliteStore({ path: world.storePath });
     assert.deepEqual(await store.readClosedKids(), [first?.kid]);
   }
-  assert.deepEqual(await states(), [
+  assert.deepEqual(await fetchStates(), [
     ['identity-v1', 'retired', false],
     ['identity-v2', 'retired', false],
     ['identity-v3', 'active', true],
   ]);
   // crypto-kms knows immediately, and pillar-api the next time it reads the keys.
-  const renewed = await createApiClient(world.api.url, good).send('POST', '/identity/renew');
+  const renewed = await createApiClient(world.api.url, validToken).send('POST', '/identity/renew');
   assertProblem(renewed, 403, 'kms_refused');
-  const refused = async () => (await ask(good)).status === 401;
-  await waitFor('pillar-api to know', refused, SELDOM);
-  assert.equal((await ask(await newIdentity())).status, 200);
+  const isRefused = async () => (await fetchIdentity(validToken)).status === 401;
+  await waitFor('pillar-api to know', isRefused, SLOW_POLL);
+  assert.equal((await fetchIdentity(await createIdentity())).status, 200);
 
   assert.equal((plain(await post('/keys/identity/destroy', { version: 1 })) as Version).state, 'destroyed');
   assert.equal((plain(await post('/keys/identity/undestroy', { version: 1 })) as Version).state, 'retired');
   const changes = (await auditRecords(world.bus))
     .filter(({ objectRef }) => objectRef?.resource === 'keys' && objectRef.name?.startsWith('identity'))
     .map(({ objectRef }) => objectRef?.subresource);
-  for (const what of ['rotate', 'min-version', 'destroy', 'undestroy'])
-    assert.ok(changes.includes(what), what);
+  for (const action of ['rotate', 'min-version', 'destroy', 'undestroy'])
+    assert.ok(changes.includes(action), action);
 });
 
 test('the unencrypted key for master tokens cannot sign identities, and is not published with their keys', async () => {
-  const good = await newIdentity();
+  const validToken = await createIdentity();
   const file = path.join(world.dir, 'kms', 'identity-key.json');
   const { active, keys } = JSON.parse(await readFile(file, 'utf8')) as {
     active: string;
     keys: (JWK & { kid: string })[];
   };
   const { kid: _, ...jwk } = keys.find(({ kid }) => kid === active) ?? assert.fail('no key');
-  const forged = await new SignJWT(decodeJwt(good))
-    .setProtectedHeader({ ...decodeProtectedHeader(good), alg: 'EdDSA', kid: active })
+  const forged = await new SignJWT(decodeJwt(validToken))
+    .setProtectedHeader({ ...decodeProtectedHeader(validToken), alg: 'EdDSA', kid: active })
     .sign(await importJWK(jwk, 'EdDSA'));
-  assert.equal((await ask(good)).status, 200);
-  assertProblem(await ask(forged), 401, 'unauthorized');
-  const published = await fetch(new URL('/.well-known/jwks.json', world.api.url));
-  const kids = ((await published.json()) as { keys: { kid: string }[] }).keys.map(({ kid }) => kid);
+  assert.equal((await fetchIdentity(validToken)).status, 200);
+  assertProblem(await fetchIdentity(forged), 401, 'unauthorized');
+  const jwksResponse = await fetch(new URL('/.well-known/jwks.json', world.api.url));
+  const kids = ((await jwksResponse.json()) as { keys: { kid: string }[] }).keys.map(({ kid }) => kid);
   assert.ok(kids.length > 0 && !kids.includes(active), String(kids));
 });

@@ -22,13 +22,15 @@ describe('identities verified by other libraries using the published keys', () =
       kmsEnv: { KMS_IDENTITY_ISSUER: ISSUER, KMS_IDENTITY_AUDIENCES: 'elsewhere' },
     });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
-    const fresh = { 'if-none-match': '*' };
-    await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, fresh);
+    const ifNoneMatch = { 'if-none-match': '*' };
+    await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, ifNoneMatch);
     await sendPlain(world.admin, 'POST', '/tasks/templates', { id: 'deploy', name: 'deploy', schema: {} });
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const ask = async (tokens: readonly { token: string; audience: string }[]): Promise<[string, string][]> => {
+  const verifyInPython = async (
+    tokens: readonly { token: string; audience: string }[],
+  ): Promise<[string, string][]> => {
     const child = spawn(python, [fileURLToPath(new URL('jose_libraries.py', import.meta.url))]);
     child.stdin.end(JSON.stringify({ issuer: ISSUER, base: world.api.url.replace(/\/$/u, ''), tokens }));
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
@@ -38,8 +40,12 @@ describe('identities verified by other libraries using the published keys', () =
 
   test('every library accepts valid tokens in both algorithms and rejects invalid ones', async () => {
     const minions = [{ master: 'm1', minion_id: 'web-1' }];
-    const made = await sendPlain(world.admin, 'POST', '/tasks', { tpl_id: 'deploy', minions, pillars: [] });
-    const { id, identity } = plain(made) as { id: string; identity: { token: string } };
+    const created = await sendPlain(world.admin, 'POST', '/tasks', {
+      tpl_id: 'deploy',
+      minions,
+      pillars: [],
+    });
+    const { id, identity } = plain(created) as { id: string; identity: { token: string } };
     const client = createApiClient(world.api.url, identity.token);
     const renew = async (body: object) =>
       String(plain(await sendPlain(client, 'POST', '/identity/renew', body)).token);
@@ -48,7 +54,7 @@ describe('identities verified by other libraries using the published keys', () =
     const es256 = await renew({ algorithm: 'ES256' });
     const foreign = await renew({ audience: 'elsewhere', algorithm: 'ES256' });
     const audience = 'colonnade';
-    const good = [
+    const validTokens = [
       { token: identity.token, audience },
       { token: es256, audience },
       { token: foreign, audience: 'elsewhere' },
@@ -59,18 +65,18 @@ describe('identities verified by other libraries using the published keys', () =
       .setProtectedHeader({ alg: 'EdDSA', kid })
       .sign(privateKey);
     const [, payload] = identity.token.split('.');
-    const none = Buffer.from(JSON.stringify({ alg: 'none', kid })).toString('base64url');
-    const bad = [
+    const unsignedHeader = Buffer.from(JSON.stringify({ alg: 'none', kid })).toString('base64url');
+    const invalidTokens = [
       { token: identity.token, audience: 'elsewhere' },
       { token: foreign, audience },
       { token: forged, audience },
-      { token: `${none}.${payload}.`, audience },
+      { token: `${unsignedHeader}.${payload}.`, audience },
       { token: identity.token.slice(0, -8), audience },
       { token: identity.token + identity.token, audience },
     ];
-    const answers = await ask([...good, ...bad]);
-    assert.deepEqual(answers.slice(0, 3), Array(3).fill([`task:${id}`, `task:${id}`]));
-    for (const [at, answer] of answers.slice(3).entries())
-      for (const one of answer) assert.match(one, /^refused: /u, String(at));
+    const results = await verifyInPython([...validTokens, ...invalidTokens]);
+    assert.deepEqual(results.slice(0, 3), Array(3).fill([`task:${id}`, `task:${id}`]));
+    for (const [index, result] of results.slice(3).entries())
+      for (const verdict of result) assert.match(verdict, /^refused: /u, String(index));
   });
 });

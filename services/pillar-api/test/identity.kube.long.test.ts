@@ -15,7 +15,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
 /** Starts a TLS proxy in front of pillar-api, because kube-apiserver fetches keys only over HTTPS. */
-async function startFront(
+async function startTlsProxy(
   port: number,
   files: { certFile: string; keyFile: string },
   target: () => string,
@@ -23,10 +23,10 @@ async function startFront(
   const [cert, key] = await Promise.all([readFile(files.certFile), readFile(files.keyFile)]);
   const server: Server = createServer({ cert, key }, (request, response) => {
     void fetch(new URL(request.url ?? '/', target())).then(
-      async (answer) =>
+      async (upstream) =>
         void response
-          .writeHead(answer.status, { 'content-type': answer.headers.get('content-type') ?? '' })
-          .end(await answer.text()),
+          .writeHead(upstream.status, { 'content-type': upstream.headers.get('content-type') ?? '' })
+          .end(await upstream.text()),
       () => void response.writeHead(502).end(),
     );
   });
@@ -60,7 +60,7 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
       },
     }),
   );
-  stack.use(await startFront(port, await authority.issue('front'), () => world.api.url));
+  stack.use(await startTlsProxy(port, await authority.issue('front'), () => world.api.url));
   const configuration = {
     apiVersion: 'apiserver.config.k8s.io/v1',
     kind: 'AuthenticationConfiguration',
@@ -83,22 +83,22 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
   const kube = stack.use(await startKube({ flags: [`--authentication-config=${file}`] }));
 
   await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
-  const fresh = { 'if-none-match': '*' };
-  await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, fresh);
+  const ifNoneMatch = { 'if-none-match': '*' };
+  await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, ifNoneMatch);
   await sendPlain(world.admin, 'POST', '/tasks/templates', { id: 'deploy', name: 'deploy', schema: {} });
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
-  const made = plain(
+  const task = plain(
     await sendPlain(world.admin, 'POST', '/tasks', { tpl_id: 'deploy', minions, pillars: [] }),
   );
-  const own = String((made.identity as { token: string }).token);
+  const taskToken = String((task.identity as { token: string }).token);
   const renew = async (audience: string, algorithm: string) => {
-    const client = createApiClient(world.api.url, own);
+    const client = createApiClient(world.api.url, taskToken);
     return String(plain(await sendPlain(client, 'POST', '/identity/renew', { audience, algorithm })).token);
   };
   const review = async (token: string) => {
     const body = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' } as never;
-    const where = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
-    const { status, value } = await kube.call('POST', where, { body, token });
+    const reviewPath = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
+    const { status, value } = await kube.call('POST', reviewPath, { body, token });
     return {
       status,
       value: toPlain(value) as { status?: { userInfo: { username: string; groups: string[] } } },
@@ -112,18 +112,18 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
     everyMs: 200,
   });
   const { userInfo } = (await review(token)).value.status ?? assert.fail();
-  assert.equal(userInfo.username, `colonnade:task:${made.id}`);
+  assert.equal(userInfo.username, `colonnade:task:${task.id}`);
   assert.ok(userInfo.groups.includes('colonnade:tasks'), String(userInfo.groups));
   assert.equal((await review(await renew('kubernetes', 'RS256'))).status, 201);
   const [header, payload, signature = ''] = token.split('.');
-  const bad = [
+  const invalidTokens = [
     // kube-apiserver does not accept EdDSA, which is why ES256 is offered.
     await renew('kubernetes', 'EdDSA'),
     await renew('elsewhere', 'ES256'),
-    own,
+    taskToken,
     `${header}.${payload}.${signature.slice(0, -4)}AAAA`,
   ];
-  for (const one of bad) assert.equal((await review(one)).status, 401);
+  for (const invalidToken of invalidTokens) assert.equal((await review(invalidToken)).status, 401);
 
   await sendPlain(world.admin, 'POST', '/services', { id: 'shop', types: [] });
   const trust = await sendPlain(world.admin, 'POST', '/services/shop/trusts', {
@@ -134,17 +134,17 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
   });
   const accounts = '/api/v1/namespaces/default/serviceaccounts';
   for (const name of ['shop', 'other']) await kube.call('POST', accounts, { body: { metadata: { name } } });
-  const tokenOf = async (name: string, audience: string) => {
+  const requestAccountToken = async (name: string, audience: string) => {
     const { value } = await kube.call('POST', `${accounts}/${name}/token`, {
       body: { spec: { audiences: [audience] } },
     });
     return (value as { status: { token: string } }).status.token;
   };
-  const tradeTokenOf = async (name: string) => {
-    const key = `${plain(trust).key_prefix}${await tokenOf(name, 'colonnade')}`;
+  const exchangeAccountToken = async (name: string) => {
+    const key = `${plain(trust).key_prefix}${await requestAccountToken(name, 'colonnade')}`;
     return (await createApiClient(world.api.url, key).send('POST', '/identity/token')).status;
   };
-  assert.deepEqual([await tradeTokenOf('shop'), await tradeTokenOf('other')], [201, 401]);
+  assert.deepEqual([await exchangeAccountToken('shop'), await exchangeAccountToken('other')], [201, 401]);
 
   const rule = {
     name: 'shop',
@@ -157,8 +157,12 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
   await world.kms.restart();
   await world.api.restart();
   const signIn = async (name: string, audience: string) =>
-    (await sendPlain(world.admin, 'POST', '/sign-in', { ci: 'shop', token: await tokenOf(name, audience) }))
-      .status;
+    (
+      await sendPlain(world.admin, 'POST', '/sign-in', {
+        ci: 'shop',
+        token: await requestAccountToken(name, audience),
+      })
+    ).status;
   assert.deepEqual(
     [await signIn('shop', issuer), await signIn('other', issuer), await signIn('shop', 'colonnade')],
     [201, 401, 401],

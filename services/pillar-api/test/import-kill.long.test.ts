@@ -10,19 +10,19 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 const PILLARS = generatedCases(100_000);
 const CHUNK_LINES = 500;
 /** Padding that makes the body about 30 MB. As objects in memory, it would take three times as much. */
-const TEXT = 'x'.repeat(200);
+const PADDING = 'x'.repeat(200);
 /** The limit on peak resident memory. The process alone takes a little over 100 MiB. */
 const MAX_RSS_MIB = 450;
 /** Without a cap, V8 collects garbage unpredictably and the peak varies by over 100 MiB. */
 const HEAP_CAP = { NODE_OPTIONS: '--max-old-space-size=224' };
 
 /** Yields one line per pillar, one in a hundred being a secret. Pauses at `gate` until it opens. */
-async function* lines(gate?: { at: number; open: Promise<void> }): AsyncGenerator<Buffer> {
+async function* generateLines(gate?: { at: number; open: Promise<void> }): AsyncGenerator<Buffer> {
   for (let i = 0; i < PILLARS; i += CHUNK_LINES) {
     if (gate !== undefined && i >= gate.at) await gate.open;
-    const chunk = Array.from({ length: CHUNK_LINES }, (_, n) => {
-      const secret = (i + n) % 100 === 0 ? ',"is_secret":true' : '';
-      return `{"kind":"pillar","tgt_type":"root","name":"n${i + n}","value":"${i + n} ${TEXT}"${secret}}\n`;
+    const chunk = Array.from({ length: CHUNK_LINES }, (_, offset) => {
+      const secret = (i + offset) % 100 === 0 ? ',"is_secret":true' : '';
+      return `{"kind":"pillar","tgt_type":"root","name":"n${i + offset}","value":"${i + offset} ${PADDING}"${secret}}\n`;
     });
     yield Buffer.from(chunk.join(''));
   }
@@ -38,7 +38,7 @@ function post(world: ApiWorld, body: AsyncIterable<Uint8Array>): Promise<Respons
 }
 
 /** Counts rows by reading the SQLite file directly. */
-function counted(world: ApiWorld): { pillars: number; versions: number; staged: number; tick: number } {
+function countRows(world: ApiWorld): { pillars: number; versions: number; staged: number; tick: number } {
   using db = new DatabaseSync(world.storePath, { readOnly: true, timeout: 5000 });
   const count = (sql: string) => Number((db.prepare(sql).get() as { n: number }).n);
   return {
@@ -49,17 +49,17 @@ function counted(world: ApiWorld): { pillars: number; versions: number; staged: 
   };
 }
 
-async function peakMib(pid: number): Promise<number> {
+async function readPeakMib(pid: number): Promise<number> {
   const kib = /VmHWM:\s+(\d+) kB/u.exec(await readFile(`/proc/${pid}/status`, 'utf8'))?.[1];
   return Number(kib) / 1024;
 }
 
 /** @returns the status, if the response arrived before the kill */
-async function killed(world: ApiWorld, request: Promise<Response>): Promise<number | undefined> {
+async function killDuringRequest(world: ApiWorld, request: Promise<Response>): Promise<number | undefined> {
   await world.api.kill('SIGKILL');
-  const answer = await request.catch(() => undefined);
+  const response = await request.catch(() => undefined);
   await world.api.restart();
-  return answer?.status;
+  return response?.status;
 }
 
 let world: ApiWorld;
@@ -73,72 +73,89 @@ describe(`an import of ${PILLARS} pillars`, () => {
   test('is all or nothing when killed, and uses bounded memory', {
     timeout: 600_000,
   }, async (t) => {
-    const { tick } = counted(world);
+    const { tick } = countRows(world);
 
     // Kill it during staging.
     const never = Promise.withResolvers<void>();
-    const first = post(world, lines({ at: PILLARS / 2, open: never.promise }));
+    const first = post(world, generateLines({ at: PILLARS / 2, open: never.promise }));
     first.catch(() => undefined);
-    await waitFor('half of it to be staged', async () => counted(world).staged >= PILLARS / 2 - CHUNK_LINES, {
-      limitMs: 200_000,
-    });
-    assert.equal(await killed(world, first), undefined);
-    const left = counted(world);
-    assert.deepEqual([left.pillars, left.versions, left.tick], [0, 0, tick]);
-    const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', {}));
-    assert.deepEqual(found.items, []);
+    await waitFor(
+      'half of it to be staged',
+      async () => countRows(world).staged >= PILLARS / 2 - CHUNK_LINES,
+      {
+        limitMs: 200_000,
+      },
+    );
+    assert.equal(await killDuringRequest(world, first), undefined);
+    const leftoverCounts = countRows(world);
+    assert.deepEqual([leftoverCounts.pillars, leftoverCounts.versions, leftoverCounts.tick], [0, 0, tick]);
+    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', {}));
+    assert.deepEqual(searchResult.items, []);
     {
       await using store = await openSqliteStore({ path: world.storePath });
       assert.equal(await store.sweepImports(-60_000), 1);
     }
-    assert.equal(counted(world).staged, 0);
+    assert.equal(countRows(world).staged, 0);
 
     // Kill it once everything is staged, which may be before, during or after the commit.
-    const second = post(world, lines());
+    const second = post(world, generateLines());
     second.catch(() => undefined);
     const isStaged = () => {
-      const { staged, pillars } = counted(world);
+      const { staged, pillars } = countRows(world);
       return staged === PILLARS || pillars === PILLARS;
     };
     await waitFor('all of it to be staged', isStaged, { limitMs: 200_000 });
-    const status = await killed(world, second);
-    const switched = counted(world);
-    if (status !== undefined) assert.deepEqual([status, switched.pillars], [200, PILLARS]);
-    assert.ok(switched.pillars === 0 || switched.pillars === PILLARS, `${switched.pillars} pillars`);
-    assert.deepEqual(
-      [switched.versions, switched.tick],
-      [switched.pillars, switched.pillars === 0 ? tick : tick + 1],
+    const status = await killDuringRequest(world, second);
+    const countsAfterKill = countRows(world);
+    if (status !== undefined) assert.deepEqual([status, countsAfterKill.pillars], [200, PILLARS]);
+    assert.ok(
+      countsAfterKill.pillars === 0 || countsAfterKill.pillars === PILLARS,
+      `${countsAfterKill.pillars} pillars`,
     );
-    t.diagnostic(`killed at the switch: ${switched.pillars} pillars`);
+    assert.deepEqual(
+      [countsAfterKill.versions, countsAfterKill.tick],
+      [countsAfterKill.pillars, countsAfterKill.pillars === 0 ? tick : tick + 1],
+    );
+    t.diagnostic(`killed at the switch: ${countsAfterKill.pillars} pillars`);
 
     // Finally, import without a kill, unless the killed import already went through.
-    if (switched.pillars > 0) return;
-    const answer = await post(world, lines());
-    assert.equal(answer.status, 200, await answer.text());
-    const done = counted(world);
-    assert.deepEqual([done.pillars, done.versions, done.tick], [PILLARS, PILLARS, tick + 1]);
-    const mib = await peakMib(world.api.pid);
+    if (countsAfterKill.pillars > 0) return;
+    const response = await post(world, generateLines());
+    assert.equal(response.status, 200, await response.text());
+    const finalCounts = countRows(world);
+    assert.deepEqual(
+      [finalCounts.pillars, finalCounts.versions, finalCounts.tick],
+      [PILLARS, PILLARS, tick + 1],
+    );
+    const mib = await readPeakMib(world.api.pid);
     t.diagnostic(`peak of resident memory: ${Math.round(mib)} MiB`);
     assert.ok(mib < MAX_RSS_MIB, `${mib} MiB`);
     const raw = await readFile(world.storePath);
-    assert.ok(!raw.includes(`"100 ${TEXT.slice(0, 100)}`), 'no plaintext of a secret is in the file');
+    assert.ok(!raw.includes(`"100 ${PADDING.slice(0, 100)}`), 'no plaintext of a secret is in the file');
   });
 });
 
-const FILED = generatedCases(20_000);
-const commitOf = (round: number) => String(round).repeat(40);
+const FILE_PILLARS = generatedCases(20_000);
+const getCommit = (round: number) => String(round).repeat(40);
 /**
  * Each round deletes half of the previous round's pillars, changes the other half, and creates as many as it deleted.
  */
-const firstOf = (round: number) => (round * FILED) / 2;
+const getFirstIndex = (round: number) => (round * FILE_PILLARS) / 2;
 
 /** Applies the commit of a round to the environment `dev`. */
 function apply(round: number, seen: number): Promise<Response> {
-  const commits = { commit: commitOf(round), after: round === 0 ? undefined : commitOf(round - 1) };
-  const head = { kind: 'head', records: FILED, repository: 'main', seen, max_deletions: FILED, ...commits };
+  const commits = { commit: getCommit(round), after: round === 0 ? undefined : getCommit(round - 1) };
+  const head = {
+    kind: 'head',
+    records: FILE_PILLARS,
+    repository: 'main',
+    seen,
+    max_deletions: FILE_PILLARS,
+    ...commits,
+  };
   const scope = { kind: 'env', id: 'dev' };
-  const pillars = Array.from({ length: FILED }, (_, i) => {
-    return { kind: 'pillar', scope, name: `f${firstOf(round) + i}`, form: round, hidden: false };
+  const pillars = Array.from({ length: FILE_PILLARS }, (_, i) => {
+    return { kind: 'pillar', scope, name: `f${getFirstIndex(round) + i}`, form: round, hidden: false };
   });
   return fetch(new URL('/estate-files/apply', world.api.url), {
     method: 'POST',
@@ -148,29 +165,29 @@ function apply(round: number, seen: number): Promise<Response> {
 }
 
 /** Reads the applied commit and its pillars directly from SQLite, as of one moment. */
-function applied() {
+function readAppliedState() {
   using db = new DatabaseSync(world.storePath, { readOnly: true, timeout: 5000 });
   const sql = `SELECT (SELECT applied_commit FROM repositories) AS "commit", count(*) AS pillars,
     min(substr(name, 2) + 0) AS first, group_concat(DISTINCT value) AS "values" FROM pillars WHERE pillarenv = 'dev'`;
   return { ...db.prepare(sql).get() };
 }
 
-test(`a killed apply of ${FILED} pillars leaves all or nothing, with its commit`, {
+test(`a killed apply of ${FILE_PILLARS} pillars leaves all or nothing, with its commit`, {
   timeout: 600_000,
 }, async (t) => {
-  const stateOf = (round: number) => ({
-    commit: commitOf(round),
-    pillars: FILED,
-    first: firstOf(round),
+  const getExpectedState = (round: number) => ({
+    commit: getCommit(round),
+    pillars: FILE_PILLARS,
+    first: getFirstIndex(round),
     values: String(round),
   });
   await world.admin.call('PUT', '/review', { enabled: true });
-  const made = { id: 'main', owns: [{ kind: 'env', id: 'dev' }] };
-  const seen = Number(plain(await sendPlain(world.admin, 'POST', '/repositories', made)).clock);
+  const repository = { id: 'main', owns: [{ kind: 'env', id: 'dev' }] };
+  const seen = Number(plain(await sendPlain(world.admin, 'POST', '/repositories', repository)).clock);
   const finish = async (round: number) => {
-    const answer = await apply(round, seen);
-    assert.equal(answer.status, 200, await answer.text());
-    assert.deepEqual(applied(), stateOf(round));
+    const response = await apply(round, seen);
+    assert.equal(response.status, 200, await response.text());
+    assert.deepEqual(readAppliedState(), getExpectedState(round));
   };
   await finish(0);
 
@@ -178,7 +195,7 @@ test(`a killed apply of ${FILED} pillars leaves all or nothing, with its commit`
   // after the commit.
   for (const [round, staged] of [
     [1, 2],
-    [2, 1.5 * FILED],
+    [2, 1.5 * FILE_PILLARS],
   ] as const) {
     {
       await using store = await openSqliteStore({ path: world.storePath });
@@ -186,11 +203,11 @@ test(`a killed apply of ${FILED} pillars leaves all or nothing, with its commit`
     }
     const request = apply(round, seen);
     request.catch(() => undefined);
-    const isDue = () => counted(world).staged >= staged || applied().commit === commitOf(round);
+    const isDue = () => countRows(world).staged >= staged || readAppliedState().commit === getCommit(round);
     await waitFor(`${staged} staged changes`, isDue, { limitMs: 200_000, everyMs: 5 });
-    const status = await killed(world, request);
-    const isApplied = status !== undefined || applied().commit === commitOf(round);
-    assert.deepEqual(applied(), stateOf(isApplied ? round : round - 1));
+    const status = await killDuringRequest(world, request);
+    const isApplied = status !== undefined || readAppliedState().commit === getCommit(round);
+    assert.deepEqual(readAppliedState(), getExpectedState(isApplied ? round : round - 1));
     t.diagnostic(`killed with ${staged} staged changes: ${isApplied ? 'all' : 'nothing'}`);
     if (!isApplied) await finish(round);
   }

@@ -7,7 +7,8 @@ import { createKms } from '../../crypto-kms/src/service.ts';
 import { readPillarApiConfig } from '../src/config.ts';
 import { createPillarApi } from '../src/service.ts';
 
-const needsProcess = (): never => assert.fail('this test needs real processes, so remove `start: inProcess`');
+const failWithoutProcess = (): never =>
+  assert.fail('this test needs real processes, so remove `start: inProcess`');
 
 /** Starts pillar-api or crypto-kms inside the test's process, which is cheaper. They can't be killed or restarted. */
 export const inProcess: typeof startService = async ({ name, logFile, ...options }) => {
@@ -23,11 +24,11 @@ export const inProcess: typeof startService = async ({ name, logFile, ...options
     logFile,
     url: String(running.announce?.url),
     get pid() {
-      return needsProcess();
+      return failWithoutProcess();
     },
-    kill: needsProcess,
-    restart: needsProcess,
-    endedByItself: needsProcess,
+    kill: failWithoutProcess,
+    restart: failWithoutProcess,
+    endedByItself: failWithoutProcess,
     [Symbol.asyncDispose]: () => running[Symbol.asyncDispose](),
   };
 };

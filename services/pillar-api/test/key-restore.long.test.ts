@@ -15,17 +15,17 @@ import { plain, sendPlain, startWorld } from './support.ts';
 const run = promisify(execFile);
 
 /** Backs up as docs/security/keys.md describes: the store, then the state folder, with everything running. */
-async function backUp(world: { dir: string; storePath: string }, to: string): Promise<void> {
-  await mkdir(to, { mode: 0o700 });
+async function backUp(world: { dir: string; storePath: string }, targetDir: string): Promise<void> {
+  await mkdir(targetDir, { mode: 0o700 });
   using db = new DatabaseSync(world.storePath, { timeout: 30_000 });
-  db.exec(`VACUUM INTO '${path.join(to, 'backup.db')}'`);
-  const args = ['-C', path.join(world.dir, 'kms'), '-cf', path.join(to, 'kms-state.tar'), '.'];
+  db.exec(`VACUUM INTO '${path.join(targetDir, 'backup.db')}'`);
+  const args = ['-C', path.join(world.dir, 'kms'), '-cf', path.join(targetDir, 'kms-state.tar'), '.'];
   // Exit code 1 means that the folder changed during the backup. That is safe, because crypto-kms replaces files
   // atomically.
   await run('tar', args).catch((error) => assert.equal(error.code, 1, error.stderr));
 }
 
-async function pillarsKey(admin: ApiClient) {
+async function fetchPillarsKey(admin: ApiClient) {
   type Version = { name: string; state: string; opens: boolean; values: number };
   const { items } = plain(await admin.call('GET', '/keys')) as { items: Version[] };
   return items.filter(({ name }) => name === 'pillars');
@@ -34,7 +34,7 @@ async function pillarsKey(admin: ApiClient) {
 test('the store, state folder and root key together restore every secret on an empty machine', async () => {
   await using backup = await tempDir('backup');
   const rootKey = randomBytes(32);
-  const from = path.join(backup.path, 'copies');
+  const backupDir = path.join(backup.path, 'copies');
   const pids: string[] = [];
   let adminToken: string;
   {
@@ -48,46 +48,46 @@ test('the store, state folder and root key together restore every secret on an e
     await create('s0');
     await world.admin.call('POST', '/keys/pillars/rotate');
     await waitFor('the next version to seal', async () => {
-      const [, next] = await pillarsKey(world.admin);
-      return next?.state === 'active' ? true : undefined;
+      const [, nextVersion] = await fetchPillarsKey(world.admin);
+      return nextVersion?.state === 'active' ? true : undefined;
     });
     await create('s1');
-    await backUp(world, from);
+    await backUp(world, backupDir);
     // This secret is created after the backup, so it is not included.
     await create('s2');
   }
 
-  await using fresh = await tempDir('fresh');
-  const at = (name: string) => path.join(fresh.path, name);
+  await using restoreDir = await tempDir('fresh');
+  const toRestorePath = (name: string) => path.join(restoreDir.path, name);
   await using bus = await startRealBus();
-  await mkdir(at('kms'), { mode: 0o700 });
-  await run('tar', ['-C', at('kms'), '-xpf', path.join(from, 'kms-state.tar')]);
+  await mkdir(toRestorePath('kms'), { mode: 0o700 });
+  await run('tar', ['-C', toRestorePath('kms'), '-xpf', path.join(backupDir, 'kms-state.tar')]);
   const startKms = async (key: Buffer, name: string) => {
-    await writeFile(at(name), key, { mode: 0o600 });
+    await writeFile(toRestorePath(name), key, { mode: 0o600 });
     return startService({
       name: 'crypto-kms',
       portVariable: 'OPS_PORT',
-      logFile: at(`${name}.log`),
+      logFile: toRestorePath(`${name}.log`),
       env: {
-        KMS_ROOT_KEY_FILE: at(name),
-        KMS_STATE_DIR: at('kms'),
+        KMS_ROOT_KEY_FILE: toRestorePath(name),
+        KMS_STATE_DIR: toRestorePath('kms'),
         OPS_PORT: '0',
         NATS_URL: bus.nats.url,
         NATS_NKEY_SEED: bus.nkeySeedOf('crypto-kms'),
       },
     });
   };
-  const before = await readdir(at('kms'), { recursive: true });
+  const before = await readdir(toRestorePath('kms'), { recursive: true });
   await assert.rejects(startKms(randomBytes(32), 'wrong-key'), /root key/u);
-  assert.deepEqual(await readdir(at('kms'), { recursive: true }), before);
+  assert.deepEqual(await readdir(toRestorePath('kms'), { recursive: true }), before);
   await using _kms = await startKms(rootKey, 'root-key');
-  await cp(path.join(from, 'backup.db'), at('estate.sqlite'));
+  await cp(path.join(backupDir, 'backup.db'), toRestorePath('estate.sqlite'));
   await using api = await startService({
     name: 'pillar-api',
     portVariable: 'HTTP_PORT',
-    logFile: at('pillar-api.log'),
+    logFile: toRestorePath('pillar-api.log'),
     env: {
-      STORE_PATH: at('estate.sqlite'),
+      STORE_PATH: toRestorePath('estate.sqlite'),
       STORE_RESTORED: 'true',
       HTTP_PORT: '0',
       DELETION_HOOKS: 'off',
@@ -100,17 +100,17 @@ test('the store, state folder and root key together restore every secret on an e
   const reveal = async (pid: string) => plain(await admin.send('POST', `/pillars/${pid}/reveal`)).value;
   assert.deepEqual(await Promise.all(pids.map(reveal)), ['value of s0', 'value of s1', undefined]);
   assert.deepEqual(
-    (await pillarsKey(admin)).map(({ opens, values }) => [opens, values]),
+    (await fetchPillarsKey(admin)).map(({ opens, values }) => [opens, values]),
     [
       [true, 2],
       [true, 2],
     ],
   );
-  const made = await sendPlain(admin, 'POST', '/pillars', {
+  const created = await sendPlain(admin, 'POST', '/pillars', {
     tgt_type: 'root',
     name: 'after',
     value: 'new',
     is_secret: true,
   });
-  assert.equal(await reveal(String(plain(made).pid)), 'new');
+  assert.equal(await reveal(String(plain(created).pid)), 'new');
 });

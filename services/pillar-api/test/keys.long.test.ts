@@ -32,13 +32,13 @@ after(() => world[Symbol.asyncDispose]());
 
 const get = async (url: string) => plain(await world.admin.call('GET', url));
 const post = (url: string, body?: object) => sendPlain(world.admin, 'POST', url, body);
-const versions = async () =>
+const fetchVersions = async () =>
   ((await get('/keys')).items as Version[]).filter(({ name }) => name === 'pillars');
-const rewrapView = async () => (await get('/keys/pillars/rewrap')) as RewrapView;
-const secret = async (name: string, value: unknown, where: object = { tgt_type: 'root' }) => {
-  const answer = await post('/pillars', { ...where, name, value, is_secret: true });
-  assert.equal(answer.status, 201, JSON.stringify(plain(answer)));
-  return { pid: String(plain(answer).pid), etag: etagOfAnswer(answer) };
+const fetchRewrapView = async () => (await get('/keys/pillars/rewrap')) as RewrapView;
+const createSecret = async (name: string, value: unknown, target: object = { tgt_type: 'root' }) => {
+  const response = await post('/pillars', { ...target, name, value, is_secret: true });
+  assert.equal(response.status, 201, JSON.stringify(plain(response)));
+  return { pid: String(plain(response).pid), etag: etagOfAnswer(response) };
 };
 const reveal = async (pid: string) => plain(await world.admin.call('POST', `/pillars/${pid}/reveal`)).value;
 
@@ -46,24 +46,26 @@ const reveal = async (pid: string) => plain(await world.admin.call('POST', `/pil
 async function rotate(): Promise<string> {
   const { kid } = plain(await world.admin.call('POST', '/keys/pillars/rotate')) as { kid: string };
   return waitFor('the next version to seal', async () =>
-    (await versions()).some((one) => one.kid === kid && one.state === 'active') ? kid : undefined,
+    (await fetchVersions()).some((version) => version.kid === kid && version.state === 'active')
+      ? kid
+      : undefined,
   );
 }
 
 async function rewrap(): Promise<RewrapView> {
   assert.equal((await post('/keys/pillars/rewrap')).status, 202);
   return waitFor('the rewrap to end', async () => {
-    const now = await rewrapView();
-    return now.state === 'idle' ? now : undefined;
+    const view = await fetchRewrapView();
+    return view.state === 'idle' ? view : undefined;
   });
 }
 
 /** Dumps the stored pillars, their histories and the clock, without the fields that a rewrap changes. */
-async function everything(): Promise<string> {
+async function dumpStore(): Promise<string> {
   await using store = await openSqliteStore({ path: world.storePath });
-  const all = { after: undefined, limit: 500 };
+  const firstPage = { after: undefined, limit: 500 };
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
-  const { rows } = await store.listPillars({ tgtTypes }, all);
+  const { rows } = await store.listPillars({ tgtTypes }, firstPage);
   const histories = await Promise.all(rows.map(({ pid }) => store.listVersions(pid)));
   const { clock } = await store.snapshot({
     since: undefined,
@@ -72,14 +74,15 @@ async function everything(): Promise<string> {
     masters: [],
     minions: [],
   });
-  const show = (_key: string, value: unknown) => (typeof value === 'bigint' ? String(value) : value);
-  return JSON.stringify({ rows, histories, clock }, show).replaceAll(
+  const bigintReplacer = (_key: string, value: unknown) =>
+    typeof value === 'bigint' ? String(value) : value;
+  return JSON.stringify({ rows, histories, clock }, bigintReplacer).replaceAll(
     /"(?:kid|dek_wrap_nonce_b64|dek_wrapped_b64)":"[^"]*"/gu,
     '',
   );
 }
 
-const made = new Map<string, { pid: string; etag: string }>();
+const secretsByName = new Map<string, { pid: string; etag: string }>();
 
 test('values of every kind are counted under their key, and a rewrap changes nothing else', async () => {
   const { admin } = world;
@@ -92,116 +95,117 @@ test('values of every kind are counted under their key, and a rewrap changes not
     { collections: ['c1'] },
     { 'if-none-match': '*' },
   );
-  made.set('root', await secret('root', 'of root'));
-  made.set(
+  secretsByName.set('root', await createSecret('root', 'of root'));
+  secretsByName.set(
     'collection',
-    await secret('coll', 'of a collection', { tgt_type: 'collection', collection_id: 'c1' }),
+    await createSecret('coll', 'of a collection', { tgt_type: 'collection', collection_id: 'c1' }),
   );
   const minion = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
-  made.set('minion', await secret('minion', 'of a minion', minion));
-  const old = await secret('gone', 'of a deleted one');
-  await admin.call('DELETE', `/pillars/${old.pid}`, undefined, { 'if-match': old.etag });
-  const twice = await secret('twice', 'before');
-  const now = await sendPlain(
+  secretsByName.set('minion', await createSecret('minion', 'of a minion', minion));
+  const deletedSecret = await createSecret('gone', 'of a deleted one');
+  await admin.call('DELETE', `/pillars/${deletedSecret.pid}`, undefined, { 'if-match': deletedSecret.etag });
+  const replacedSecret = await createSecret('twice', 'before');
+  const replacement = await sendPlain(
     admin,
     'POST',
-    `/pillars/${twice.pid}/replace`,
+    `/pillars/${replacedSecret.pid}/replace`,
     { value: 'after' },
-    { 'if-match': twice.etag },
+    { 'if-match': replacedSecret.etag },
   );
-  made.set('twice', { pid: twice.pid, etag: etagOfAnswer(now) });
-  const [first] = await versions();
+  secretsByName.set('twice', { pid: replacedSecret.pid, etag: etagOfAnswer(replacement) });
+  const [first] = await fetchVersions();
   // 4 pillars, their 4 + 1 versions, and 2 versions of the deleted pillar.
   assert.deepEqual([first?.state, first?.values], ['active', 11]);
   const kid = await rotate();
-  assert.equal((await rewrapView()).left, 11);
+  assert.equal((await fetchRewrapView()).left, 11);
 
-  const before = await everything();
-  const done = await rewrap();
+  const before = await dumpStore();
+  const result = await rewrap();
   assert.deepEqual(
-    [done.left, done.run?.rewrapped, done.run?.failed, done.run?.by],
+    [result.left, result.run?.rewrapped, result.run?.failed, result.run?.by],
     [0, 6, 0, 'bootstrap-admin'],
   );
   assert.deepEqual(
-    (await versions()).map(({ state, values }) => [state, values]),
+    (await fetchVersions()).map(({ state, values }) => [state, values]),
     [
       ['retired', 0],
       ['active', 11],
     ],
   );
-  assert.equal(await everything(), before);
-  for (const { pid, etag } of made.values())
+  assert.equal(await dumpStore(), before);
+  for (const { pid, etag } of secretsByName.values())
     assert.equal(etagOfAnswer(await admin.call('GET', `/pillars/${pid}`)), etag);
-  assert.equal(await reveal(made.get('twice')?.pid ?? ''), 'after');
-  assert.equal(await reveal(made.get('minion')?.pid ?? ''), 'of a minion');
+  assert.equal(await reveal(secretsByName.get('twice')?.pid ?? ''), 'after');
+  assert.equal(await reveal(secretsByName.get('minion')?.pid ?? ''), 'of a minion');
   // The history is rewrapped too, so a replaced value can be restored.
-  const { items } = (await get(`/pillars/${twice.pid}/versions`)) as { items: { clock: number }[] };
+  const { items } = (await get(`/pillars/${replacedSecret.pid}/versions`)) as { items: { clock: number }[] };
   const ticks = items.map(({ clock }) => clock).sort((a, b) => a - b);
-  const headers = { 'if-match': made.get('twice')?.etag ?? '' };
-  await sendPlain(admin, 'POST', `/pillars/${twice.pid}/restore`, { tick: ticks[0] }, headers);
-  assert.equal(await reveal(twice.pid), 'before');
-  const events = async () =>
+  const headers = { 'if-match': secretsByName.get('twice')?.etag ?? '' };
+  await sendPlain(admin, 'POST', `/pillars/${replacedSecret.pid}/restore`, { tick: ticks[0] }, headers);
+  assert.equal(await reveal(replacedSecret.pid), 'before');
+  const readEvents = async () =>
     (await readStream(world.bus, EVENTS_STREAM)).filter(({ subject }) => subject.includes('.pillar.'));
   // Events arrive in the order of the writes, so any rewrap events would come before the event for this pillar.
   await post('/pillars', { tgt_type: 'root', name: 'last', value: 1 });
-  const created = async () => (await events()).filter(({ subject }) => subject.endsWith('.created')).length;
-  await waitFor('the event of the last one', async () => (await created()) === 6);
+  const countCreated = async () =>
+    (await readEvents()).filter(({ subject }) => subject.endsWith('.created')).length;
+  await waitFor('the event of the last one', async () => (await countCreated()) === 6);
   // Six were created, one deleted, and one replaced and then restored.
-  assert.equal((await events()).length, 9);
+  assert.equal((await readEvents()).length, 9);
   const record = (await auditRecords(world.bus)).find(({ verb }) => verb === 'rewrap');
   assert.equal(record?.annotations?.['colonnade/kid'], kid);
   assert.equal(record?.annotations?.['colonnade/rewrapped'], '6');
 });
 
 test('a key version can be barred, destroyed or reinstated only if no data would be lost', async () => {
-  const ask = (what: string, version: number) => post(`/keys/pillars/${what}`, { version });
-  assertProblem(await ask('destroy', 1), 409, 'conflict');
-  assertProblem(await ask('min-version', 3), 404, 'not_found');
-  assertProblem(await ask('destroy', 9), 404, 'not_found');
+  const postKeyAction = (action: string, version: number) => post(`/keys/pillars/${action}`, { version });
+  assertProblem(await postKeyAction('destroy', 1), 409, 'conflict');
+  assertProblem(await postKeyAction('min-version', 3), 404, 'not_found');
+  assertProblem(await postKeyAction('destroy', 9), 404, 'not_found');
   assertProblem(await post('/keys/other/min-version', { version: 1 }), 404, 'not_found');
   assertProblem(await post('/keys/pillars/min-version', { version: 0 }), 422, 'unprocessable');
   await rotate();
   // The values are now encrypted under version 2.
-  assertProblem(await ask('min-version', 3), 409, 'conflict');
+  assertProblem(await postKeyAction('min-version', 3), 409, 'conflict');
   assert.deepEqual(
-    (await versions()).map(({ opens }) => opens),
+    (await fetchVersions()).map(({ opens }) => opens),
     [true, true, true],
   );
-  assert.equal((await ask('min-version', 2)).status, 200);
+  assert.equal((await postKeyAction('min-version', 2)).status, 200);
   assert.deepEqual(
-    (await versions()).map(({ opens }) => opens),
+    (await fetchVersions()).map(({ opens }) => opens),
     [false, true, true],
   );
-  assertProblem(await ask('destroy', 2), 409, 'conflict');
-  const ended = await ask('destroy', 1);
-  assert.equal(ended.status, 200, JSON.stringify(plain(ended)));
-  assert.equal(plain(ended).state, 'destroyed');
-  assert.match(String(plain(ended).erased_after), /^\d{4}-/u);
-  assertProblem(await ask('destroy', 1), 409, 'conflict');
-  assert.equal(plain(await ask('undestroy', 1)).state, 'retired');
-  assertProblem(await ask('undestroy', 1), 409, 'conflict');
-  assert.equal((await ask('min-version', 1)).status, 200);
+  assertProblem(await postKeyAction('destroy', 2), 409, 'conflict');
+  const destroyed = await postKeyAction('destroy', 1);
+  assert.equal(destroyed.status, 200, JSON.stringify(plain(destroyed)));
+  assert.equal(plain(destroyed).state, 'destroyed');
+  assert.match(String(plain(destroyed).erased_after), /^\d{4}-/u);
+  assertProblem(await postKeyAction('destroy', 1), 409, 'conflict');
+  assert.equal(plain(await postKeyAction('undestroy', 1)).state, 'retired');
+  assertProblem(await postKeyAction('undestroy', 1), 409, 'conflict');
+  assert.equal((await postKeyAction('min-version', 1)).status, 200);
   assert.deepEqual(
-    (await versions()).map(({ opens }) => opens),
+    (await fetchVersions()).map(({ opens }) => opens),
     [true, true, true],
   );
   assert.equal((await rewrap()).left, 0);
-  assert.equal(await reveal(made.get('root')?.pid ?? ''), 'of root');
+  assert.equal(await reveal(secretsByName.get('root')?.pid ?? ''), 'of root');
   const verbs = (await auditRecords(world.bus)).map(({ objectRef }) => objectRef?.subresource);
-  for (const what of ['min-version', 'destroy', 'undestroy']) assert.ok(verbs.includes(what), what);
+  for (const action of ['min-version', 'destroy', 'undestroy']) assert.ok(verbs.includes(action), action);
 });
 
 test('a value that cannot be decrypted is counted and skipped, and the rest are rewrapped', async () => {
-  const { pid } = await secret('broken', 'x');
+  const { pid } = await createSecret('broken', 'x');
   await rotate();
   {
     await using store = await openSqliteStore({ path: world.storePath });
     const value = (await store.getPillar(pid))?.value as { $enc: object };
-    const spoilt = { $enc: { ...value.$enc, dek_wrapped_b64: 'A'.repeat(64) } };
-    assert.equal(await store.swapSealed([{ pid, from: value as never, to: spoilt as never }]), 1);
+    const corrupted = { $enc: { ...value.$enc, dek_wrapped_b64: 'A'.repeat(64) } };
+    assert.equal(await store.swapSealed([{ pid, from: value as never, to: corrupted as never }]), 1);
   }
-  const done = await rewrap();
-  assert.deepEqual([done.left, done.run?.failed], [2, 2]);
+  const result = await rewrap();
+  assert.deepEqual([result.left, result.run?.failed], [2, 2]);
   const purged = await sendPlain(world.admin, 'POST', `/pillars/${pid}/purge`, undefined, {
     'if-match': '*',
   });
@@ -210,11 +214,11 @@ test('a value that cannot be decrypted is counted and skipped, and the rest are 
 
 test('a killed rewrap is finished by another process', async () => {
   // More values than one step can handle.
-  for (let i = 0; i < 130; i += 1) await secret(`many-${i}`, i);
+  for (let i = 0; i < 130; i += 1) await createSecret(`many-${i}`, i);
   await rotate();
-  const { left } = await rewrapView();
+  const { left } = await fetchRewrapView();
   assert.ok(left >= 260);
-  const slow = await world.startApi({ REWRAP_PER_SECOND: '5', REWRAP_RUN_MS: '500' });
+  const slowApi = await world.startApi({ REWRAP_PER_SECOND: '5', REWRAP_RUN_MS: '500' });
   await world.api.kill('SIGKILL');
   await using reader = await openSqliteReader({ path: world.storePath });
   await waitFor('a part to be rewrapped', async () => {
@@ -230,16 +234,16 @@ test('a killed rewrap is finished by another process', async () => {
     );
     return new Set(kids.filter((kid) => kid !== undefined)).size > 1 ? true : undefined;
   });
-  await slow.kill('SIGKILL');
+  await slowApi.kill('SIGKILL');
   await using _next = await world.startApi({ REWRAP_RUN_MS: '500' });
   await using store = await openSqliteStore({ path: world.storePath });
-  const use = await waitFor(
+  const usageByKid = await waitFor(
     'nothing to be left',
     async () => {
       const counts = await store.countKeyUse();
-      return [...counts.values()].filter((n) => n > 2).length === 1 ? counts : undefined;
+      return [...counts.values()].filter((count) => count > 2).length === 1 ? counts : undefined;
     },
     { limitMs: 60_000 },
   );
-  assert.ok([...use.values()].some((n) => n >= 260));
+  assert.ok([...usageByKid.values()].some((count) => count >= 260));
 });

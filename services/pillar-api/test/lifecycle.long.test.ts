@@ -35,9 +35,9 @@ describe('the lifecycle of a minion', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const send = (id: string, more: object = FACTS, client = world.admin) =>
-    sendPlain(client, 'POST', '/inventories', { master: 'east', minion_id: id, ...more });
-  const stateOf = async (id: string) =>
+  const send = (id: string, facts: object = FACTS, client = world.admin) =>
+    sendPlain(client, 'POST', '/inventories', { master: 'east', minion_id: id, ...facts });
+  const fetchState = async (id: string) =>
     plain(await world.admin.send('GET', `/masters/east/minions/${id}/inventory`)).state;
   const register = (id: string) =>
     sendPlain(
@@ -47,20 +47,20 @@ describe('the lifecycle of a minion', () => {
       { collections: [] },
       { 'if-none-match': '*' },
     );
-  const remove = async (id: string, what = '') => {
-    const url = `/masters/east/minions/${id}${what}`;
+  const remove = async (id: string, suffix = '') => {
+    const url = `/masters/east/minions/${id}${suffix}`;
     const etag = etagOfAnswer(await world.admin.send('GET', url));
     return world.admin.send('DELETE', url, undefined, { 'if-match': etag });
   };
   /** Returns the `type` and data of each event about a subject. */
-  const eventsOf = async (subject: string) => {
+  const readEvents = async (subject: string) => {
     const messages = await readStream(world.bus, EVENTS_STREAM);
     return messages
       .map(({ data }) => decode(zCloudEvent, data))
       .filter((event) => event.subject === subject)
       .map(({ type, data }) => ({ type, data: toPlain(data) as Record<string, unknown> }));
   };
-  const typesOf = async (subject: string) => (await eventsOf(subject)).map(({ type }) => type);
+  const readEventTypes = async (subject: string) => (await readEvents(subject)).map(({ type }) => type);
 
   test('with only_new, a registered minion keeps its inventory, or its lack of one', async () => {
     const offer = async (facts: object) => {
@@ -91,15 +91,15 @@ describe('the lifecycle of a minion', () => {
     );
     assert.equal((await world.admin.send('GET', '/masters/east/minions/web-1')).status, 404);
     assert.equal((await register('web-1')).status, 201);
-    assert.equal(await stateOf('web-1'), 'accepted');
+    assert.equal(await fetchState('web-1'), 'accepted');
     assert.equal((await send('web-1', { hostname: 'new.example' })).status, 200);
     assert.equal((await remove('web-1')).status, 204);
     assert.equal((await world.admin.send('GET', '/masters/east/minions/web-1/inventory')).status, 404);
     const subject = '/masters/east/minions/web-1';
     const types = ['inventory-received', 'registered', 'inventory-received', 'deleted'];
     const events = await waitFor('the events', async () => {
-      const found = await eventsOf(subject);
-      return found.length === types.length ? found : undefined;
+      const matchingEvents = await readEvents(subject);
+      return matchingEvents.length === types.length ? matchingEvents : undefined;
     });
     assert.deepEqual(
       events.map(({ type, data }) => [type, data.state, (data.facts as { hostname: string }).hostname]),
@@ -128,7 +128,7 @@ describe('the lifecycle of a minion', () => {
     await register('web-3');
     const pending = await world.admin.send('GET', '/inventories?master=east&state=pending');
     assert.deepEqual(
-      (plain(pending).items as { minion_id: string }[]).map((one) => one.minion_id),
+      (plain(pending).items as { minion_id: string }[]).map((inventory) => inventory.minion_id),
       ['web-2'],
     );
     assertProblem(await remove('web-3', '/inventory'), 409, 'conflict');
@@ -139,11 +139,11 @@ describe('the lifecycle of a minion', () => {
     );
     assert.equal((await remove('web-2', '/inventory')).status, 204);
     await waitFor('the event', async () =>
-      (await typesOf('/masters/east/minions/web-2')).includes('colonnade.minion.inventory-deleted.v1'),
+      (await readEventTypes('/masters/east/minions/web-2')).includes('colonnade.minion.inventory-deleted.v1'),
     );
   });
 
-  const bad: readonly (readonly [string, object, RegExp])[] = [
+  const invalidCases: readonly (readonly [string, object, RegExp])[] = [
     ['an unknown field', { ...FACTS, cpu: 1 }, /unknown field "cpu"/u],
     ['an address that is none', { ips: ['192.0.2.256'] }, /ips\.0: must be an IPv4 or IPv6 address/u],
     ['a role with a comma', { roles: ['a,b'] }, /roles\.0/u],
@@ -151,16 +151,16 @@ describe('the lifecycle of a minion', () => {
     ['a long text', { os: { string: 'x'.repeat(1025) } }, /os\.string is too long/u],
     ['too many addresses', { ips: Array.from({ length: 65 }, () => '192.0.2.1') }, /too many addresses/u],
   ];
-  for (const [what, facts, message] of bad) {
-    test(`an inventory with ${what} is rejected, changes nothing, and produces an event`, async () => {
-      const before = await typesOf('/inventories');
-      const answer = await send('bad', facts);
-      assertProblem(answer, 422, 'unprocessable');
-      assert.match(String(plain(answer).detail), message);
+  for (const [description, facts, message] of invalidCases) {
+    test(`an inventory with ${description} is rejected, changes nothing, and produces an event`, async () => {
+      const before = await readEventTypes('/inventories');
+      const response = await send('bad', facts);
+      assertProblem(response, 422, 'unprocessable');
+      assert.match(String(plain(response).detail), message);
       assert.equal((await world.admin.send('GET', '/masters/east/minions/bad/inventory')).status, 404);
       const events = await waitFor('the event', async () => {
-        const found = await eventsOf('/inventories');
-        return found.length > before.length ? found : undefined;
+        const matchingEvents = await readEvents('/inventories');
+        return matchingEvents.length > before.length ? matchingEvents : undefined;
       });
       const last = events.at(-1);
       assert.equal(last?.type, 'colonnade.minion.inventory-failed.v1');
@@ -183,22 +183,22 @@ describe('the lifecycle of a minion', () => {
       body,
       headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', ...headers },
     });
-  const failures = () => eventsOf('/inventories');
+  const readFailures = () => readEvents('/inventories');
   /** Returns the data of the event that a failed request produces. */
-  const failureAfter = async (request: () => Promise<Response>, status: number) => {
-    const before = (await failures()).length;
-    const answer = await request();
-    assert.equal(answer.status, status);
-    const found = await waitFor('the event', async () => {
-      const all = await failures();
-      return all.length > before ? all : undefined;
+  const captureFailure = async (request: () => Promise<Response>, status: number) => {
+    const before = (await readFailures()).length;
+    const response = await request();
+    assert.equal(response.status, status);
+    const failure = await waitFor('the event', async () => {
+      const allFailures = await readFailures();
+      return allFailures.length > before ? allFailures : undefined;
     });
-    assert.equal(found.length, before + 1);
-    const { detail } = (await answer.json()) as { detail: string };
-    return { ...found.at(-1)?.data, detail } as { reason: string; inventory: string; detail: string };
+    assert.equal(failure.length, before + 1);
+    const { detail } = (await response.json()) as { detail: string };
+    return { ...failure.at(-1)?.data, detail } as { reason: string; inventory: string; detail: string };
   };
 
-  const early: readonly (readonly [
+  const earlyRejections: readonly (readonly [
     string,
     string | Uint8Array<ArrayBuffer>,
     Record<string, string>,
@@ -217,10 +217,10 @@ describe('the lifecycle of a minion', () => {
     ['a content coding', '{}', { 'content-encoding': 'gzip' }, 415, '{}'],
     ['too much', `"${'x'.repeat(LIMITS.httpBodyBytes)}"`, {}, 413, ''],
   ];
-  for (const [what, body, headers, status, kept] of early) {
-    test(`an inventory that is ${what} is rejected before its handler, but still produces an event`, async () => {
-      const { inventory, reason, detail } = await failureAfter(() => post(body, headers), status);
-      assert.equal(inventory, kept);
+  for (const [description, body, headers, status, expectedInventory] of earlyRejections) {
+    test(`an inventory that is ${description} is rejected before its handler, but still produces an event`, async () => {
+      const { inventory, reason, detail } = await captureFailure(() => post(body, headers), status);
+      assert.equal(inventory, expectedInventory);
       assert.equal(reason, detail);
     });
   }
@@ -228,17 +228,17 @@ describe('the lifecycle of a minion', () => {
   test('an invalid query fails an inventory, and a name that is unsafe in an environment variable is left out of the reason', async () => {
     const url = `${world.api.url}/inventories?x=1`;
     const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/json' };
-    const whole = '{"master":"east","minion_id":"q"}';
-    await failureAfter(() => fetch(url, { method: 'POST', body: whole, headers }), 422);
+    const fullBody = '{"master":"east","minion_id":"q"}';
+    await captureFailure(() => fetch(url, { method: 'POST', body: fullBody, headers }), 422);
     const body = JSON.stringify({ master: 'east', minion_id: 'q', ['a\0'.repeat(2000)]: 1 });
-    const { reason, inventory } = await failureAfter(() => post(body), 422);
+    const { reason, inventory } = await captureFailure(() => post(body), 422);
     assert.doesNotMatch(reason, /\p{Cc}/u);
     assert.ok(reason.length <= 1024);
     assert.deepEqual(JSON.parse(inventory), JSON.parse(body));
   });
 
   test('a request rejected before its handler is audited from the start, without its body', async () => {
-    await failureAfter(() => post('{"secret":', { 'audit-id': 'refused-early' }), 400);
+    await captureFailure(() => post('{"secret":', { 'audit-id': 'refused-early' }), 400);
     const records = (await auditRecords(world.bus)).filter(({ auditID }) => auditID === 'refused-early');
     assert.deepEqual(
       records.map(({ stage, responseStatus, requestObject }) => [stage, responseStatus?.code, requestObject]),
@@ -250,36 +250,36 @@ describe('the lifecycle of a minion', () => {
   });
 
   test('a request without credentials or estate-wide permission produces no event', async () => {
-    const before = (await failures()).length;
+    const before = (await readFailures()).length;
     assert.equal((await post('{', {}, 'col_0000000000000000_nobody')).status, 401);
     const { token: viewer } = await world.tokenOf(['viewer']);
     assert.equal((await post('{', {}, viewer)).status, 403);
-    const part = { sub: 'part', scoped_roles: [{ role: 'editor', tgt_types: ['minion'] }] };
-    const { token } = plain(await sendPlain(world.admin, 'POST', '/tokens', part)) as { token: string };
+    const scopedUser = { sub: 'part', scoped_roles: [{ role: 'editor', tgt_types: ['minion'] }] };
+    const { token } = plain(await sendPlain(world.admin, 'POST', '/tokens', scopedUser)) as { token: string };
     assert.equal((await post('{', {}, token)).status, 400);
-    const { inventory } = await failureAfter(() => post('the last'), 400);
+    const { inventory } = await captureFailure(() => post('the last'), 400);
     assert.equal(inventory, 'the last');
-    assert.equal((await failures()).length, before + 1);
+    assert.equal((await readFailures()).length, before + 1);
   });
 
   test('over the per-minute limit, a caller gets the same response but no event is produced', async () => {
     const { token } = await world.tokenOf(['editor'], 'noisy');
-    const most = LIMITS.failedInventoriesPerMinute;
-    const before = (await failures()).length;
+    const maxPerMinute = LIMITS.failedInventoriesPerMinute;
+    const before = (await readFailures()).length;
     const startMs = performance.now();
     // The limiter refills while the requests are being sent.
-    const regained = () => Math.floor(((performance.now() - startMs) / 60_000) * most);
-    let sent = 0;
-    for (; sent < most + 20 + regained(); sent += 1)
-      assert.equal((await post(`{ ${sent}`, {}, token)).status, 400);
+    const countRefilled = () => Math.floor(((performance.now() - startMs) / 60_000) * maxPerMinute);
+    let sentCount = 0;
+    for (; sentCount < maxPerMinute + 20 + countRefilled(); sentCount += 1)
+      assert.equal((await post(`{ ${sentCount}`, {}, token)).status, 400);
     assert.equal((await post('of another caller')).status, 400);
-    const found = await waitFor('the last event', async () => {
-      const all = await failures();
-      return all.at(-1)?.data.inventory === 'of another caller' ? all : undefined;
+    const matchingEvents = await waitFor('the last event', async () => {
+      const allFailures = await readFailures();
+      return allFailures.at(-1)?.data.inventory === 'of another caller' ? allFailures : undefined;
     });
     // Each token that the limiter regains in that time allows one more event.
-    const count = found.length - before - 1;
-    assert.ok(count >= most && count < sent, `${count} of ${sent}`);
+    const count = matchingEvents.length - before - 1;
+    assert.ok(count >= maxPerMinute && count < sentCount, `${count} of ${sentCount}`);
     const text = await (
       await fetch(`${world.api.url}/metrics`, { headers: { authorization: `Bearer ${world.adminToken}` } })
     ).text();
@@ -287,18 +287,18 @@ describe('the lifecycle of a minion', () => {
   });
 
   test('rejects an inventory for an unknown master, or from a caller without permission', async () => {
-    const count = async () => (await typesOf('/inventories')).length;
+    const count = async () => (await readEventTypes('/inventories')).length;
     const before = await count();
     const unknown = { master: 'nowhere', minion_id: 'x' };
-    const answer = await sendPlain(world.admin, 'POST', '/inventories', unknown);
-    assert.equal(plain(answer).code, 'unknown_master');
+    const response = await sendPlain(world.admin, 'POST', '/inventories', unknown);
+    assert.equal(plain(response).code, 'unknown_master');
     const scoped = await world.scoped([{ role: 'editor', tgt_types: ['collection'] }]);
     assertProblem(await send('web-9', FACTS, scoped), 403, 'forbidden');
     assertProblem(await send('web-9', { bad: true }, scoped), 422, 'unprocessable');
     assertProblem(await send('last', { bad: true }), 422, 'unprocessable');
     await waitFor('the last event', async () => {
-      const found = await eventsOf('/inventories');
-      return String(found.at(-1)?.data.inventory).includes('"last"');
+      const matchingEvents = await readEvents('/inventories');
+      return String(matchingEvents.at(-1)?.data.inventory).includes('"last"');
     });
     assert.equal(await count(), before + 2, 'those of the admin, and no other');
   });
@@ -321,7 +321,7 @@ describe('a deletion', () => {
     const etag = etagOfAnswer(await world.admin.send('GET', url));
     return world.admin.send('DELETE', url, undefined, { 'if-match': etag });
   };
-  const hook = async (script: string) => {
+  const writeHook = async (script: string) => {
     const file = path.join(world.dir, 'hooks.d', 'node-pre-deletion', '10-check');
     await mkdir(path.dirname(file), { recursive: true });
     await writeFile(file, `#!/bin/sh\n${script}\n`);
@@ -336,7 +336,7 @@ describe('a deletion', () => {
   });
 
   test('is refused with a reason if a hook objects, and succeeds otherwise', async () => {
-    await hook(
+    await writeHook(
       '[ "$RUDDER_NODE_HOSTNAME $RUDDER_NODE_ROLES" = "web-1.example web,cache" ] || exit 2\necho "web-1 serves traffic" >&2; exit 1',
     );
     hooks = await startService({
@@ -353,8 +353,8 @@ describe('a deletion', () => {
       },
     });
     const refused = await waitFor('an answer', async () => {
-      const answer = await remove();
-      return answer.status === 503 ? undefined : answer;
+      const response = await remove();
+      return response.status === 503 ? undefined : response;
     });
     assertProblem(refused, 409, 'conflict');
     const { detail, said } = plain(refused);
@@ -363,7 +363,7 @@ describe('a deletion', () => {
     assert.equal((await world.admin.send('GET', url)).status, 200);
     const renamed = await sendPlain(world.admin, 'POST', `${url}/move`, { id: 'web-9' }, { 'if-match': '*' });
     assert.equal(plain(renamed).detail, detail);
-    await hook('exit 33');
+    await writeHook('exit 33');
     assert.equal((await remove()).status, 204);
     assert.equal((await world.admin.send('GET', url)).status, 404);
   });

@@ -10,7 +10,7 @@ import { join, listEnvs, openEstate, place, tell } from './narrow-estate.ts';
 
 const MINIONS = ['a.example', 'b.example', 'c.example'];
 
-function rule(id: string, site: string | undefined): Mutation {
+function setRule(id: string, site: string | undefined): Mutation {
   const text = site && JSON.stringify({ field: 'properties.grains.site', op: 'eq', value: site });
   return { kind: 'collection.rule', id, rule: text, expect: undefined };
 }
@@ -22,16 +22,16 @@ async function openRepair(t: TestContext) {
   t.after(close);
   await write([listEnvs([], 'absent'), place('db', undefined, 'absent'), place('web', undefined, 'absent')]);
   await write(
-    MINIONS.flatMap((id, n) => [
+    MINIONS.flatMap((id, i) => [
       join(id, [], 'absent'),
-      tell(id, { site: n === 0 ? 'fra' : 'ams' }, 'absent'),
+      tell(id, { site: i === 0 ? 'fra' : 'ams' }, 'absent'),
     ]),
   );
-  await write([rule('db', 'ams')]);
+  await write([setRule('db', 'ams')]);
   const submit = t.mock.fn(({ mutations }: Change) => write(mutations));
-  const read: string[] = [];
+  const readKeys: string[] = [];
   const pickInventories: typeof store.pickInventories = (keys) => {
-    read.push(...keys);
+    readKeys.push(...keys);
     return store.pickInventories(keys);
   };
   const estate = { store: { ...store, pickInventories }, submit } as unknown as Estate;
@@ -40,7 +40,7 @@ async function openRepair(t: TestContext) {
   const run = async () => {
     await repair.run();
     const minions = await Promise.all(MINIONS.map((id) => store.getMinion('m', id)));
-    return { byRule: minions.map((one) => one?.byRule?.join() ?? ''), read: read.splice(0) };
+    return { byRule: minions.map((minion) => minion?.byRule?.join() ?? ''), read: readKeys.splice(0) };
   };
   assert.deepEqual((await run()).byRule, ['', 'db', 'db']);
   // Let it see its own writes.
@@ -50,29 +50,29 @@ async function openRepair(t: TestContext) {
 
 test('it finishes a rule that was set, changed, changed back or removed', async (t) => {
   const { write, run } = await openRepair(t);
-  await write([rule('web', 'fra')]);
+  await write([setRule('web', 'fra')]);
   assert.deepEqual((await run()).byRule, ['web', 'db', 'db']);
-  await write([rule('web', 'ams')]);
+  await write([setRule('web', 'ams')]);
   assert.deepEqual((await run()).byRule, ['', 'db,web', 'db,web']);
-  await write([rule('web', 'fra')]);
+  await write([setRule('web', 'fra')]);
   await write([
     { kind: 'minion.ruled', master: 'm', id: 'a.example', expect: undefined, collections: ['web'] },
   ]);
-  await write([rule('web', 'ams')]);
+  await write([setRule('web', 'ams')]);
   assert.deepEqual((await run()).byRule, ['', 'db,web', 'db,web']);
-  await write([rule('db', undefined)]);
+  await write([setRule('db', undefined)]);
   assert.deepEqual((await run()).byRule, ['', 'web', 'web']);
 });
 
 test('it finishes an import that wrote one rule, and a minion that only another rule concerns', async (t) => {
   const { write, run } = await openRepair(t);
-  await write([rule('web', 'nyc'), tell('a.example', { site: 'ams' })]);
+  await write([setRule('web', 'nyc'), tell('a.example', { site: 'ams' })]);
   assert.deepEqual((await run()).byRule, ['db', 'db', 'db']);
 });
 
 test('a minute after a rule change, it checks only the minions that were written since', async (t) => {
   const { write, run } = await openRepair(t);
-  await write([rule('web', 'nyc')]);
+  await write([setRule('web', 'nyc')]);
   assert.equal((await run()).read.length, MINIONS.length);
   await write([tell('a.example', { site: 'nyc' })]);
   assert.deepEqual((await run()).read, []);
@@ -85,11 +85,11 @@ test('a minute after a rule change, it checks only the minions that were written
 
 test('another rule change does not make it forget the minions that were written before', async (t) => {
   const { write, run } = await openRepair(t);
-  await write([rule('web', 'nyc')]);
+  await write([setRule('web', 'nyc')]);
   await run();
   await write([tell('a.example', { site: 'nyc' })]);
   await run();
-  await write([rule('db', undefined)]);
+  await write([setRule('db', undefined)]);
   assert.deepEqual((await run()).byRule, ['web', '', '']);
 });
 
@@ -103,7 +103,7 @@ test('it checks all minions when asked, and tries again after a failure', async 
   ask();
   await failOnce();
   assert.deepEqual((await run()).byRule, ['db', 'db', 'db']);
-  await write([rule('web', 'ams')]);
+  await write([setRule('web', 'ams')]);
   await failOnce();
   assert.deepEqual((await run()).byRule, ['db,web', 'db,web', 'db,web']);
 });

@@ -7,7 +7,7 @@ import { watchHealth } from '../../../test/support/health.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
-const PATIENT = { limitMs: 120_000, everyMs: 250 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 const WEB = '/masters/m1/minions/web';
 const CAUSE = 'shop_db refers to payroll, which does not exist';
 
@@ -35,27 +35,27 @@ test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes re
 
   const { lines, untilNamed } = watchHealth(world.api.url, world.adminToken);
   const runner = await world.bus.as('hook-runner');
-  const askTotals = () => runner.request(estateTotals, {}, startCall(30_000));
-  await askTotals();
+  const requestTotals = () => runner.request(estateTotals, {}, startCall(30_000));
+  await requestTotals();
   await untilNamed('minion_states', /The states of minions are unknown\. NATS refuses .* colonnade\.conf/u);
-  await askTotals();
+  await requestTotals();
 
   await writeFile(file, current);
   process.kill(nats.pid, 'SIGHUP');
-  await waitFor('a report to be taken', reportFailure, PATIENT);
+  await waitFor('a report to be taken', reportFailure, LONG_WAIT);
   assert.equal(plain(await world.admin.call('GET', WEB)).state, 'failed');
-  await waitFor('the problem to clear', async () => !/NATS refuses/u.test(await lines()), PATIENT);
+  await waitFor('the problem to clear', async () => !/NATS refuses/u.test(await lines()), LONG_WAIT);
 });
 
 test('a scoped role sees that a minion failed, but not the pillars that the cause names', async () => {
   await reportFailure();
   const scoped = await world.scoped([{ role: 'viewer', name_prefixes: ['app_'] }]);
   for (const url of [WEB, '/minions', '/masters/m1/minions?state=failed']) {
-    const shown = JSON.stringify(plain(await scoped.call('GET', url)), (_, one) =>
-      typeof one === 'bigint' ? Number(one) : one,
+    const responseText = JSON.stringify(plain(await scoped.call('GET', url)), (_, value) =>
+      typeof value === 'bigint' ? Number(value) : value,
     );
-    assert.match(shown, /"state":"failed"/u);
-    assert.doesNotMatch(shown, /payroll/u);
+    assert.match(responseText, /"state":"failed"/u);
+    assert.doesNotMatch(responseText, /payroll/u);
   }
   const viewer = await world.as(['viewer']);
   assert.deepEqual(plain(await viewer.call('GET', WEB)).error, { code: 'internal', message: CAUSE });

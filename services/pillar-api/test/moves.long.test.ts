@@ -20,10 +20,10 @@ before(async () => {
 });
 after(() => world[Symbol.asyncDispose]());
 
-const KEPT = { '!secret': null };
+const KEEP_SECRET = { '!secret': null };
 const LINK = { '!secret-ref': 'mail' };
 const PASSWORD = { '!generate': { type: 'password' } };
-const FORM = { db: { pw: KEPT, mail: LINK }, token: KEPT, login: PASSWORD };
+const FORM = { db: { pw: KEEP_SECRET, mail: LINK }, token: KEEP_SECRET, login: PASSWORD };
 
 /** Creates a collection with the pillar `app`, and a repository that owns it. */
 async function addApp(id: string) {
@@ -41,12 +41,12 @@ async function addApp(id: string) {
     const moved = [{ from: `collection ${id} ${from}`, to: `collection ${id} ${to}` }];
     const head = { kind: 'head', records: 2, repository: id, seen, commit: '1'.repeat(40), moved };
     const records = [head, { ...scope, name: id }, { kind: 'pillar', scope, name, form, hidden: false }];
-    const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+    const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
     const headers = { 'content-type': BULK_MEDIA_TYPES.json };
     return await createApiClient(editor.url, String(editor.token))
       .stream('POST', `/estate-files/${step}`, { body, headers })
       .then(
-        (answer) => answer.json() as Promise<Row>,
+        (response) => response.json() as Promise<Row>,
         ({ code, message }: ColonnadeError) => ({ code, detail: message }),
       );
   }
@@ -55,32 +55,32 @@ async function addApp(id: string) {
 
 test('a moved pillar is checked like any other, apart from the move', async () => {
   const { app, send } = await addApp('checked');
-  const often = { '!generate': { type: 'password', every: '1m' } };
+  const frequentRotation = { '!generate': { type: 'password', every: '1m' } };
   const cases: [object, RegExp][] = [
     [{ ...FORM, motd: LINK }, /secret:reveal for mail .* at motd/u],
-    [{ ...FORM, login: often }, /more often than once an hour/u],
+    [{ ...FORM, login: frequentRotation }, /more often than once an hour/u],
     [{ ...FORM, motd: Object(app.outline).token }, /to move a secret field to motd/u],
   ];
-  for (const [form, why] of cases) {
+  for (const [form, pattern] of cases) {
     const refused = await send('apply', 'app2', form, ['app', 'app2']);
     assert.equal(refused.code, 'forbidden', JSON.stringify(refused));
-    assert.match(String(refused.detail), why);
+    assert.match(String(refused.detail), pattern);
     const { outcome } = await send('plan', 'app2', form, ['app', 'app2']);
-    assert.match(JSON.stringify(Object(outcome).needs), why);
+    assert.match(JSON.stringify(Object(outcome).needs), pattern);
   }
 });
 
 test("plans list a move's source outside its row, which the CLI of 0.3.0 decodes strictly", async () => {
   const { send } = await addApp('listed');
-  const place = { scope: 'collection listed', path: 'app2 (moved from collection listed app)' };
+  const location = { scope: 'collection listed', path: 'app2 (moved from collection listed app)' };
   const moved_from = { scope: 'collection listed', name: 'app' };
-  const ofFiles = await send('plan', 'app2', FORM, ['app', 'app2']);
+  const filesPlan = await send('plan', 'app2', FORM, ['app', 'app2']);
   const { id, changes } = await send('apply', 'app2', FORM, ['app', 'app2']);
-  const row = { op: 'update', kind: 'pillar', ...place };
+  const row = { op: 'update', kind: 'pillar', ...location };
   assert.deepEqual(changes, [{ ...row, moved_from }]);
-  for (const plan of [ofFiles, await ok(editor, `GET /proposals/${id}/effects`)]) {
+  for (const plan of [filesPlan, await ok(editor, `GET /proposals/${id}/effects`)]) {
     assert.deepEqual(structuredClone(plan.changes), [{ ...row, secret: true }]);
-    assert.deepEqual(structuredClone(plan.moves), [{ ...place, moved_from }]);
+    assert.deepEqual(structuredClone(plan.moves), [{ ...location, moved_from }]);
   }
 });
 

@@ -51,7 +51,7 @@ import {
 const PARENTS = { eu: undefined, web: 'eu', shop: 'web', db: undefined, lab: 'db', idle: undefined };
 const COLLECTIONS = Object.keys(PARENTS);
 const MINIONS = [...'abcdefghij'].map((letter) => `${letter}.example`);
-const EVERYTHING = { after: undefined, limit: 100 };
+const FULL_PAGE = { after: undefined, limit: 100 };
 
 const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
 after(() => schemas[Symbol.asyncDispose]());
@@ -62,7 +62,7 @@ const collection = fc.constantFrom(...COLLECTIONS);
 const site = fc.constantFrom('fra', 'ams');
 const leaf = fc.oneof(
   { weight: 5, arbitrary: fc.nat(2) },
-  name.map((to) => ({ '!ref': `${to}:k` })),
+  name.map((target) => ({ '!ref': `${target}:k` })),
   fc.constant({ '!ref': 'colonnade:grains:site' }),
   fc.constantFrom({ '!remove': null }, recipe()),
 );
@@ -98,16 +98,21 @@ const rule = fc.oneof(
   site.map((value) => JSON.stringify({ field: 'properties.grains.site', op: 'eq', value })),
   fc.constantFrom('a*', '*').map((pattern) => JSON.stringify({ field: 'minion_id', op: 'glob', pattern })),
 );
-const other = fc.oneof(
+const otherMutation = fc.oneof(
   fc
     .tuple(minion, fc.shuffledSubarray(COLLECTIONS.slice(0, -1), { maxLength: 2 }))
     .map(([id, ids]) => join(id, ids)),
-  fc.tuple(minion, fc.option(site, { freq: 3 })).map(([id, at]) => tell(id, at === null ? {} : { site: at })),
+  fc
+    .tuple(minion, fc.option(site, { freq: 3 }))
+    .map(([id, siteName]) => tell(id, siteName === null ? {} : { site: siteName })),
   fc
     .tuple(fc.constantFrom('db', 'lab'), rule)
     .map(([id, text]): Mutation => ({ kind: 'collection.rule', id, rule: text, expect: undefined })),
-  fc.tuple(collection, name, fc.constantFrom('k', 'l')).map(([collectionId, of, key]): Mutation => {
-    const record = draftSchema({ collectionId, name: of }, { schema: fromPlain({ required: [key] }) });
+  fc.tuple(collection, name, fc.constantFrom('k', 'l')).map(([collectionId, pillarName, key]): Mutation => {
+    const record = draftSchema(
+      { collectionId, name: pillarName },
+      { schema: fromPlain({ required: [key] }) },
+    );
     return { kind: 'schema.put', expect: undefined, record };
   }),
   fc.oneof(
@@ -121,38 +126,44 @@ const step = fc.tuple(
     maxLength: 2,
     selector: ({ scope, pillar }) => `${scope} ${pillar[0]}`,
   }),
-  fc.option(other, { freq: 2 }),
+  fc.option(otherMutation, { freq: 2 }),
 );
 type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 
 /** Adapts a step to the records that exist. */
-async function mutationsOf(store: EstateStore, [writes, one]: Step): Promise<Mutation[]> {
+async function toMutations(store: EstateStore, [writes, mutation]: Step): Promise<Mutation[]> {
   const exists = async (id: string) => (await store.getMinion('m', id)) !== undefined;
-  if (one?.kind === 'minion.delete') {
-    const own = await store.pickPillars({ pillarenv: [targetOf(one.id).pillarenv] });
-    const deletions = own.map(({ pid }): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined }));
-    return (await exists(one.id)) ? [...deletions, one] : [];
+  if (mutation?.kind === 'minion.delete') {
+    const minionPillars = await store.pickPillars({ pillarenv: [targetOf(mutation.id).pillarenv] });
+    const deletions = minionPillars.map(
+      ({ pid }): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined }),
+    );
+    return (await exists(mutation.id)) ? [...deletions, mutation] : [];
   }
   const mutations: Mutation[] = [];
-  if (one?.kind === 'minion.put' || one?.kind === 'inventory.put') {
-    const stored = await store[one.kind === 'minion.put' ? 'getMinion' : 'getInventory']('m', one.record.id);
-    mutations.push({ ...one, expect: stored === undefined ? 'absent' : undefined });
-  } else if (one?.kind === 'schema.put') {
-    mutations.push({ ...one, expect: (await store.getSchema(one.record.id))?.tick ?? 'absent' });
-  } else if (one !== null) mutations.push(one);
-  const find = ({ tgtType, tgtId, pillarenv }: ReturnType<typeof targetOf>, wanted: string) =>
-    store.findPillar(tgtType, tgtId, wanted, pillarenv);
+  if (mutation?.kind === 'minion.put' || mutation?.kind === 'inventory.put') {
+    const stored = await store[mutation.kind === 'minion.put' ? 'getMinion' : 'getInventory'](
+      'm',
+      mutation.record.id,
+    );
+    mutations.push({ ...mutation, expect: stored === undefined ? 'absent' : undefined });
+  } else if (mutation?.kind === 'schema.put') {
+    mutations.push({ ...mutation, expect: (await store.getSchema(mutation.record.id))?.tick ?? 'absent' });
+  } else if (mutation !== null) mutations.push(mutation);
+  const find = ({ tgtType, tgtId, pillarenv }: ReturnType<typeof targetOf>, pillarName: string) =>
+    store.findPillar(tgtType, tgtId, pillarName, pillarenv);
   for (const { scope, pillar, movesTo } of writes) {
     if (MINIONS.includes(scope) && !(await exists(scope))) continue;
-    const made = create(scope, pillar[0], pillar[1]);
-    const { value, isSecret } = made.record;
+    const creation = create(scope, pillar[0], pillar[1]);
+    const { value, isSecret } = creation.record;
     const { pid, tick = 0 } = (await find(targetOf(scope), pillar[0])) ?? {};
-    const to = { ...targetOf(movesTo ?? scope), name: pillar[0] };
+    const destination = { ...targetOf(movesTo ?? scope), name: pillar[0] };
     // A second write could take the same place.
-    const mayMove = pillar[1] !== null && writes.length === 1 && (await find(to, to.name)) === undefined;
-    if (pid === undefined) mutations.push(...(pillar[1] === null ? [] : [made]));
-    else if (mayMove)
-      mutations.push({ kind: 'pillar.move', pid, expectTick: tick, place: to, value, isSecret });
+    const canMove =
+      pillar[1] !== null && writes.length === 1 && (await find(destination, destination.name)) === undefined;
+    if (pid === undefined) mutations.push(...(pillar[1] === null ? [] : [creation]));
+    else if (canMove)
+      mutations.push({ kind: 'pillar.move', pid, expectTick: tick, place: destination, value, isSecret });
     else if (pillar[1] === null) mutations.push({ kind: 'pillar.delete', pid, expectTick: undefined });
     else mutations.push({ kind: 'pillar.update', pid, expectTick: undefined, value, isSecret });
   }
@@ -160,33 +171,35 @@ async function mutationsOf(store: EstateStore, [writes, one]: Step): Promise<Mut
 }
 
 async function describeEffects(store: EstateStore, references: ReferenceCache, mutations: Mutation[]) {
-  let coverageOf: CoverageOf | undefined;
+  let getCoverage: CoverageOf | undefined;
   const warnings: string[] = [];
   const effects = await findEffects(store, references, mutations, {
     schemas,
     suspectsAll: true,
-    onWarnings: (found) => warnings.push(...found.map(({ detail }) => detail)),
-    onCoverage(found) {
-      coverageOf = found;
+    onWarnings: (newWarnings) => warnings.push(...newWarnings.map(({ detail }) => detail)),
+    onCoverage(lookup) {
+      getCoverage = lookup;
     },
   });
-  const textsOf = (rows: readonly { minions: string[] }[], more = (_row: never) => ({})) =>
-    rows.map((row) => show({ ...row, minions: row.minions.toSorted(), ...more(row as never) })).sort();
+  const formatRows = (rows: readonly { minions: string[] }[], getExtraFields = (_row: never) => ({})) =>
+    rows
+      .map((row) => toJson({ ...row, minions: row.minions.toSorted(), ...getExtraFields(row as never) }))
+      .sort();
   const { affected, changes, broken, misfits = [] } = effects;
   return {
     found: {
       affected,
-      changes: textsOf(changes),
-      broken: textsOf(broken),
-      misfits: textsOf(misfits),
+      changes: formatRows(changes),
+      broken: formatRows(broken),
+      misfits: formatRows(misfits),
       warnings: warnings.sort(),
     },
-    coverage: coverageOf && textsOf(changes, coverageOf),
+    coverage: getCoverage && formatRows(changes, getCoverage),
   };
 }
 
-function show(value: unknown): string {
-  return JSON.stringify(value, (_, part) => (typeof part === 'bigint' ? Number(part) : part));
+function toJson(value: unknown): string {
+  return JSON.stringify(value, (_, member) => (typeof member === 'bigint' ? Number(member) : member));
 }
 
 /** Merges every minion's whole pillar, and counts those that have a broken reference. */
@@ -194,32 +207,39 @@ async function countBroken(store: EstateStore): Promise<number> {
   const tree = createCollectionTree((await pickSnapshot(store, { collections: true })).collections ?? []);
   const envs = ['auto', ...((await store.getMaster('m'))?.envs ?? []).map((env) => `auto,${env}`)];
   let count = 0;
-  for (const one of (await store.listMinions({}, EVERYTHING)).rows) {
-    const grains = grainsOf(await store.getInventory('m', one.id));
-    let faults = 0;
+  for (const minionRecord of (await store.listMinions({}, FULL_PAGE)).rows) {
+    const grains = grainsOf(await store.getInventory('m', minionRecord.id));
+    let problemCount = 0;
     for (const env of envs) {
-      const { scopes } = resolveScopes(env, one, tree);
-      const read = await pickSnapshot(store, { scopes });
-      const keys = layeredKeys(mergeScopes(scopes, (scope) => read.scopes.get(scope) ?? []));
-      const options = { facts: factsOf('m', one.id), grains, supposesGenerated: true, mostFaults: 100 };
-      const resolver = createResolver((wanted) => keys.find((key) => key.name === wanted), options);
+      const { scopes } = resolveScopes(env, minionRecord, tree);
+      const snapshot = await pickSnapshot(store, { scopes });
+      const keys = layeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
+      const options = {
+        facts: factsOf('m', minionRecord.id),
+        grains,
+        supposesGenerated: true,
+        mostFaults: 100,
+      };
+      const resolver = createResolver((pillarName) => keys.find((key) => key.name === pillarName), options);
       for (const key of keys) resolver.resolve(key.name);
-      faults += resolver.faults.length;
+      problemCount += resolver.faults.length;
     }
-    count += Math.min(faults, 1);
+    count += Math.min(problemCount, 1);
   }
   return count;
 }
 
 /** Evaluates every rule for every minion. */
-async function assertSettled(store: EstateStore): Promise<void> {
+async function assertMembershipsCurrent(store: EstateStore): Promise<void> {
   const { collections = [] } = await pickSnapshot(store, { collections: true });
-  for (const one of (await store.listMinions({}, EVERYTHING)).rows) {
-    const inventory = await store.getInventory('m', one.id);
+  for (const minionRecord of (await store.listMinions({}, FULL_PAGE)).rows) {
+    const inventory = await store.getInventory('m', minionRecord.id);
     const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
-    const held = collections.filter(({ rule }) => rule && ruleHolds(readRule(rule), { ...one, facts }));
-    const ids = held.map(({ id }) => id);
-    assert.deepEqual(one.byRule ?? [], fitRuled(namedCollections(one), ids));
+    const matchingCollections = collections.filter(
+      ({ rule }) => rule && ruleHolds(readRule(rule), { ...minionRecord, facts }),
+    );
+    const ids = matchingCollections.map(({ id }) => id);
+    assert.deepEqual(minionRecord.byRule ?? [], fitRuled(namedCollections(minionRecord), ids));
   }
 }
 
@@ -231,9 +251,9 @@ test('the narrow checks find exactly what the full ones do, while another proces
     { kind: 'reviews.switch', isOn: true },
     listEnvs(['dev'], 'absent'),
     ...Object.entries(PARENTS).map(([id, parent]) => place(id, parent, 'absent')),
-    ...MINIONS.map((id, n) => join(id, [COLLECTIONS[n % 5] as string], 'absent')),
+    ...MINIONS.map((id, i) => join(id, [COLLECTIONS[i % 5] as string], 'absent')),
     ...MINIONS.map((id) => tell(id, { site: 'fra' }, 'absent')),
-    ...['x', 'y', 'z'].map((one) => create('base', one, { k: 1 })),
+    ...['x', 'y', 'z'].map((pillarName) => create('base', pillarName, { k: 1 })),
     ...['web', 'idle'].map(protect),
     marker,
   ]);
@@ -241,11 +261,11 @@ test('the narrow checks find exactly what the full ones do, while another proces
   const { pid, value } = marker.record;
   const widening: Mutation = { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: false };
   const references = createReferenceCache(store);
-  const examine = watchReferences(store, references);
+  const checkReferences = watchReferences(store, references);
   const seen = new Set<string>();
 
-  for (const one of fc.sample(step, generatedCases(3000))) {
-    const completed = await completeMemberships(store, await mutationsOf(store, one), {});
+  for (const sampledStep of fc.sample(step, generatedCases(3000))) {
+    const completed = await completeMemberships(store, await toMutations(store, sampledStep), {});
     const mutations = [...completed.mutations, ...completed.ruled.mutations];
     if (mutations.length === 0) continue;
 
@@ -258,28 +278,28 @@ test('the narrow checks find exactly what the full ones do, while another proces
 
     await using view = await store.openView();
     const change = await readChange(view, mutations);
-    const gainsOf = async (asked: typeof change) =>
-      (await Array.fromAsync(findGains(view, asked), show)).sort();
-    const gains = await gainsOf(change);
-    assert.deepEqual(gains, await gainsOf({ ...change, movesScopes: true }));
+    const listGains = async (candidate: typeof change) =>
+      (await Array.fromAsync(findGains(view, candidate), toJson)).sort();
+    const gains = await listGains(change);
+    assert.deepEqual(gains, await listGains({ ...change, movesScopes: true }));
 
     if (mutations.every(({ kind }) => kind.startsWith('pillar.'))) {
-      const all = await store.listCollections();
+      const collections = await store.listCollections();
       const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
-      const touched = { scopes, collections: [all, all] as const, minions: new Map() };
+      const touched = { scopes, collections: [collections, collections] as const, minions: new Map() };
       const hits = await findHits(await store.listProtections(), touched, store);
-      const held = await estate.write(mutations, true).catch((thrown: unknown) => thrown);
-      assert.ok(held instanceof HeldError);
+      const trialResult = await estate.write(mutations, true).catch((error: unknown) => error);
+      assert.ok(trialResult instanceof HeldError);
       assert.deepEqual(
-        held.protections,
+        trialResult.protections,
         hits.map(({ protection }) => protection.id),
       );
       seen.add(hits.length > 0 ? 'held' : 'not held');
     }
 
     await estate.write(mutations);
-    await assertSettled(store);
-    const findings = await examine();
+    await assertMembershipsCurrent(store);
+    const findings = await checkReferences();
     assert.deepEqual(findings, await watchReferences(estate.other, references)());
     const broken = await countBroken(store);
     assert.equal(Number(/\d+/u.exec(findings[0]?.problem?.title ?? '') ?? 0), broken);
@@ -306,20 +326,20 @@ test('the narrow checks find exactly what the full ones do, while another proces
 
 /** Counts the rows that are read through a store or its views. A list that was returned before is not read again. */
 function countRows<T extends object>(source: T, tally: { rows: number; known: WeakSet<object> }): T {
-  const count = (found: unknown): unknown => {
-    if (typeof found !== 'object' || found === null || tally.known.has(found)) return found;
-    if ('pages' in found) return countRows(found, tally);
-    tally.known.add(found);
-    const rows = 'rows' in found ? found.rows : found;
+  const count = (result: unknown): unknown => {
+    if (typeof result !== 'object' || result === null || tally.known.has(result)) return result;
+    if ('pages' in result) return countRows(result, tally);
+    tally.known.add(result);
+    const rows = 'rows' in result ? result.rows : result;
     tally.rows += Array.isArray(rows) ? rows.length : rows instanceof Map ? rows.size : 1;
-    return found;
+    return result;
   };
   async function* countPages(pages: AsyncIterable<unknown>) {
     for await (const page of pages) yield count(page);
   }
   return new Proxy(source, {
-    get(real, key) {
-      const member: unknown = Reflect.get(real, key);
+    get(target, key) {
+      const member: unknown = Reflect.get(target, key);
       if (typeof member !== 'function') return member;
       return (...args: unknown[]) =>
         key === 'pages' ? countPages(member(...args)) : member(...args).then(count);
@@ -335,43 +355,43 @@ async function measureReads(roles: number): Promise<Record<string, number>> {
     listEnvs([], 'absent'),
     place('all', undefined, 'absent'),
   ]);
-  for (let n = 0; n < roles; n++) {
-    const members = [...'abcd'].map((letter) => `${letter}.${n}`);
+  for (let i = 0; i < roles; i++) {
+    const members = [...'abcd'].map((letter) => `${letter}.${i}`);
     await estate.write([
-      place(`role${n}`, 'all', 'absent'),
-      ...members.flatMap((id) => [join(id, [`role${n}`], 'absent'), tell(id, { site: 'fra' }, 'absent')]),
-      create(`role${n}`, `app${n}`, { site: { '!ref': 'colonnade:grains:site' }, password: recipe() }),
+      place(`role${i}`, 'all', 'absent'),
+      ...members.flatMap((id) => [join(id, [`role${i}`], 'absent'), tell(id, { site: 'fra' }, 'absent')]),
+      create(`role${i}`, `app${i}`, { site: { '!ref': 'colonnade:grains:site' }, password: recipe() }),
     ]);
   }
   await estate.write([protect('all')]);
   const tally = { rows: 0, known: new WeakSet() };
   const store = countRows(estate.store, tally);
   const references = createReferenceCache(store);
-  const examine = watchReferences(store, references);
-  const healthAfter = (mutation: Mutation) => () => estate.write([mutation]).then(examine);
-  const gainsOf = (mutation: Mutation) => async () => {
+  const checkReferences = watchReferences(store, references);
+  const createHealthCheck = (mutation: Mutation) => () => estate.write([mutation]).then(checkReferences);
+  const createGainsCheck = (mutation: Mutation) => async () => {
     await using view = await store.openView();
     return await Array.fromAsync(findGains(view, await readChange(view, [mutation])));
   };
-  const toRole = create('role0', 'copy', { '!ref': 'app0:site' });
+  const roleWrite = create('role0', 'copy', { '!ref': 'app0:site' });
   const operations = {
-    outcome: () => describeEffects(store, references, [toRole]),
-    proposal: () => findFacts(store, references, [toRole]),
-    recipe: gainsOf(create('role0', 'word', recipe())),
-    registration: gainsOf(join('new.0', ['role0'], 'absent')),
-    'health after a role': healthAfter(toRole),
-    'health after a plain value in base': healthAfter(create('base', 'motd', 1)),
-    'health after an inventory': healthAfter(tell('a.1', {})),
-    'health while a minion is broken': healthAfter(create('a.0', 'own', 1)),
-    'health after a new collection': healthAfter(place('new', 'all', 'absent')),
+    outcome: () => describeEffects(store, references, [roleWrite]),
+    proposal: () => findFacts(store, references, [roleWrite]),
+    recipe: createGainsCheck(create('role0', 'word', recipe())),
+    registration: createGainsCheck(join('new.0', ['role0'], 'absent')),
+    'health after a role': createHealthCheck(roleWrite),
+    'health after a plain value in base': createHealthCheck(create('base', 'motd', 1)),
+    'health after an inventory': createHealthCheck(tell('a.1', {})),
+    'health while a minion is broken': createHealthCheck(create('a.0', 'own', 1)),
+    'health after a new collection': createHealthCheck(place('new', 'all', 'absent')),
   };
-  await examine();
+  await checkReferences();
   const counts: Record<string, number> = {};
-  for (const [what, run] of Object.entries(operations)) {
+  for (const [operationName, run] of Object.entries(operations)) {
     await store.listCollections();
     tally.rows = 0;
     await run();
-    counts[what] = tally.rows;
+    counts[operationName] = tally.rows;
   }
   // That change has the collections read again, but no minion.
   return {
@@ -392,30 +412,30 @@ test('health rechecks all minions after any change to base that can break a refe
   await estate.write([listEnvs([], 'absent'), place('web', undefined, 'absent')]);
   await estate.write([join('a.example', ['web'], 'absent'), ...pillars]);
   await estate.write([create('web', 'x', { l: 1 }), create('web', 'app', { '!ref': 'x:k' })]);
-  const meanwhile: Mutation[] = [];
+  const concurrentWrites: Mutation[] = [];
   const openView = async () => {
-    if (meanwhile.length > 0) await estate.write(meanwhile.splice(0));
+    if (concurrentWrites.length > 0) await estate.write(concurrentWrites.splice(0));
     return await estate.store.openView();
   };
-  const examine = watchReferences({ ...estate.store, openView }, createReferenceCache(estate.store));
-  const titleAfter = async (mutation: Mutation) => {
+  const checkReferences = watchReferences({ ...estate.store, openView }, createReferenceCache(estate.store));
+  const writeAndGetTitle = async (mutation: Mutation) => {
     await estate.write([mutation]);
-    return (await examine())[0]?.problem?.title;
+    return (await checkReferences())[0]?.problem?.title;
   };
   const update = ({ record }: (typeof pillars)[0], value = record.value): Mutation => {
     return { kind: 'pillar.update', pid: record.pid, expectTick: undefined, value, isSecret: false };
   };
   const broken = 'References are broken for 1 minion';
-  assert.deepEqual(await examine(), []);
-  for (const one of pillars) {
-    assert.equal(await titleAfter(update(one, fromPlain({}))), broken);
-    assert.equal(await titleAfter(update(one)), undefined);
+  assert.deepEqual(await checkReferences(), []);
+  for (const pillar of pillars) {
+    assert.equal(await writeAndGetTitle(update(pillar, fromPlain({}))), broken);
+    assert.equal(await writeAndGetTitle(update(pillar)), undefined);
   }
-  const ofGrain = create('base', 'y', { '!ref': 'colonnade:grains:site' });
-  assert.equal(await titleAfter(ofGrain), broken);
-  assert.equal(await titleAfter(update(ofGrain, fromPlain({}))), undefined);
+  const grainReference = create('base', 'y', { '!ref': 'colonnade:grains:site' });
+  assert.equal(await writeAndGetTitle(grainReference), broken);
+  assert.equal(await writeAndGetTitle(update(grainReference, fromPlain({}))), undefined);
   // This write lands after the check has read the changed keys, but before it reads the pillars.
-  meanwhile.push(update(pillars[0], fromPlain({})));
-  await titleAfter(place('db', undefined, 'absent'));
-  assert.equal((await examine())[0]?.problem?.title, broken);
+  concurrentWrites.push(update(pillars[0], fromPlain({})));
+  await writeAndGetTitle(place('db', undefined, 'absent'));
+  assert.equal((await checkReferences())[0]?.problem?.title, broken);
 });

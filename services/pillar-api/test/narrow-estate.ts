@@ -19,8 +19,8 @@ export async function openEstate() {
   const store = stack.use(await openSqliteStore({ path }));
   const write = (mutations: readonly Mutation[], isTrial = false) =>
     other.write({ mutations, events: [], by: 'ann', atMs: 0, clearance: { isAutomatic: !isTrial, isTrial } });
-  const owned = stack.move();
-  return { store, other, write, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  const resources = stack.move();
+  return { store, other, write, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** Minions have a dot in their IDs. */
@@ -83,8 +83,8 @@ export async function findFacts(
     ruled: writeRuled([]),
     effects: await findEffects(store, references, mutations, { watch }),
   });
-  type FactsParts = Parameters<typeof previewFacts>[0];
-  const parts = { estate: { store, preview }, references, config: {} } as unknown as FactsParts;
+  type FactsDeps = Parameters<typeof previewFacts>[0];
+  const deps = { estate: { store, preview }, references, config: {} } as unknown as FactsDeps;
   const change = { door: 'pillar', actor: actorNamed('ann'), mutations } as const;
-  return (await previewFacts(parts, change, Number.MAX_SAFE_INTEGER)).facts;
+  return (await previewFacts(deps, change, Number.MAX_SAFE_INTEGER)).facts;
 }

@@ -16,7 +16,7 @@ export type OidcIssuer = AsyncDisposable & {
   answer: { status?: number; body?: string } | undefined;
   /** The response of the UserInfo endpoint. */
   userInfo: object;
-  sign(claims?: JWTPayload, how?: { kid?: string; header?: object; issuer?: string }): Promise<string>;
+  sign(claims?: JWTPayload, options?: { kid?: string; header?: object; issuer?: string }): Promise<string>;
   stop(): Promise<void>;
   start(): Promise<void>;
 };
@@ -25,39 +25,45 @@ type Key = { kid: string; alg: string; privateKey: CryptoKey; jwk: JWK; publishe
 
 export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
   const keys = new Map<string, Key>();
-  const asked = new Map<string, number>();
+  const requestCounts = new Map<string, number>();
   let server: Server | undefined;
   const port = await freePort();
-  let newest = '';
+  let newestKid = '';
   const issuer: OidcIssuer = {
     url: '',
-    asked,
+    asked: requestCounts,
     answer: undefined,
     userInfo: {},
     async addKey(alg = 'RS256') {
       const { privateKey, publicKey } = await generateKeyPair(alg, { extractable: true });
-      newest = `key-${keys.size + 1}`;
-      const jwk = { ...(await exportJWK(publicKey)), kid: newest, alg, use: 'sig' };
-      keys.set(newest, { kid: newest, alg, privateKey, jwk, published: true });
-      return newest;
+      newestKid = `key-${keys.size + 1}`;
+      const jwk = { ...(await exportJWK(publicKey)), kid: newestKid, alg, use: 'sig' };
+      keys.set(newestKid, { kid: newestKid, alg, privateKey, jwk, published: true });
+      return newestKid;
     },
     withdrawKey(kid) {
       const key = keys.get(kid);
       if (key !== undefined) key.published = false;
-      newest = [...keys.values()].findLast(({ published }) => published)?.kid ?? kid;
+      newestKid = [...keys.values()].findLast(({ published }) => published)?.kid ?? kid;
     },
-    async sign(claims = {}, how = {}) {
-      const key = keys.get(how.kid ?? newest) as Key;
+    async sign(claims = {}, options = {}) {
+      const key = keys.get(options.kid ?? newestKid) as Key;
       const nowS = Math.floor(Date.now() / 1000);
-      const all = { iss: how.issuer ?? issuer.url, aud: audience, iat: nowS, exp: nowS + 300, ...claims };
-      return new SignJWT(all)
-        .setProtectedHeader({ alg: key.alg, kid: key.kid, ...how.header })
+      const payload = {
+        iss: options.issuer ?? issuer.url,
+        aud: audience,
+        iat: nowS,
+        exp: nowS + 300,
+        ...claims,
+      };
+      return new SignJWT(payload)
+        .setProtectedHeader({ alg: key.alg, kid: key.kid, ...options.header })
         .sign(key.privateKey);
     },
     async start() {
       server = createServer(async (request, response) => {
         const path = request.url ?? '';
-        asked.set(path, (asked.get(path) ?? 0) + 1);
+        requestCounts.set(path, (requestCounts.get(path) ?? 0) + 1);
         const jwks = { keys: [...keys.values()].filter((key) => key.published).map(({ jwk }) => jwk) };
         const discovery = {
           issuer: issuer.url,
@@ -70,9 +76,9 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
         const id_token = new URLSearchParams(await text(request)).get('code');
         const tokens = { id_token, access_token: 'unused', token_type: 'Bearer' };
         const pages = { '/jwks': jwks, '/token': tokens, '/userinfo': issuer.userInfo };
-        const right = JSON.stringify(pages[path as keyof typeof pages] ?? discovery);
+        const defaultBody = JSON.stringify(pages[path as keyof typeof pages] ?? discovery);
         response.writeHead(issuer.answer?.status ?? 200, { 'content-type': 'application/json' });
-        response.end(issuer.answer?.body ?? right);
+        response.end(issuer.answer?.body ?? defaultBody);
       });
       const { promise, resolve } = Promise.withResolvers<void>();
       server.listen(port, '127.0.0.1', resolve);

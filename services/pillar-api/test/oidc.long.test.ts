@@ -18,7 +18,7 @@ const ROLES = [
   { group: 'web', role: 'editor', collections: ['web'] },
 ];
 const nowS = () => Math.floor(Date.now() / 1000);
-const base64 = (data: unknown) => Buffer.from(JSON.stringify(data)).toString('base64url');
+const toBase64Json = (data: unknown) => Buffer.from(JSON.stringify(data)).toString('base64url');
 
 describe('bearer tokens from an OpenID Connect issuer', () => {
   let world: ApiWorld;
@@ -47,17 +47,17 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
     await dir?.[Symbol.asyncDispose]();
   });
 
-  const tokenOf = (groups: readonly string[], claims: JWTPayload = {}) =>
+  const signToken = (groups: readonly string[], claims: JWTPayload = {}) =>
     issuer.sign({ sub: 'olga', realm: { groups }, ...claims });
   const client = (token: string): ApiClient => createApiClient(world.api.url, token);
-  const refused = async (token: string, why: RegExp) => {
-    const answer = await client(token).send('GET', '/whoami');
-    assertProblem(answer, 401, 'unauthorized');
-    assert.match(String(plain(answer).detail), why);
+  const assertRefused = async (token: string, pattern: RegExp) => {
+    const response = await client(token).send('GET', '/whoami');
+    assertProblem(response, 401, 'unauthorized');
+    assert.match(String(plain(response).detail), pattern);
   };
 
   test("groups map to roles, and the user is the token's subject", async () => {
-    const olga = client(await tokenOf(['staff', 'web', 'unheard-of']));
+    const olga = client(await signToken(['staff', 'web', 'unheard-of']));
     const me = plain(await olga.send('GET', '/whoami'));
     assert.deepEqual(
       [me.sub, me.token_id, me.roles, me.scoped_roles],
@@ -68,14 +68,17 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
       403,
       'forbidden',
     );
-    const made = await sendPlain(olga, 'POST', '/collections', { id: 'web', name: 'Web' });
-    assert.deepEqual([made.status, plain(made).owner], [201, 'olga']);
+    const created = await sendPlain(olga, 'POST', '/collections', { id: 'web', name: 'Web' });
+    assert.deepEqual([created.status, plain(created).owner], [201, 'olga']);
     const pillar = { tgt_type: 'root', name: 'x', value: 1 };
     assertProblem(await sendPlain(olga, 'POST', '/pillars', pillar), 403, 'forbidden');
-    const mine = { tgt_type: 'collection', collection_id: 'web', name: 'x', value: 1 };
-    const named = await sendPlain(olga, 'POST', '/pillars', { ...mine, created_by: 'somebody' });
-    assertProblem(named, 422, 'unprocessable', 'created_by');
-    assert.equal(plain(await sendPlain(olga, 'POST', '/pillars', mine)).created_by, 'olga');
+    const pillarBody = { tgt_type: 'collection', collection_id: 'web', name: 'x', value: 1 };
+    const spoofedResponse = await sendPlain(olga, 'POST', '/pillars', {
+      ...pillarBody,
+      created_by: 'somebody',
+    });
+    assertProblem(spoofedResponse, 422, 'unprocessable', 'created_by');
+    assert.equal(plain(await sendPlain(olga, 'POST', '/pillars', pillarBody)).created_by, 'olga');
   });
 
   test('a user in no configured group can do nothing', async () => {
@@ -92,35 +95,35 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
   });
 
   test('rejects a wrong audience, issuer or time, and missing claims', async () => {
-    await refused(await tokenOf(['admins'], { aud: 'another' }), /"aud"/u);
-    await refused(await tokenOf(['admins'], { aud: undefined as never }), /"aud"/u);
-    await refused(await issuer.sign({ sub: 'o' }, { issuer: 'https://evil.example' }), /"iss"/u);
-    await refused(await tokenOf(['admins'], { exp: nowS() - 120 }), /expired/u);
-    await refused(await tokenOf(['admins'], { nbf: nowS() + 120 }), /"nbf"/u);
-    await refused(await tokenOf(['admins'], { iat: nowS() + 120 }), /"iat"/u);
-    await refused(
-      await tokenOf(['admins'], { iat: nowS() - 5800, exp: nowS() + 300 }),
+    await assertRefused(await signToken(['admins'], { aud: 'another' }), /"aud"/u);
+    await assertRefused(await signToken(['admins'], { aud: undefined as never }), /"aud"/u);
+    await assertRefused(await issuer.sign({ sub: 'o' }, { issuer: 'https://evil.example' }), /"iss"/u);
+    await assertRefused(await signToken(['admins'], { exp: nowS() - 120 }), /expired/u);
+    await assertRefused(await signToken(['admins'], { nbf: nowS() + 120 }), /"nbf"/u);
+    await assertRefused(await signToken(['admins'], { iat: nowS() + 120 }), /"iat"/u);
+    await assertRefused(
+      await signToken(['admins'], { iat: nowS() - 5800, exp: nowS() + 300 }),
       /OIDC_MAX_TOKEN_AGE_S/u,
     );
-    await refused(await tokenOf(['admins'], { exp: undefined as never }), /"exp"/u);
-    await refused(await tokenOf(['admins'], { iat: undefined as never }), /"iat"/u);
-    await refused(await issuer.sign({ realm: { groups: ['admins'] } }), /"sub"/u);
-    await refused(await tokenOf(['admins'], { sub: '' }), /"sub"/u);
+    await assertRefused(await signToken(['admins'], { exp: undefined as never }), /"exp"/u);
+    await assertRefused(await signToken(['admins'], { iat: undefined as never }), /"iat"/u);
+    await assertRefused(await issuer.sign({ realm: { groups: ['admins'] } }), /"sub"/u);
+    await assertRefused(await signToken(['admins'], { sub: '' }), /"sub"/u);
   });
 
   test('a subject with colons gets a name of its own, which no other subject can take', async () => {
-    const nameOf = async (sub: string) =>
-      String(plain(await client(await tokenOf(['staff'], { sub })).send('GET', '/whoami')).sub);
+    const fetchUserName = async (sub: string) =>
+      String(plain(await client(await signToken(['staff'], { sub })).send('GET', '/whoami')).sub);
     const subjects = ['f:ldap:ann', 'f;ldap:ann', 'f_ldap_ann', 'f%3Aldap%3Aann', `f:${'ü'.repeat(200)}`];
-    const names = await Promise.all(subjects.map(nameOf));
+    const names = await Promise.all(subjects.map(fetchUserName));
     assert.match(names[0] ?? '', /^f_ldap_ann~sub-[0-9a-f]{32}$/u);
     assert.deepEqual(names.slice(2, 4), subjects.slice(2, 4));
     assert.equal(new Set(names).size, subjects.length);
     for (const name of names) assert.ok(zUserSub.safeParse(name).success, name);
-    await refused(await tokenOf(['staff'], { sub: names[0] ?? '' }), /"sub"/u);
-    const token = await tokenOf(['staff'], { sub: 'f:ldap:ann' });
+    await assertRefused(await signToken(['staff'], { sub: names[0] ?? '' }), /"sub"/u);
+    const token = await signToken(['staff'], { sub: 'f:ldap:ann' });
     const { id } = plain(await sendPlain(world.admin, 'POST', '/revocations', { sub: 'f:ldap:ann' }));
-    await refused(token, /revoked/u);
+    await assertRefused(token, /revoked/u);
     await world.admin.call('DELETE', `/revocations/${id}`);
   });
 
@@ -130,17 +133,20 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
   });
 
   test('a user in 200 groups signs in, and one in more is told what to do', async () => {
-    const groups = (count: number) => ['staff', ...Array.from({ length: count }, () => crypto.randomUUID())];
-    assert.equal((await client(await tokenOf(groups(199))).send('GET', '/whoami')).status, 200);
-    await refused(await tokenOf(groups(250)), /12288 characters.*app roles/u);
-    await refused(
-      await tokenOf([], { _claim_names: { 'realm.groups': 'src1' } }),
+    const buildGroups = (count: number) => [
+      'staff',
+      ...Array.from({ length: count }, () => crypto.randomUUID()),
+    ];
+    assert.equal((await client(await signToken(buildGroups(199))).send('GET', '/whoami')).status, 200);
+    await assertRefused(await signToken(buildGroups(250)), /12288 characters.*app roles/u);
+    await assertRefused(
+      await signToken([], { _claim_names: { 'realm.groups': 'src1' } }),
       /too many groups.*app roles/u,
     );
   });
 
   test('a token is accepted 62 minutes after it was issued, unless a lower maximum age is set', async () => {
-    const token = await tokenOf(['staff'], { iat: nowS() - 62 * 60, exp: nowS() + 13 * 60 });
+    const token = await signToken(['staff'], { iat: nowS() - 62 * 60, exp: nowS() + 13 * 60 });
     assert.equal((await client(token).send('GET', '/whoami')).status, 200);
     const strict = await world.startApi({ OIDC_MAX_TOKEN_AGE_S: '600' });
     assertProblem(await createApiClient(strict.url, token).send('GET', '/whoami'), 401, 'unauthorized');
@@ -148,89 +154,100 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
 
   test('clocks may differ by half a minute', async () => {
     const skewed = { iat: nowS() + 15, nbf: nowS() + 15, exp: nowS() - 15 };
-    assert.equal((await client(await tokenOf(['staff'], skewed)).send('GET', '/whoami')).status, 200);
+    assert.equal((await client(await signToken(['staff'], skewed)).send('GET', '/whoami')).status, 200);
   });
 
   test('rejects a missing or unexpected algorithm, and a public key used as a shared secret', async () => {
     const claims = { iss: issuer.url, aud: AUDIENCE, sub: 'o', iat: nowS(), exp: nowS() + 60 };
     for (const alg of ['none', 'None', 'NONE']) {
-      await refused(`${base64({ alg })}.${base64(claims)}.`, /algorithm|supported|well formed/u);
+      await assertRefused(
+        `${toBase64Json({ alg })}.${toBase64Json(claims)}.`,
+        /algorithm|supported|well formed/u,
+      );
     }
-    const es = await issuer.addKey('ES256');
-    await refused(await issuer.sign({ sub: 'o' }, { kid: es }), /algorithm/u);
+    const es256Kid = await issuer.addKey('ES256');
+    await assertRefused(await issuer.sign({ sub: 'o' }, { kid: es256Kid }), /algorithm/u);
     const jwks = (await (await fetch(`${issuer.url}/jwks`)).json()) as { keys: JWK[] };
     const [jwk] = jwks.keys;
     const pem = createPublicKey({ key: jwk as never, format: 'jwk' }).export({ type: 'spki', format: 'pem' });
     for (const secret of [pem, JSON.stringify(jwk), String(jwk?.n)]) {
-      const text = `${base64({ alg: 'HS256', kid: jwk?.kid })}.${base64(claims)}`;
+      const text = `${toBase64Json({ alg: 'HS256', kid: jwk?.kid })}.${toBase64Json(claims)}`;
       const mac = createHmac('sha256', secret).update(text).digest('base64url');
-      await refused(`${text}.${mac}`, /algorithm/u);
+      await assertRefused(`${text}.${mac}`, /algorithm/u);
     }
-    issuer.withdrawKey(es);
+    issuer.withdrawKey(es256Kid);
   });
 
   test('rejects a tampered token, and a key supplied in the token header', async () => {
-    const [head, body, signature] = (await tokenOf(['staff'])).split('.') as [string, string, string];
+    const [head, body, signature] = (await signToken(['staff'])).split('.') as [string, string, string];
     const claims = JSON.parse(Buffer.from(body, 'base64url').toString());
-    const forged = base64({ ...claims, realm: { groups: ['admins'] } });
-    await refused(`${head}.${forged}.${signature}`, /signature|key/u);
-    await refused(`${head}.${body}.`, /signature|well formed|key/u);
-    const other = await startOidcIssuer(AUDIENCE);
-    await using _ = other;
-    const { keys } = (await (await fetch(`${other.url}/jwks`)).json()) as { keys: JWK[] };
+    const forged = toBase64Json({ ...claims, realm: { groups: ['admins'] } });
+    await assertRefused(`${head}.${forged}.${signature}`, /signature|key/u);
+    await assertRefused(`${head}.${body}.`, /signature|well formed|key/u);
+    const otherIssuer = await startOidcIssuer(AUDIENCE);
+    await using _ = otherIssuer;
+    const { keys } = (await (await fetch(`${otherIssuer.url}/jwks`)).json()) as { keys: JWK[] };
     for (const header of [
       { jwk: keys[0] },
-      { jku: `${other.url}/jwks` },
+      { jku: `${otherIssuer.url}/jwks` },
       { kid: 'key-1' },
       { kid: 'nobody' },
     ]) {
-      const token = await other.sign(
+      const token = await otherIssuer.sign(
         { sub: 'o', realm: { groups: ['admins'] } },
         { issuer: issuer.url, header },
       );
-      await refused(token, /signature|key/u);
+      await assertRefused(token, /signature|key/u);
     }
-    assert.equal(other.asked.get('/jwks'), 1, 'a token says where its keys are, and nobody looks there');
+    assert.equal(
+      otherIssuer.asked.get('/jwks'),
+      1,
+      'a token says where its keys are, and nobody looks there',
+    );
   });
 
   test('an unknown key ID triggers a key fetch, but not for every token', async () => {
-    const asked = () => issuer.asked.get('/jwks') ?? 0;
-    const first = asked();
+    const countJwksRequests = () => issuer.asked.get('/jwks') ?? 0;
+    const first = countJwksRequests();
     for (let i = 0; i < 40; i += 1) {
-      await refused(await tokenOf(['staff']).then((t) => withKid(t, `made-up-${i}`)), /key/u);
+      await assertRefused(await signToken(['staff']).then((t) => withKid(t, `made-up-${i}`)), /key/u);
     }
-    assert.ok(asked() - first <= 2, `asked ${asked() - first} times`);
+    assert.ok(countJwksRequests() - first <= 2, `asked ${countJwksRequests() - first} times`);
     const kid = await issuer.addKey();
-    await untilOk(client(await issuer.sign({ sub: 'olga', realm: { groups: ['staff'] } })));
+    await waitUntilAccepted(client(await issuer.sign({ sub: 'olga', realm: { groups: ['staff'] } })));
     issuer.withdrawKey(kid);
   });
 
   test('a revoked user and a revoked token are refused at once, in every process, and others are not', async () => {
     const second = await world.startApi();
     const [first, other] = [
-      await tokenOf(['staff'], { sub: 'rita', jti: 'rita-1' }),
-      await tokenOf(['staff'], { jti: 'olga-1' }),
+      await signToken(['staff'], { sub: 'rita', jti: 'rita-1' }),
+      await signToken(['staff'], { jti: 'olga-1' }),
     ];
     const revoke = (body: object) => sendPlain(world.admin, 'POST', '/revocations', body);
     assert.equal((await client(first).send('GET', '/whoami')).status, 200);
-    const made = await revoke({ sub: 'rita' });
-    assert.deepEqual([made.status, plain(made).sub], [201, 'rita']);
-    await refused(first, /revoked/u);
+    const created = await revoke({ sub: 'rita' });
+    assert.deepEqual([created.status, plain(created).sub], [201, 'rita']);
+    await assertRefused(first, /revoked/u);
     assertProblem(await createApiClient(second.url, first).send('GET', '/whoami'), 401, 'unauthorized');
     assert.equal((await client(other).send('GET', '/whoami')).status, 200);
     assert.equal((await revoke({ jti: 'olga-1' })).status, 201);
-    await refused(other, /revoked/u);
+    await assertRefused(other, /revoked/u);
     assert.equal(
-      (await client(await tokenOf(['staff'], { jti: 'olga-2' })).send('GET', '/whoami')).status,
+      (await client(await signToken(['staff'], { jti: 'olga-2' })).send('GET', '/whoami')).status,
       200,
     );
-    const later = await tokenOf(['staff'], { sub: 'rita', iat: nowS() + 5 });
-    assert.equal((await client(later).send('GET', '/whoami')).status, 200, 'the issuer let her in again');
-    const listed = plain(await world.admin.send('GET', '/revocations')).items as { id: string }[];
-    assert.equal(listed.length, 2);
+    const laterToken = await signToken(['staff'], { sub: 'rita', iat: nowS() + 5 });
+    assert.equal(
+      (await client(laterToken).send('GET', '/whoami')).status,
+      200,
+      'the issuer let her in again',
+    );
+    const revocations = plain(await world.admin.send('GET', '/revocations')).items as { id: string }[];
+    assert.equal(revocations.length, 2);
     const tokens = JSON.stringify(plain(await world.admin.send('GET', '/tokens')));
     assert.ok(!tokens.includes('revoked.'), 'they are no tokens');
-    for (const { id } of listed) {
+    for (const { id } of revocations) {
       assertProblem(await world.admin.send('DELETE', `/tokens/${id}`), 404, 'not_found');
       assert.equal((await world.admin.send('DELETE', `/revocations/${id}`)).status, 204);
     }
@@ -241,44 +258,44 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
   });
 
   test('operations that need a grant require an API token, and the error says so', async () => {
-    const olga = client(await tokenOf(['admins']));
+    const olga = client(await signToken(['admins']));
     const secret = { tgt_type: 'root', name: 'oidc_secret', value: 's', is_secret: true };
-    const made = await sendPlain(olga, 'POST', '/pillars', secret);
-    assert.equal(made.status, 201);
+    const created = await sendPlain(olga, 'POST', '/pillars', secret);
+    assert.equal(created.status, 201);
     for (const [url, body] of [
-      [`/pillars/${plain(made).pid}/reveal`],
+      [`/pillars/${plain(created).pid}/reveal`],
       ['/masters', { id: 'oidc' }],
       ['/tokens', { sub: 'x', roles: ['secret-reader'] }],
     ] as const) {
-      const answer = await sendPlain(olga, 'POST', url, body);
-      assertProblem(answer, 403, 'forbidden');
-      assert.match(String(plain(answer).detail), /API token/u);
+      const response = await sendPlain(olga, 'POST', url, body);
+      assertProblem(response, 403, 'forbidden');
+      assert.match(String(plain(response).detail), /API token/u);
     }
     const bootstrap = world.adminToken.split('_')[1];
     assertProblem(await olga.send('DELETE', `/tokens/${bootstrap}`), 403, 'forbidden');
   });
 
   test('an issuer that is down or misbehaving affects only its own tokens, and is retried', async () => {
-    const own = await world.startApi();
-    const at = (one: string) => createApiClient(own.url, one).send('GET', '/whoami');
-    const token = await tokenOf(['staff']);
+    const secondApi = await world.startApi();
+    const fetchWhoami = (bearer: string) => createApiClient(secondApi.url, bearer).send('GET', '/whoami');
+    const token = await signToken(['staff']);
     for (const body of ['{}', 'no json', JSON.stringify({ issuer: 'https://x', jwks_uri: 'https://x' })]) {
       issuer.answer = { body };
-      assertProblem(await at(token), 503, 'unavailable');
+      assertProblem(await fetchWhoami(token), 503, 'unavailable');
     }
     issuer.answer = undefined;
     await issuer.stop();
-    assert.equal((await at(world.adminToken)).status, 200);
+    assert.equal((await fetchWhoami(world.adminToken)).status, 200);
     await issuer.start();
-    await untilOk(createApiClient(own.url, token));
+    await waitUntilAccepted(createApiClient(secondApi.url, token));
   });
 });
 
-async function untilOk(asker: ApiClient): Promise<void> {
-  const limit = Date.now() + 25_000;
+async function waitUntilAccepted(apiClient: ApiClient): Promise<void> {
+  const deadlineMs = Date.now() + 25_000;
   let status = 0;
-  while (status !== 200 && Date.now() < limit) {
-    status = (await asker.send('GET', '/whoami')).status;
+  while (status !== 200 && Date.now() < deadlineMs) {
+    status = (await apiClient.send('GET', '/whoami')).status;
     if (status !== 200) await delay(100);
   }
   assert.equal(status, 200);
@@ -287,5 +304,5 @@ async function untilOk(asker: ApiClient): Promise<void> {
 /** Replaces the kid in a token's header, which also invalidates its signature. */
 function withKid(token: string, kid: string): string {
   const [, body, signature] = token.split('.');
-  return `${base64({ alg: 'RS256', kid })}.${body}.${signature}`;
+  return `${toBase64Json({ alg: 'RS256', kid })}.${body}.${signature}`;
 }

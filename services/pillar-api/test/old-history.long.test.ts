@@ -21,34 +21,34 @@ const STORES = [
 const SCOPES = ['base', 'prod'];
 const SEALED = { $enc: { kid: 'k', ct_b64: 'x' } };
 const SECRET = { value: SEALED, isSecret: true };
-const EVER = { sinceMs: 0, untilMs: Infinity };
+const ALL_TIME = { sinceMs: 0, untilMs: Infinity };
 const FIRST_PAGE = { after: undefined, limit: 10 };
 
-const numbered = (prefix: string, length: number) => Array.from({ length }, (_, n) => `${prefix}${n}`);
-const placeOf = (name: string, pillarenv: string) =>
+const buildNames = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`);
+const buildLocation = (name: string, pillarenv: string) =>
   ({ tgtType: 'root', tgtId: 'root', name, pillarenv }) as const;
 const createOutline = (pid: string, value: Value) =>
   h.createPillar(pid, { value: joinOutline(SEALED, { value, hidden: false }), isSecret: true });
 
 async function importAll(store: EstateStore, changes: readonly Mutation[], atMs = 0): Promise<number> {
   const id = randomUUID();
-  for (let at = 0; at < changes.length; at += 100)
-    await store.stageImport(id, changes.slice(at, at + 100) as ImportChange[]);
+  for (let offset = 0; offset < changes.length; offset += 100)
+    await store.stageImport(id, changes.slice(offset, offset + 100) as ImportChange[]);
   return (await store.applyImport(id, { by: 'ada', atMs, events: [], changes: changes.length })).clock.tick;
 }
 
 async function move(store: EstateStore, pid: string, pillarenv: string): Promise<Mutation> {
   const { tick: expectTick = 0, value = null } = (await store.getPillar(pid)) ?? {};
-  return { kind: 'pillar.move', pid, expectTick, place: placeOf(pid, pillarenv), value };
+  return { kind: 'pillar.move', pid, expectTick, place: buildLocation(pid, pillarenv), value };
 }
 
 /** Rewrites every pillar `rounds` times, makes one recent change at `nowMs`, and returns the reads to count. */
-async function age(store: EstateStore, pids: readonly string[], rounds: number, nowMs: number) {
-  const updates = pids.map((pid, n) => ({ ...h.updatePillar(pid, 1n), ...(n % 2 === 1 && SECRET) }));
+async function growHistory(store: EstateStore, pids: readonly string[], rounds: number, nowMs: number) {
+  const updates = pids.map((pid, i) => ({ ...h.updatePillar(pid, 1n), ...(i % 2 === 1 && SECRET) }));
   let tick = 0;
   for (let round = 0; round < rounds; round++) tick = await importAll(store, updates, nowMs - 100);
   await store.write(h.batch([h.updatePillar('p0', 2n)], [], { atMs: nowMs }));
-  const list = async (span: typeof EVER, length: number) =>
+  const list = async (span: typeof ALL_TIME, length: number) =>
     assert.equal((await listRecentChanges(store, SCOPES, span, FIRST_PAGE)).rows.length, length);
   const explain = async (at: number | string) => {
     const marks = await (await openPast(store, at, SCOPES)).scope('base');
@@ -59,8 +59,8 @@ async function age(store: EstateStore, pids: readonly string[], rounds: number, 
   };
   const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
   return {
-    'a page of changes': () => list(EVER, FIRST_PAGE.limit),
-    'the changes since a time': () => list({ ...EVER, sinceMs: nowMs }, 1),
+    'a page of changes': () => list(ALL_TIME, FIRST_PAGE.limit),
+    'the changes since a time': () => list({ ...ALL_TIME, sinceMs: nowMs }, 1),
     'the past at a clock': () => explain(tick),
     'the past at a time': () => explain(new Date(nowMs - 1).toISOString()),
     'the deleted pillars': () => Array.fromAsync(everyRow((page) => store.listDeleted({}, page))),
@@ -76,22 +76,22 @@ for (const { name, open, pillars, skip } of STORES) {
   test(`${name}: ten times the history takes no more reading`, { skip }, async (t) => {
     await using counted = await open(t);
     const { store, count } = counted;
-    const pids = numbered('p', pillars);
+    const pids = buildNames('p', pillars);
     const first = [
       h.putMaster('m'),
       h.putMinion('m', 'web'),
       h.createPillar('left', SECRET),
       h.createPillar('gone'),
     ];
-    await importAll(store, [...first, ...pids.map((pid, n) => h.createPillar(pid, n % 2 ? SECRET : {}))]);
+    await importAll(store, [...first, ...pids.map((pid, i) => h.createPillar(pid, i % 2 ? SECRET : {}))]);
     await store.write(h.batch([await move(store, 'left', 'other'), h.deletePillar('gone')], [], { atMs: 1 }));
-    const young = new Map<string, number>();
-    for (const [what, read] of Object.entries(await age(store, pids, 4, 1000)))
-      young.set(what, await count(read));
-    for (const [what, read] of Object.entries(await age(store, pids, 45, 2000)))
-      await t.test(what, async (sub) => {
-        const [before = 0, after] = [young.get(what), await count(read)];
-        sub.diagnostic(`${before} rows, then ${after}`);
+    const baselineCounts = new Map<string, number>();
+    for (const [readName, read] of Object.entries(await growHistory(store, pids, 4, 1000)))
+      baselineCounts.set(readName, await count(read));
+    for (const [readName, read] of Object.entries(await growHistory(store, pids, 45, 2000)))
+      await t.test(readName, async (subtest) => {
+        const [before = 0, after] = [baselineCounts.get(readName), await count(read)];
+        subtest.diagnostic(`${before} rows, then ${after}`);
         assert.ok(after > 0 && after <= before * 1.2 + 5, `${before} rows, then ${after}`);
       });
   });
@@ -100,8 +100,8 @@ for (const { name, open, pillars, skip } of STORES) {
     await using counted = await open(t);
     const { store, count } = counted;
     await importAll(store, [
-      ...numbered('whole', 100).map((pid) => h.createPillar(pid, SECRET)),
-      ...numbered('fields', 100).map((pid) => createOutline(pid, { '!sealed': 'a'.repeat(12) })),
+      ...buildNames('whole', 100).map((pid) => h.createPillar(pid, SECRET)),
+      ...buildNames('fields', 100).map((pid) => createOutline(pid, { '!sealed': 'a'.repeat(12) })),
     ]);
     const references = createReferenceCache(store);
     await references();
@@ -116,8 +116,8 @@ for (const { name, open, pillars, skip } of STORES) {
   }, async (t) => {
     await using counted = await open(t);
     const { store } = counted;
-    const pids = numbered('p', 5);
-    const write = (atMs: number, ...some: Mutation[]) => store.write(h.batch(some, [], { atMs }));
+    const pids = buildNames('p', 5);
+    const write = (atMs: number, ...mutations: Mutation[]) => store.write(h.batch(mutations, [], { atMs }));
     await write(10, ...pids.map((pid) => h.createPillar(pid)));
     await write(
       20,
@@ -127,33 +127,42 @@ for (const { name, open, pillars, skip } of STORES) {
     );
     await write(90, h.updatePillar('p0', 2n), h.updatePillar('p1', 2n));
     const { clock } = await write(30, await move(store, 'p1', 'third'), h.deletePillar('p3'));
-    const record = { pid: 'p3', ...placeOf('p3', 'other'), value: 1n, isSecret: false };
+    const record = { pid: 'p3', ...buildLocation('p3', 'other'), value: 1n, isSecret: false };
     await write(5, { kind: 'pillar.restore', expectTick: clock.tick, record }, h.updatePillar('p2', 3n));
     await write(40, await move(store, 'p1', 'base'));
     await write(95, await move(store, 'p4', 'other'));
 
     const histories = await Promise.all(pids.map((pid) => store.listVersions(pid)));
-    const show = ({ pid, tick }: { pid: string; tick: number }) => `${pid}@${tick}`;
+    const formatVersion = ({ pid, tick }: { pid: string; tick: number }) => `${pid}@${tick}`;
     const changes = histories
-      .flatMap((all) =>
-        all.filter((one, i) => [one, all[i - 1] ?? one].some((v) => SCOPES.includes(v.pillarenv))),
+      .flatMap((versions) =>
+        versions.filter((version, i) =>
+          [version, versions[i - 1] ?? version].some((candidate) => SCOPES.includes(candidate.pillarenv)),
+        ),
       )
       .sort((a, b) => b.tick - a.tick);
-    for (const span of [EVER, { sinceMs: 20, untilMs: 90 }, { ...EVER, sinceMs: 35 }])
+    for (const span of [ALL_TIME, { sinceMs: 20, untilMs: 90 }, { ...ALL_TIME, sinceMs: 35 }])
       for (const limit of [1, 3, 50]) {
-        const listed = everyRow(({ after }) => listRecentChanges(store, SCOPES, span, { after, limit }));
-        const within = changes.filter(({ updatedAtMs: ms }) => ms >= span.sinceMs && ms < span.untilMs);
-        assert.deepEqual(await Array.fromAsync(listed, ({ version }) => show(version)), within.map(show));
+        const actual = everyRow(({ after }) => listRecentChanges(store, SCOPES, span, { after, limit }));
+        const expected = changes.filter(({ updatedAtMs: ms }) => ms >= span.sinceMs && ms < span.untilMs);
+        assert.deepEqual(
+          await Array.fromAsync(actual, ({ version }) => formatVersion(version)),
+          expected.map(formatVersion),
+        );
       }
     for (let tick = 0; tick <= 7; tick++) {
-      const then = histories.flatMap((all) => all.findLast((one) => one.tick <= tick) ?? []);
-      const stood = then.filter(({ op, pillarenv }) => op !== 'delete' && pillarenv === 'base');
+      const versionsAtTick = histories.flatMap(
+        (versions) => versions.findLast((version) => version.tick <= tick) ?? [],
+      );
+      const versionsInScope = versionsAtTick.filter(
+        ({ op, pillarenv }) => op !== 'delete' && pillarenv === 'base',
+      );
       assert.deepEqual(
-        (await (await openPast(store, tick, SCOPES)).scope('base')).map(show),
-        stood.map(show),
+        (await (await openPast(store, tick, SCOPES)).scope('base')).map(formatVersion),
+        versionsInScope.map(formatVersion),
       );
     }
-    const tickAt = async (ms: number) => (await openPast(store, new Date(ms).toISOString(), SCOPES)).tick;
-    assert.deepEqual(await Promise.all([19, 50, 90, 95].map(tickAt)), [1, 2, 6, 7]);
+    const findTickAt = async (ms: number) => (await openPast(store, new Date(ms).toISOString(), SCOPES)).tick;
+    assert.deepEqual(await Promise.all([19, 50, 90, 95].map(findTickAt)), [1, 2, 6, 7]);
   });
 }

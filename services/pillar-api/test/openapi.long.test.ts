@@ -26,13 +26,13 @@ import { plain, sendPlain } from './support.ts';
 
 test('the committed document matches the code, and every operation has exactly one route', async () => {
   const file = new URL('../openapi.generated.json', import.meta.url);
-  const now = `${JSON.stringify(buildOpenApi(), undefined, 2)}\n`;
-  assert.equal(await readFile(file, 'utf8'), now, 'run: node scripts/write-openapi.ts');
+  const currentDocument = `${JSON.stringify(buildOpenApi(), undefined, 2)}\n`;
+  assert.equal(await readFile(file, 'utf8'), currentDocument, 'run: node scripts/write-openapi.ts');
   const routes = allRoutes({} as never).map(({ operation }) => operation.name);
   assert.deepEqual(routes.toSorted(), OPERATIONS.map(({ name }) => name).toSorted());
 });
 
-type Described = {
+type OpenApiOperation = {
   requestBody?: unknown;
   parameters?: { name: string; required: boolean }[];
   responses: Record<
@@ -41,29 +41,30 @@ type Described = {
   >;
 };
 const INLINE = buildInlineOpenApi();
-const PATHS = INLINE.paths as Record<string, Record<string, Described>>;
+const PATHS = INLINE.paths as Record<string, Record<string, OpenApiOperation>>;
 /** `Rule` and `CloudEvent` are for requests. In a response, a rule can also be an `UnknownRule`. */
 const RESPONSE_SCHEMAS = Object.entries((INLINE.components as { schemas: object }).schemas).filter(
   ([name]) => !['Rule', 'CloudEvent'].includes(name),
 );
-const assertFits = schemaChecker(buildOpenApi());
+const assertMatchesSchema = schemaChecker(buildOpenApi());
 
 /** Checks an example's response against the named schemas that clients get. */
-function assertDocumented({ operation }: Step, answer: ApiAnswer): void {
+function assertDocumented({ operation }: Step, actualResponse: ApiAnswer): void {
   const [path, method] = [operation.path.replace(/:(\w+)/gu, '{$1}'), operation.method.toLowerCase()];
-  if (PATHS[path]?.[method]?.responses[answer.status]?.content?.['application/json'] === undefined) return;
-  const response = ['paths', path, method, 'responses', String(answer.status)];
-  assertFits([...response, 'content', 'application/json', 'schema'], plain(answer));
+  if (PATHS[path]?.[method]?.responses[actualResponse.status]?.content?.['application/json'] === undefined)
+    return;
+  const response = ['paths', path, method, 'responses', String(actualResponse.status)];
+  assertMatchesSchema([...response, 'content', 'application/json', 'schema'], plain(actualResponse));
 }
 
 function requiresIfMatch({ operation }: Step): boolean {
-  const found = PATHS[operation.path.replace(/:(\w+)/gu, '{$1}')]?.[operation.method.toLowerCase()];
-  return found?.parameters?.some(({ name, required }) => name === 'If-Match' && required) === true;
+  const documented = PATHS[operation.path.replace(/:(\w+)/gu, '{$1}')]?.[operation.method.toLowerCase()];
+  return documented?.parameters?.some(({ name, required }) => name === 'If-Match' && required) === true;
 }
 
 test('response schemas are open to new fields and values, and request bodies are not', () => {
   const operations = Object.values(PATHS).flatMap((methods) => Object.values(methods));
-  const responses = JSON.stringify([operations.map((one) => one.responses), RESPONSE_SCHEMAS]);
+  const responses = JSON.stringify([operations.map((operation) => operation.responses), RESPONSE_SCHEMAS]);
   assert.doesNotMatch(responses, /"additionalProperties":false/u);
   assert.doesNotMatch(responses, /"enum":\["[^\]]*\](?!\},\{"type":"string"\})/u);
   assert.match(JSON.stringify(PATHS['/pillars']?.post?.requestBody), /"additionalProperties":false/u);
@@ -71,20 +72,25 @@ test('response schemas are open to new fields and values, and request bodies are
 
 test('a response may have a new kind wherever it has one of several', () => {
   const closed: string[] = [];
-  type Part = { const?: unknown; type?: string; anyOf?: Part[]; properties?: Record<string, Part> };
-  const visit = (part: Part, path: string): void => {
-    const last = part.anyOf?.findLast(({ type }) => type !== 'null');
-    for (const [key, field] of Object.entries(part.properties ?? {}))
+  type SchemaNode = {
+    const?: unknown;
+    type?: string;
+    anyOf?: SchemaNode[];
+    properties?: Record<string, SchemaNode>;
+  };
+  const visit = (node: SchemaNode, path: string): void => {
+    const last = node.anyOf?.findLast(({ type }) => type !== 'null');
+    for (const [key, field] of Object.entries(node.properties ?? {}))
       if (typeof field.const === 'string' && !/\/(?:any|one)Of\/\d+$/u.test(path))
         closed.push(`${path} ${key}`);
-    if ([last, ...Object.values(last?.properties ?? {})].some((one) => typeof one?.const === 'string'))
+    if ([last, ...Object.values(last?.properties ?? {})].some((child) => typeof child?.const === 'string'))
       closed.push(path);
-    for (const [key, member] of Object.entries(part))
-      if (typeof member === 'object' && member !== null) visit(member as Part, `${path}/${key}`);
+    for (const [key, member] of Object.entries(node))
+      if (typeof member === 'object' && member !== null) visit(member as SchemaNode, `${path}/${key}`);
   };
   for (const [path, methods] of Object.entries(PATHS))
     for (const { responses } of Object.values(methods)) visit(responses, path);
-  visit(RESPONSE_SCHEMAS as Part, 'components');
+  visit(RESPONSE_SCHEMAS as SchemaNode, 'components');
   assert.deepEqual(closed, []);
 });
 
@@ -101,20 +107,22 @@ test('a new pillar links to its update operation, which requires If-Match', () =
 });
 
 test('writes to one pillar describe Prefer: outcome and the field that it adds', () => {
-  const prefers = (one?: Described) => one?.parameters?.some(({ name }) => name === 'Prefer') === true;
+  const hasPreferHeader = (operation?: OpenApiOperation) =>
+    operation?.parameters?.some(({ name }) => name === 'Prefer') === true;
   const { get, put, delete: remove } = PATHS['/pillars/{pid}'] ?? {};
-  assert.deepEqual([get, put, remove].map(prefers), [false, true, true]);
-  assert.ok(!prefers(PATHS['/pillars/{pid}/purge']?.post));
-  for (const one of [put, remove]) assert.match(JSON.stringify(one?.responses[200]), /WriteOutcome/u);
+  assert.deepEqual([get, put, remove].map(hasPreferHeader), [false, true, true]);
+  assert.ok(!hasPreferHeader(PATHS['/pillars/{pid}/purge']?.post));
+  for (const operation of [put, remove])
+    assert.match(JSON.stringify(operation?.responses[200]), /WriteOutcome/u);
 });
 
 test('If-Match takes the ETag of a readable record whose path is a prefix of the operation’s', () => {
-  const all: readonly Operation[] = OPERATIONS;
-  const tagged = all.filter(({ ifMatch }) => ifMatch !== undefined);
-  assert.ok(tagged.length > 20);
-  for (const { name, path: route, ifMatch } of tagged) {
+  const operations: readonly Operation[] = OPERATIONS;
+  const conditionalOperations = operations.filter(({ ifMatch }) => ifMatch !== undefined);
+  assert.ok(conditionalOperations.length > 20);
+  for (const { name, path: route, ifMatch } of conditionalOperations) {
     assert.ok(`${route}/`.startsWith(`${ifMatch}/`), name);
-    const record = all.find((one) => one.name === `GET ${ifMatch}`)?.answer;
+    const record = operations.find((operation) => operation.name === `GET ${ifMatch}`)?.answer;
     assert.ok(record instanceof z.ZodObject && 'etag' in record.shape, name);
   }
 });
@@ -134,26 +142,26 @@ test('each /changes event has a schema', () => {
 
 describe('the served document', () => {
   let stack: TestStack;
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let examples: ExampleRunner;
 
   before(async () => {
-    examples = owned.use(await startExampleRunner());
+    examples = resources.use(await startExampleRunner());
     ({ stack } = examples);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   for (const step of exampleSteps()) {
     const { operation, example } = step;
     test(`${operation.name}: ${operation.summary}`, async () => {
       if (example.refused === undefined && requiresIfMatch(step)) {
-        const how =
+        const advice =
           'the document says that If-Match is required; if it is not, give the operation `conditions`';
-        assert.equal((await examples.send(step, { withoutIfMatch: true })).status, 428, how);
+        assert.equal((await examples.send(step, { withoutIfMatch: true })).status, 428, advice);
       }
-      const answer = await examples.send(step);
-      await examples.finish(step, answer);
-      assertDocumented(step, answer);
+      const response = await examples.send(step);
+      await examples.finish(step, response);
+      assertDocumented(step, response);
     });
   }
 
@@ -188,15 +196,15 @@ describe('the served document', () => {
     const approver = plain(await sendPlain(api, 'POST', '/tokens', { sub: 'lead', roles: ['viewer'] }));
     const protection = { collection: 'above', approvers: ['lead'] };
     await sendPlain(api, 'PUT', '/protections/prod', protection, { 'if-none-match': '*' });
-    const writeBy = async (way: string, name: string) => {
+    const writeWithMode = async (mode: string, name: string) => {
       const pillar = { tgt_type: 'root', name, value: 1 };
       return plain(
-        await sendPlain(api, 'POST', `/pillars?${way}=true`, pillar, { 'colonnade-reason': 'Why' }),
+        await sendPlain(api, 'POST', `/pillars?${mode}=true`, pillar, { 'colonnade-reason': 'Why' }),
       );
     };
-    await writeBy('emergency', 'first');
-    await api.call('POST', `/proposals/${(await writeBy('propose', 'second')).id}/close`);
-    const proposal = `/proposals/${(await writeBy('propose', 'third')).id}`;
+    await writeWithMode('emergency', 'first');
+    await api.call('POST', `/proposals/${(await writeWithMode('propose', 'second')).id}/close`);
+    const proposal = `/proposals/${(await writeWithMode('propose', 'third')).id}`;
     const { digest } = plain(await api.call('GET', `${proposal}/effects`));
     await sendPlain(
       api,
@@ -207,15 +215,15 @@ describe('the served document', () => {
     );
     await api.call('POST', `${proposal}/apply`);
 
-    const dataOf = async (type: AnyEventType) => {
+    const fetchEventData = async (type: AnyEventType) => {
       const { value } = await api.call('GET', `/events?match=${type}`);
       return (value as { items: { event: { data: Value } }[] }).items.map(({ event }) => event.data);
     };
     for (const type of [...EVENT_TYPES, 'key.rotated', 'generation.finished'] as const) {
-      await waitFor(`an event ${cloudEventType(type)}`, async () => (await dataOf(type)).length > 0);
+      await waitFor(`an event ${cloudEventType(type)}`, async () => (await fetchEventData(type)).length > 0);
       const schema: z.ZodType = EVENT_DATA[type];
       // Decoding drops unknown fields and fills in missing facts, so only data that fits exactly comes back the same.
-      for (const data of await dataOf(type))
+      for (const data of await fetchEventData(type))
         assert.equal(canonicalText(encodeTree(schema, decodeTree(schema, data))), canonicalText(data), type);
     }
   });
@@ -235,13 +243,13 @@ describe('the served document', () => {
       ['/docs/page.js', /^text\/javascript/u],
       ['/docs/page.css', /^text\/css/u],
     ] as const) {
-      const answer = await get(url);
-      assert.equal(answer.status, 200);
-      assert.match(answer.headers.get('content-type') ?? '', type);
-      const csp = answer.headers.get('content-security-policy') ?? '';
+      const response = await get(url);
+      assert.equal(response.status, 200);
+      assert.match(response.headers.get('content-type') ?? '', type);
+      const csp = response.headers.get('content-security-policy') ?? '';
       assert.match(csp, /default-src 'none'; script-src 'self';/u);
       assert.ok(!csp.includes('unsafe'));
-      const text = await answer.text();
+      const text = await response.text();
       assert.ok(!/https?:\/\/|innerHTML|<script>|style=/u.test(text), url);
     }
     for (const url of ['/docs/', '/docs/../whoami', '/docs/page.ts']) {

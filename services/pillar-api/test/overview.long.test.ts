@@ -19,13 +19,14 @@ const MEMBERS = {
   e: ['shop', 'web'],
   f: ['shop', 'db', 'web'],
 };
-const PATIENT = { limitMs: 60_000 };
+const LONG_WAIT = { limitMs: 60_000 };
 let world: TestStack;
 let write: ReturnType<typeof writeEstate>;
 const pids: string[] = [];
 
 const get = async <T>(url: string, api = world.api) => plain(await api.call('GET', url)) as T;
-const explain = (id: string, more = '') => get<Explained>(`/explain?master=salt&minion_id=${id}${more}`);
+const explain = (id: string, extraQuery = '') =>
+  get<Explained>(`/explain?master=salt&minion_id=${id}${extraQuery}`);
 
 /** Reads a list in pages of two. */
 async function list<T>(url: string): Promise<T[]> {
@@ -38,7 +39,7 @@ async function list<T>(url: string): Promise<T[]> {
   }
 }
 
-async function tokenOf(body: object) {
+async function createToken(body: object) {
   const { id, token } = plain(await sendPlain(world.api, 'POST', '/tokens', body));
   return { id, api: createApiClient(world.stack.api.url, String(token)) };
 }
@@ -73,15 +74,15 @@ test('a collection counts each minion in or below it once', async () => {
 });
 
 test('the impact of each pillar agrees with what the merger explains for every minion', async () => {
-  const explained = await Promise.all(Object.keys(MEMBERS).map((id) => explain(id)));
+  const explanations = await Promise.all(Object.keys(MEMBERS).map((id) => explain(id)));
   for (const pid of pids) {
-    const won = explained.filter(({ keys }) => keys[0]?.winner.pid === pid).length;
-    const overrides = explained
+    const winCount = explanations.filter(({ keys }) => keys[0]?.winner.pid === pid).length;
+    const overrides = explanations
       .filter(({ keys }) => keys[0]?.overrode.some((layer) => layer.pid === pid))
       .map(({ master, minion_id, keys }) => ({ master, minion_id, pillarenv: keys[0]?.winner.pillarenv }));
     const overridden = overrides.length;
     assert.deepEqual(await get(`/pillars/${pid}/impact`), {
-      reached: won + overridden,
+      reached: winCount + overridden,
       overridden,
       overrides,
     });
@@ -90,15 +91,15 @@ test('the impact of each pillar agrees with what the merger explains for every m
 
 test('current and past layers include their value and user, and an overridden secret stays masked', async () => {
   const { clock } = await explain('a');
-  const { api } = await tokenOf({ sub: 'deploy', roles: ['editor'] });
+  const { api } = await createToken({ sub: 'deploy', roles: ['editor'] });
   await writeEstate(api).update(pids[0] ?? '', 'later');
-  const layers = async (more: string) =>
-    (await explain('a', more)).keys[0]?.overrode.map(({ value, by }) => `${value} ${by}`);
+  const fetchLayers = async (extraQuery: string) =>
+    (await explain('a', extraQuery)).keys[0]?.overrode.map(({ value, by }) => `${value} ${by}`);
   const nearer = ['shop bootstrap-admin', '******* bootstrap-admin'];
-  assert.deepEqual(await layers('&layers=show'), [...nearer, 'later deploy']);
-  assert.deepEqual(await layers(`&layers=show&at=${clock}`), [...nearer, 'root bootstrap-admin']);
-  assert.equal((await layers('&layers=show&values=omit'))?.at(-1), 'undefined deploy');
-  assert.equal((await layers(''))?.at(-1), 'undefined undefined');
+  assert.deepEqual(await fetchLayers('&layers=show'), [...nearer, 'later deploy']);
+  assert.deepEqual(await fetchLayers(`&layers=show&at=${clock}`), [...nearer, 'root bootstrap-admin']);
+  assert.equal((await fetchLayers('&layers=show&values=omit'))?.at(-1), 'undefined deploy');
+  assert.equal((await fetchLayers(''))?.at(-1), 'undefined undefined');
 });
 
 test("a minion's changes and a pillar's versions are listed newest first, including deletions", async () => {
@@ -120,27 +121,28 @@ test("a minion's changes and a pillar's versions are listed newest first, includ
 });
 
 test('the audit log can be searched by user, kind, object and time', async () => {
-  const { api } = await tokenOf({ sub: 'audited', roles: ['editor', 'secret-reader'] });
+  const { api } = await createToken({ sub: 'audited', roles: ['editor', 'secret-reader'] });
   const { pid } = await writeEstate(api).pillar(ROOT, 'pin', 'hidden', true);
   await api.call('POST', `/pillars/${pid}/reveal`);
   await api.call('POST', '/scopes/restore', { pillarenv: 'base', at: 1n, pids: [pid], dry_run: true });
   assertProblem(await api.send('GET', '/audit'), 403, 'forbidden');
-  const kinds = async (query: string) => (await list<AuditEntry>(`/audit?${query}`)).map(({ kind }) => kind);
-  await waitFor('the refusal', async () => (await kinds('user=audited&kind=refused')).length, PATIENT);
-  assert.deepEqual(await kinds('user=audited&kind=notable'), ['refused', 'reveal', 'change']);
+  const fetchKinds = async (query: string) =>
+    (await list<AuditEntry>(`/audit?${query}`)).map(({ kind }) => kind);
+  await waitFor('the refusal', async () => (await fetchKinds('user=audited&kind=refused')).length, LONG_WAIT);
+  assert.deepEqual(await fetchKinds('user=audited&kind=notable'), ['refused', 'reveal', 'change']);
   assert.deepEqual(
     (await list<AuditEntry>('/audit?name=pin&kind=change')).map(({ uid }) => uid),
     [pid],
   );
-  assert.deepEqual(await kinds('until=2020-01-01T00:00:00Z'), []);
-  assert.deepEqual(await kinds('cluster=other'), []);
+  assert.deepEqual(await fetchKinds('until=2020-01-01T00:00:00Z'), []);
+  assert.deepEqual(await fetchKinds('cluster=other'), []);
   const cursor = Buffer.from('c1:other').toString('base64url');
   assertProblem(await world.api.send('GET', `/audit?cursor=${cursor}`), 422, 'unprocessable');
 });
 
 test("health shows the expiration of other users' tokens only to an admin", async () => {
-  const { id } = await tokenOf({ sub: 'ending', roles: ['viewer'], expires_in_s: 30 * 86_400 });
-  const { api } = await tokenOf({ sub: 'other', roles: ['viewer'], expires_in_s: 3600 });
+  const { id } = await createToken({ sub: 'ending', roles: ['viewer'], expires_in_s: 30 * 86_400 });
+  const { api } = await createToken({ sub: 'other', roles: ['viewer'], expires_in_s: 3600 });
   const reports = await Promise.all([get<HealthReport>('/health'), get<HealthReport>('/health', api)]);
   assert.deepEqual(
     reports.map(({ ends }) => ends.map(({ name }) => name)),
@@ -149,7 +151,7 @@ test("health shows the expiration of other users' tokens only to an admin", asyn
 });
 
 test('health names a failed hook and a stopped service', async () => {
-  const shows = (titles: string) =>
+  const waitForTitles = (titles: string) =>
     waitFor(
       titles,
       async () => {
@@ -157,12 +159,12 @@ test('health names a failed hook and a stopped service', async () => {
         assert.equal(problems.map(({ title }) => title).join(), titles);
         return true;
       },
-      PATIENT,
+      LONG_WAIT,
     );
-  await shows('');
+  await waitForTitles('');
   const hook = path.join(world.stack.hooksDir, 'node-post-acceptance', '20-fail');
   await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   await write.minion('salt', 'new', []);
   await world.stack.sink[Symbol.asyncDispose]();
-  await shows('audit-sink does not answer,The hook 20-fail failed');
+  await waitForTitles('audit-sink does not answer,The hook 20-fail failed');
 });

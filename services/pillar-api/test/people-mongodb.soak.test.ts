@@ -3,10 +3,10 @@ import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support
 import { testPeople } from './people-suite.ts';
 
 describe('people, on MongoDB', { skip: await skipWithoutMongo() }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   testPeople(async () => {
-    const mongo = owned.use(await mongoForTests());
+    const mongo = resources.use(await mongoForTests());
     return storeEnv(mongo, mongo.freshDatabase());
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 });

@@ -30,9 +30,9 @@ import { type ApiWorld, startWorld } from './support.ts';
 const PUBLIC_URL = 'https://pillars.example';
 const VERIFIER = randomBytes(32).toString('base64url');
 
-/** Runs the tests on the store that `envOf` configures. */
-export function testPeople(envOf: () => Promise<Record<string, string>>): void {
-  const owned = new AsyncDisposableStack();
+/** Runs the tests on the store that `getStoreEnv` configures. */
+export function testPeople(getStoreEnv: () => Promise<Record<string, string>>): void {
+  const resources = new AsyncDisposableStack();
   let world: ApiWorld;
   let root: User;
   let lead: User;
@@ -41,7 +41,9 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
   let editor: User;
 
   before(async () => {
-    world = owned.use(await startWorld({ env: { ...(await envOf()), DENIALS_PER_MINUTE: '1000' } }));
+    world = resources.use(
+      await startWorld({ env: { ...(await getStoreEnv()), DENIALS_PER_MINUTE: '1000' } }),
+    );
     root = { token: world.adminToken, url: world.api.url };
     await ok(root, 'PUT /review', { enabled: true }, ANY);
     await ok(root, 'POST /collections', { id: 'free', name: 'free' });
@@ -50,15 +52,15 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
     boss = await createToken(root, 'boss', 'admin');
     editor = await createToken(root, 'editor', 'editor');
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   async function protect(id: string, settings: object, admin = root): Promise<void> {
     await ok(admin, 'POST /collections', { id, name: id });
     await ok(admin, `PUT /protections/${id}`, { collection: id, ...settings }, NEW);
   }
-  const lastEmergency = async () =>
+  const fetchLastEmergencyId = async () =>
     ((await ok(root, 'GET /proposals?state=overridden')).items as Row[])[0]?.id;
-  const health = async () => JSON.stringify(await ask(root, 'GET /health'));
+  const fetchHealthText = async () => JSON.stringify(await ask(root, 'GET /health'));
 
   describe('with API tokens', () => {
     test("a newer token gets none of its creator's standing, unless it has the creator's name", async () => {
@@ -84,13 +86,13 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
       const spare = await createToken(boss, 'spare', 'viewer');
       await ok(boss, 'PUT /protections/extra', { collection: 'prod', approvers: ['spare'] }, NEW);
       assert.equal((await write(boss, 'prod', '?emergency=true')).status, 201);
-      const id = await lastEmergency();
+      const id = await fetchLastEmergencyId();
       const first = await acknowledge(spare, id);
       assert.deepEqual([first.waiting, first.unacknowledged], [true, ['prod']]);
       assertRefused(await acknowledge(spare, id), 403, /you are its author/u);
-      assert.match(await health(), new RegExp(`acknowledge ${id}`, 'u'));
+      assert.match(await fetchHealthText(), new RegExp(`acknowledge ${id}`, 'u'));
       assert.equal((await acknowledge(lead, id)).waiting, false);
-      assert.doesNotMatch(await health(), new RegExp(`acknowledge ${id}`, 'u'));
+      assert.doesNotMatch(await fetchHealthText(), new RegExp(`acknowledge ${id}`, 'u'));
     });
 
     test('an approver who was added by an emergency cannot acknowledge it', async () => {
@@ -102,7 +104,7 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
         { collection: 'taken', approvers: ['older'] },
         ANY,
       );
-      const id = await lastEmergency();
+      const id = await fetchLastEmergencyId();
       assertRefused(await acknowledge(older, id), 403, /approvers: lead/u);
       assert.equal((await acknowledge(lead, id)).waiting, false);
     });
@@ -112,9 +114,9 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
       await protect('bought', settings);
       const added = await createToken(boss, 'lead', 'viewer');
       await ok(boss, 'PUT /protections/bought?emergency=true', { ...settings, tokens: [added.id] }, ANY);
-      const first = await lastEmergency();
+      const first = await fetchLastEmergencyId();
       await write(boss, 'bought', '?emergency=true');
-      const [second, id] = [await lastEmergency(), await propose(editor, 'bought')];
+      const [second, id] = [await fetchLastEmergencyId(), await propose(editor, 'bought')];
       assertRefused(await acknowledge(added, second), 403, /counts as boss too/u);
       assertRefused(await approve(added, id), 403, new RegExp(`emergency change ${first} edited`, 'u'));
       await acknowledge(lead, first);
@@ -126,10 +128,10 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
       await protect('evidence', { approvers: ['lead'] });
       const { pid } = await write(boss, 'evidence', '?emergency=true');
       for (const action of ['purge-history', 'purge?emergency=true']) {
-        const answer = await ask(boss, `POST /pillars/${pid}/${action}`, undefined, ANY);
-        assertRefused(answer, 409, /not been reviewed/u);
+        const response = await ask(boss, `POST /pillars/${pid}/${action}`, undefined, ANY);
+        assertRefused(response, 409, /not been reviewed/u);
       }
-      await acknowledge(lead, await lastEmergency());
+      await acknowledge(lead, await fetchLastEmergencyId());
       await ok(boss, `POST /pillars/${pid}/purge-history`);
     });
 
@@ -151,9 +153,9 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
     });
 
     test("an editor's emergency is an ordinary write if nothing holds it", async () => {
-      const last = await lastEmergency();
+      const last = await fetchLastEmergencyId();
       assert.equal((await write(editor, 'free', '?emergency=true')).status, 201);
-      assert.equal(await lastEmergency(), last);
+      assert.equal(await fetchLastEmergencyId(), last);
       await ok(root, 'PUT /schemas/collection:free:port', { schema: { type: 'string' } }, NEW);
       await ok(root, 'POST /masters', { id: 'east' });
       await ok(root, 'PUT /masters/east/minions/one', { collections: ['free'] }, NEW);
@@ -166,14 +168,17 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
         await createToken(root, 'lead', 'viewer'),
       ];
       await protect('left', { approvers: ['lead'] });
-      const [own, other] = [await propose(leaver, 'free'), await propose(editor, 'left')];
-      assert.equal((await approve(stolen, other)).status, 200);
+      const [leaverProposal, editorProposal] = [await propose(leaver, 'free'), await propose(editor, 'left')];
+      assert.equal((await approve(stolen, editorProposal)).status, 200);
       for (const { id } of [leaver, stolen]) await ok(root, `DELETE /tokens/${id}`);
 
-      assertRefused(await apply(await createToken(root, 'leaver', 'editor'), own), 409, /closed/u);
-      assert.match(JSON.stringify((await ok(root, `GET /proposals/${own}`)).ended), /token was deleted/u);
-      assert.deepEqual((await ok(root, `GET /proposals/${other}`)).approvals, []);
-      assertRefused(await apply(editor, other), 409, /needs 1 approval, and has 0/u);
+      assertRefused(await apply(await createToken(root, 'leaver', 'editor'), leaverProposal), 409, /closed/u);
+      assert.match(
+        JSON.stringify((await ok(root, `GET /proposals/${leaverProposal}`)).ended),
+        /token was deleted/u,
+      );
+      assert.deepEqual((await ok(root, `GET /proposals/${editorProposal}`)).approvals, []);
+      assertRefused(await apply(editor, editorProposal), 409, /needs 1 approval, and has 0/u);
     });
 
     test('an author needs the rights to apply, and must still have them', async () => {
@@ -209,26 +214,29 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
     });
 
     test('health reports a protection with too few usable approvers', async () => {
-      const only = await createToken(root, 'only', 'viewer');
+      const soleApprover = await createToken(root, 'only', 'viewer');
       await protect('orphan', { approvers: ['only'] });
-      assert.doesNotMatch(await health(), /protection orphan/u);
+      assert.doesNotMatch(await fetchHealthText(), /protection orphan/u);
       await createToken(root, 'only', 'viewer');
-      await ok(root, `DELETE /tokens/${only.id}`);
-      assert.match(await health(), /protection orphan needs 1 approval, but has 0 usable approvers/u);
+      await ok(root, `DELETE /tokens/${soleApprover.id}`);
+      assert.match(
+        await fetchHealthText(),
+        /protection orphan needs 1 approval, but has 0 usable approvers/u,
+      );
     });
 
     test('a protection whose approvers have left can be replaced at once, but the alert stays', async () => {
-      const gone = await createToken(root, 'gone', 'viewer');
+      const departedApprover = await createToken(root, 'gone', 'viewer');
       await protect('stranded', { approvers: ['gone'] });
-      await ok(root, `DELETE /tokens/${gone.id}`);
+      await ok(root, `DELETE /tokens/${departedApprover.id}`);
       await ok(boss, 'PUT /protections/successor', { collection: 'stranded', approvers: ['deputy'] }, NEW);
       await ok(boss, 'DELETE /protections/stranded?emergency=true', undefined, ANY);
-      const [emergency, id] = [await lastEmergency(), await propose(editor, 'stranded')];
+      const [emergency, id] = [await fetchLastEmergencyId(), await propose(editor, 'stranded')];
       assertRefused(await apply(editor, id), 409, /successor needs 1 approval/u);
       assert.equal((await approve(deputy, id)).status, 200);
       assert.equal((await apply(editor, id)).state, 'applied');
       assertRefused(await acknowledge(deputy, emergency), 403, /approvers: gone/u);
-      assert.match(await health(), new RegExp(`acknowledge ${emergency}`, 'u'));
+      assert.match(await fetchHealthText(), new RegExp(`acknowledge ${emergency}`, 'u'));
     });
   });
 
@@ -237,33 +245,33 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
     let admin: User;
 
     before(async () => {
-      issuer = owned.use(await startOidcIssuer('colonnade'));
-      const { path: dir } = owned.use(await tempDir('people'));
+      issuer = resources.use(await startOidcIssuer('colonnade'));
+      const { path: dir } = resources.use(await tempDir('people'));
       const roles = ['admin', 'editor', 'viewer'].map((role) => ({ group: role, role }));
       const people = { issuer: issuer.url, client_id: 'colonnade', name_claim: 'email', roles };
       const [SIGN_IN_FILE, OIDC_ROLES_FILE] = [path.join(dir, 'sign-in.json'), path.join(dir, 'roles.json')];
       await writeFile(SIGN_IN_FILE, JSON.stringify({ url: PUBLIC_URL, people }));
       await writeFile(OIDC_ROLES_FILE, JSON.stringify(roles));
       const bearer = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE };
-      const env = { ...(await envOf()), ...bearer, SIGN_IN_FILE, DENIALS_PER_MINUTE: '1000' };
-      const other = owned.use(await startWorld({ env, kmsEnv: { SIGN_IN_FILE } }));
-      admin = { token: other.adminToken, url: other.api.url };
+      const env = { ...(await getStoreEnv()), ...bearer, SIGN_IN_FILE, DENIALS_PER_MINUTE: '1000' };
+      const oidcWorld = resources.use(await startWorld({ env, kmsEnv: { SIGN_IN_FILE } }));
+      admin = { token: oidcWorld.adminToken, url: oidcWorld.api.url };
       await ok(admin, 'PUT /review', { enabled: true }, ANY);
-      await protect('prod', { approvers: ['ann', 'bob', 'cy'].map(emailOf) }, admin);
+      await protect('prod', { approvers: ['ann', 'bob', 'cy'].map(toEmail) }, admin);
     });
 
-    const emailOf = (name: string) => `${name}@example.com`;
-    async function bearerOf(name: string, role: string, claims = {}): Promise<User> {
+    const toEmail = (name: string) => `${name}@example.com`;
+    async function createBearerUser(name: string, role: string, claims = {}): Promise<User> {
       const token = await issuer.sign({ sub: `id-${name}`, groups: [role], jti: randomUUID(), ...claims });
       return { token, url: admin.url };
     }
     async function signIn(name: string, role: string): Promise<User> {
       const claims = {
-        email: emailOf(name),
+        email: toEmail(name),
         email_verified: true,
         nonce: hash('sha256', VERIFIER, 'base64url'),
       };
-      const callback_url = `${PUBLIC_URL}/console/?code=${(await bearerOf(name, role, claims)).token}`;
+      const callback_url = `${PUBLIC_URL}/console/?code=${(await createBearerUser(name, role, claims)).token}`;
       const { id, token } = await ok({ ...admin, token: '' }, 'POST /sign-in', {
         callback_url,
         verifier: VERIFIER,
@@ -272,7 +280,7 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
     }
 
     test('a person cannot approve what they proposed with a bearer token', async () => {
-      const id = await propose(await bearerOf('ann', 'editor'), 'prod');
+      const id = await propose(await createBearerUser('ann', 'editor'), 'prod');
       assertRefused(await approve(await signIn('ann', 'editor'), id), 403, /you are its author/u);
       assert.equal((await approve(await signIn('bob', 'viewer'), id)).status, 200);
     });
@@ -288,16 +296,20 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
     });
 
     test('revoking a person ends their bearer tokens, proposals and approvals, and lists their API tokens', async () => {
-      const [cy, bearer] = [await signIn('cy', 'admin'), await bearerOf('cy', 'editor')];
+      const [cy, bearer] = [await signIn('cy', 'admin'), await createBearerUser('cy', 'editor')];
       const tool = await createToken(cy, 'token/tool', 'editor');
-      const own = [await propose(cy, 'prod'), await propose(bearer, 'prod'), await propose(tool, 'prod')];
-      const other = await propose(await signIn('ed', 'editor'), 'prod');
-      assert.equal((await approve(cy, other)).status, 200);
+      const ownProposals = [
+        await propose(cy, 'prod'),
+        await propose(bearer, 'prod'),
+        await propose(tool, 'prod'),
+      ];
+      const otherProposal = await propose(await signIn('ed', 'editor'), 'prod');
+      assert.equal((await approve(cy, otherProposal)).status, 200);
 
-      const { api_tokens } = await ok(admin, 'POST /revocations', { sub: emailOf('cy') });
+      const { api_tokens } = await ok(admin, 'POST /revocations', { sub: toEmail('cy') });
       assert.equal((await ask(bearer, 'GET /whoami')).status, 401);
-      for (const id of own) assert.equal((await ok(admin, `GET /proposals/${id}`)).state, 'closed');
-      const { state, approvals } = await ok(admin, `GET /proposals/${other}`);
+      for (const id of ownProposals) assert.equal((await ok(admin, `GET /proposals/${id}`)).state, 'closed');
+      const { state, approvals } = await ok(admin, `GET /proposals/${otherProposal}`);
       assert.deepEqual([state, approvals], ['open', []]);
       assert.deepEqual(
         (api_tokens as Row[]).map(({ id }) => id),
@@ -321,43 +333,46 @@ export function testPeople(envOf: () => Promise<Record<string, string>>): void {
       assert.equal((await approve(bob, approved)).status, 200);
       for (let i = 0; i < LIMITS.proposalsPerAuthor; i += 1) await propose(bob, 'prod');
       await ok(admin, `DELETE /tokens/${bob.id}`);
-      const open = (await ok(admin, 'GET /proposals?state=open')).items as Row[];
-      assert.ok(open.every((one) => one.author !== emailOf('bob')));
-      assert.deepEqual(open.find(({ id }) => id === approved)?.approvals, []);
+      const openProposals = (await ok(admin, 'GET /proposals?state=open')).items as Row[];
+      assert.ok(openProposals.every((proposal) => proposal.author !== toEmail('bob')));
+      assert.deepEqual(openProposals.find(({ id }) => id === approved)?.approvals, []);
     });
 
     test("an approval that was in flight during its sender's revocation does not count", async () => {
       const [author, approver] = [await signIn('kim', 'editor'), await signIn('ann', 'viewer')];
       const id = await propose(author, 'prod');
       const headers = { authorization: `Bearer ${approver.token}`, 'content-type': 'application/json' };
-      const slow = request(new URL(`/proposals/${id}/approve`, admin.url), { method: 'POST', headers });
-      const answered = once(slow, 'response');
-      slow.write('{');
+      const slowRequest = request(new URL(`/proposals/${id}/approve`, admin.url), {
+        method: 'POST',
+        headers,
+      });
+      const pendingResponse = once(slowRequest, 'response');
+      slowRequest.write('{');
       const { digest } = await ok(approver, `GET /proposals/${id}/effects`);
-      await ok(admin, 'POST /revocations', { sub: emailOf('ann') });
-      slow.end(`"digest":"${digest}"}`);
-      (await answered)[0].resume();
+      await ok(admin, 'POST /revocations', { sub: toEmail('ann') });
+      slowRequest.end(`"digest":"${digest}"}`);
+      (await pendingResponse)[0].resume();
       assertRefused(await apply(author, id), 409, /needs 1 approval, and has 0/u);
     });
 
     test('revocation create names the tokens that still work, and deletes one only if the user agrees', async () => {
       const tool = await createToken(await signIn('hal', 'admin'), 'token/backup', 'viewer');
-      const words = ['revocation', 'create', '--user', emailOf('hal')];
+      const args = ['revocation', 'create', '--user', toEmail('hal')];
       await using home = await tempDir('revoke');
       const env = { HOME: home.path, COLONNADE_URL: admin.url, COLONNADE_TOKEN: String(admin.token) };
       const options = { cwd: home.path, env };
-      const { stderr } = await runInProcess(words, options);
+      const { stderr } = await runInProcess(args, options);
       assert.match(stderr, new RegExp(`still works.*colonnade token delete ${tool.id}`, 'u'));
       assert.equal((await ask(tool, 'GET /whoami')).status, 200);
-      const { code, output } = await runAsOnTerminal(words, { ...options, typed: 'yes\n' });
+      const { code, output } = await runAsOnTerminal(args, { ...options, typed: 'yes\n' });
       assert.deepEqual([code, (await ask(tool, 'GET /whoami')).status], [0, 401], output);
     });
 
     test('a revocation finds a bearer token by its email address, or by its ID', async () => {
-      const byEmail = await bearerOf('fay', 'editor', { email: emailOf('fay') });
-      await ok(admin, 'POST /revocations', { sub: emailOf('fay') });
+      const byEmail = await createBearerUser('fay', 'editor', { email: toEmail('fay') });
+      await ok(admin, 'POST /revocations', { sub: toEmail('fay') });
       assert.equal((await ask(byEmail, 'GET /whoami')).status, 401);
-      const id = await propose(await bearerOf('gus', 'editor', { jti: 'lost' }), 'prod');
+      const id = await propose(await createBearerUser('gus', 'editor', { jti: 'lost' }), 'prod');
       await ok(admin, 'POST /revocations', { jti: 'lost' });
       assert.equal((await ok(admin, `GET /proposals/${id}`)).state, 'closed');
     });

@@ -8,8 +8,8 @@ import { inProcess } from './in-process.ts';
 import { checkProtectedChanges } from './protected-steps.ts';
 import { startWorld } from './support.ts';
 
-const owned = new AsyncDisposableStack();
-let stage: Stage;
+const resources = new AsyncDisposableStack();
+let context: Stage;
 let hookRuns: string[];
 before(async () => {
   const env = {
@@ -18,17 +18,17 @@ before(async () => {
     REQUEST_BUDGET_MS: '30000',
     LOG_LEVEL: 'warn',
   };
-  const world = owned.use(await startWorld({ start: inProcess, env }));
+  const world = resources.use(await startWorld({ start: inProcess, env }));
   hookRuns = await serveHooks(world);
   const masters = ['east', 'west'] as const;
   for (const id of masters) await world.admin.call('POST', '/masters', fromPlain({ id }));
   await world.admin.call('PUT', '/review', fromPlain({ enabled: true }), { 'if-match': '*' });
-  stage = { world, masters, store: owned.use(await openSqliteStore({ path: world.storePath })) };
+  context = { world, masters, store: resources.use(await openSqliteStore({ path: world.storePath })) };
 });
-after(() => owned.disposeAsync());
+after(() => resources.disposeAsync());
 
 test('random changes by random roles match the model, and leave no trace when rejected', () =>
-  checkRandomChanges(stage, hookRuns));
+  checkRandomChanges(context, hookRuns));
 
 test('random changes reach a protected minion only by approval, trust or a recorded emergency', () =>
-  checkProtectedChanges(stage));
+  checkProtectedChanges(context));

@@ -31,15 +31,15 @@ before(async () => {
   });
   hookRuns = await serveHooks(world);
   editor = await world.as(['editor']);
-  for (const id of ['east', 'west']) ok(await send('POST', '/masters', { id }));
-  ok(await send('PUT', '/review', { enabled: true }));
-  ok(await send('POST', '/authorities', { name: 'ca', hosts: ['east/*.example'] }));
+  for (const id of ['east', 'west']) expectOk(await send('POST', '/masters', { id }));
+  expectOk(await send('PUT', '/review', { enabled: true }));
+  expectOk(await send('POST', '/authorities', { name: 'ca', hosts: ['east/*.example'] }));
   await world.tokenOf(['admin'], 'lead');
 });
 after(() => world[Symbol.asyncDispose]());
 
 const REASON = { 'colonnade-reason': 'Testing' };
-const NEW = { 'if-none-match': '*' };
+const IF_ABSENT = { 'if-none-match': '*' };
 
 function send(
   method: string,
@@ -55,66 +55,76 @@ function send(
   });
 }
 
-function ok(answer: ApiAnswer): Row {
-  assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
-  return plain(answer);
+function expectOk(response: ApiAnswer): Row {
+  assert.ok(response.status < 300, JSON.stringify(plain(response)));
+  return plain(response);
 }
 
-function assertDenied(answer: ApiAnswer, why: RegExp): void {
-  assertProblem(answer, 403, 'forbidden');
-  assert.match(String(plain(answer).detail), why);
+function assertDenied(response: ApiAnswer, pattern: RegExp): void {
+  assertProblem(response, 403, 'forbidden');
+  assert.match(String(plain(response).detail), pattern);
 }
 
 async function sendLines(url: string, records: readonly object[], client = world.admin): Promise<Row> {
-  const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+  const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
   const headers = { 'content-type': BULK_MEDIA_TYPES.json };
   return await client.stream('POST', url, { body, headers }).then(
-    (answer) => answer.json() as Promise<Row>,
+    (response) => response.json() as Promise<Row>,
     ({ code, message }: ColonnadeError) => ({ code, detail: message }),
   );
 }
 
 const inCollection = (id: string) => ({ tgt_type: 'collection', collection_id: id });
-const urlOf = (id: string) => `/masters/east/minions/${id}`;
-const addCollection = async (id: string) => ok(await send('POST', '/collections', { id, name: id }));
+const toMinionUrl = (id: string) => `/masters/east/minions/${id}`;
+const addCollection = async (id: string) => expectOk(await send('POST', '/collections', { id, name: id }));
 const addMinion = async (id: string, collections: string[] = []) =>
-  ok(await send('PUT', urlOf(id), { collections }, world.admin, NEW));
+  expectOk(await send('PUT', toMinionUrl(id), { collections }, world.admin, IF_ABSENT));
 const addPillar = async (collection: string, name: string, content: object, client = world.admin) =>
-  ok(await send('POST', '/pillars', { ...inCollection(collection), name, ...content }, client));
+  expectOk(await send('POST', '/pillars', { ...inCollection(collection), name, ...content }, client));
 const edit = (pillar: Row, outline: unknown, client = editor) =>
   send('PUT', `/pillars/${pillar.pid}/outline`, { outline }, client);
 const undo = (pillar: Row, client = editor, headers?: Record<string, string>) =>
   send('POST', `/pillars/${pillar.pid}/restore`, { tick: pillar.clock }, client, headers);
 const previewRestore = (body: object, query = '', client = world.admin) =>
   send('POST', `/scopes/restore${query}`, { ...body, dry_run: true }, client, {});
-const ruledOf = async (url: string) => ok(await send('GET', url)).rule_collections;
-const byId = (id: string) => ({ field: 'minion_id', op: 'eq', value: id });
+const fetchRuleCollections = async (url: string) => expectOk(await send('GET', url)).rule_collections;
+const buildIdRule = (id: string) => ({ field: 'minion_id', op: 'eq', value: id });
 const protect = async (collection: string) =>
-  ok(await send('PUT', `/protections/${collection}`, { collection, approvers: ['lead'] }, world.admin, NEW));
+  expectOk(
+    await send(
+      'PUT',
+      `/protections/${collection}`,
+      { collection, approvers: ['lead'] },
+      world.admin,
+      IF_ABSENT,
+    ),
+  );
 
 /** Waits for `count` events of one type for a minion, and returns their data. */
-function eventsOf(id: string, type: string, count: number): Promise<Row[]> {
+function waitForEvents(id: string, type: string, count: number): Promise<Row[]> {
   return waitFor(`${type} of ${id}`, async () => {
-    const all = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
-    const found = all.filter((one) => one.type.includes(type) && one.data.id === id);
-    return found.length >= count ? found.map(({ data }) => data) : undefined;
+    const events = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
+    const matches = events.filter((event) => event.type.includes(type) && event.data.id === id);
+    return matches.length >= count ? matches.map(({ data }) => data) : undefined;
   });
 }
 
 /** Waits for `count` events from one commit, and returns their types in order. */
-function typesAt(clock: unknown, count: number): Promise<string[]> {
+function waitForEventTypes(clock: unknown, count: number): Promise<string[]> {
   return waitFor(`the events of the clock ${clock}`, async () => {
-    const all = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
-    const found = all.filter((one) => one.clock === String(clock));
-    return found.length >= count
-      ? found.map(({ type }) => type.split('.').slice(1, -1).join('.'))
+    const events = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
+    const matches = events.filter((event) => event.clock === String(clock));
+    return matches.length >= count
+      ? matches.map(({ type }) => type.split('.').slice(1, -1).join('.'))
       : undefined;
   });
 }
 
 /** Creates a repository that owns one collection, and returns a function that plans or applies its files. */
 async function addRepository(id: string) {
-  const { clock: seen } = ok(await send('POST', '/repositories', { id, owns: [{ kind: 'collection', id }] }));
+  const { clock: seen } = expectOk(
+    await send('POST', '/repositories', { id, owns: [{ kind: 'collection', id }] }),
+  );
   return (step: 'plan' | 'apply', records: readonly object[], client = world.admin) => {
     const head = { kind: 'head', records: records.length, repository: id, seen, commit: '1'.repeat(40) };
     return sendLines(`/estate-files/${step}`, [{ ...head, max_deletions: 10 }, ...records], client);
@@ -136,8 +146,8 @@ describe('an editor cannot relocate a secret', () => {
     assertDenied(await edit(files, leaked), /to move a secret field/u);
     const record = { kind: 'pillar', ...inCollection('banners'), name: 'files', outline: leaked };
     assert.equal((await sendLines('/import', [record], editor)).code, 'forbidden');
-    ok(await edit(files, [motd, db]));
-    ok(await edit(files, [motd, { ...db, mode: '0600' }]));
+    expectOk(await edit(files, [motd, db]));
+    expectOk(await edit(files, [motd, { ...db, mode: '0600' }]));
   });
 
   test('by giving its item the plain fields of another item', async () => {
@@ -155,39 +165,39 @@ describe('an editor cannot relocate a secret', () => {
       [{ path: motd.path, contents: db.contents }, other],
     ])
       assertDenied(await edit(files, leaked), /to move a secret field/u);
-    ok(await edit(files, [{ ...db, mode: motd.mode }, motd, other, { path: '/etc/new' }]));
-    ok(await edit(files, [other, motd, { ...db, path: '/etc/db.secret' }]));
+    expectOk(await edit(files, [{ ...db, mode: motd.mode }, motd, other, { path: '/etc/new' }]));
+    expectOk(await edit(files, [other, motd, { ...db, path: '/etc/db.secret' }]));
   });
 
   test('by restoring a reference that was removed or deleted', async () => {
     const banner = await addPillar('banners', 'banner', {
       outline: { text: { '!secret-ref': 'shared/main' } },
     });
-    ok(await edit(banner, { text: 'Welcome' }, world.admin));
+    expectOk(await edit(banner, { text: 'Welcome' }, world.admin));
     assertDenied(await undo(banner), /shared\/main/u);
-    ok(await undo(banner, world.admin));
-    ok(await send('DELETE', `/pillars/${banner.pid}`));
-    assertDenied(await undo(banner, editor, NEW), /shared\/main/u);
+    expectOk(await undo(banner, world.admin));
+    expectOk(await send('DELETE', `/pillars/${banner.pid}`));
+    assertDenied(await undo(banner, editor, IF_ABSENT), /shared\/main/u);
   });
 
   test('by restoring a field to an earlier place, but may return it to its last one', async () => {
     const first = await addPillar('banners', 'login', { outline: { text: { '!secret': 'hunter2' } } });
-    const second = ok(await edit(first, { password: (first.outline as Row).text }, world.admin));
+    const second = expectOk(await edit(first, { password: (first.outline as Row).text }, world.admin));
     assertDenied(await undo(first), /to move a secret field to text/u);
-    ok(await edit(first, { port: 22 }));
+    expectOk(await edit(first, { port: 22 }));
     assertDenied(await undo(first), /to move a secret field to text/u);
-    ok(await undo(second));
+    expectOk(await undo(second));
   });
 
   test('by renaming a pillar without its recipe, and then restoring the recipe', async () => {
     const outline = { text: { '!generate': { type: 'password', per: 'minion' } } };
     const first = await addPillar('banners', 'host_key', { outline });
-    ok(await edit(first, { text: 'none' }));
-    ok(await undo(first));
-    ok(await edit(first, { text: 'none' }));
-    ok(await send('POST', `/pillars/${first.pid}/rename`, { name: 'greeting' }, editor));
+    expectOk(await edit(first, { text: 'none' }));
+    expectOk(await undo(first));
+    expectOk(await edit(first, { text: 'none' }));
+    expectOk(await send('POST', `/pillars/${first.pid}/rename`, { name: 'greeting' }, editor));
     assertDenied(await undo(first), /to move a secret field to text/u);
-    ok(await undo(first, world.admin));
+    expectOk(await undo(first, world.admin));
   });
 
   test('through a chain of references, but may refer to a field next to that chain', async () => {
@@ -216,7 +226,7 @@ describe('an editor cannot relocate a secret', () => {
         await edit(pillar, link, await world.scoped([writer, { ...reader, ...scope }])),
         /every scope/u,
       );
-    ok(await edit(pillar, link, await world.scoped([writer, reader])));
+    expectOk(await edit(pillar, link, await world.scoped([writer, reader])));
     assertDenied(
       await send('POST', `/pillars/${pillar.pid}/rename`, { name: 'motd' }, editor),
       /every scope/u,
@@ -225,7 +235,7 @@ describe('an editor cannot relocate a secret', () => {
 
   test('by restoring a pillar from before it was hidden', async () => {
     const pillar = await addPillar('banners', 'shown', { value: 1 });
-    ok(await send('PUT', `/pillars/${pillar.pid}/outline`, { outline: 2, hidden: true }));
+    expectOk(await send('PUT', `/pillars/${pillar.pid}/outline`, { outline: 2, hidden: true }));
     assertDenied(await undo(pillar), /to unhide/u);
   });
 
@@ -235,9 +245,9 @@ describe('an editor cannot relocate a secret', () => {
       pillarenv,
       clock: at,
     } = await addPillar('banners', 'issue_text', { value: 'x', is_secret: true });
-    ok(await send('POST', `/pillars/${pid}/rename`, { name: 'db_root' }));
-    assert.match(String(ok(await previewRestore({ pillarenv, at }, '', editor)).refusal), /reveal/u);
-    const { etag } = ok(await previewRestore({ pillarenv, at }));
+    expectOk(await send('POST', `/pillars/${pid}/rename`, { name: 'db_root' }));
+    assert.match(String(expectOk(await previewRestore({ pillarenv, at }, '', editor)).refusal), /reveal/u);
+    const { etag } = expectOk(await previewRestore({ pillarenv, at }));
     assertDenied(
       await send('POST', '/scopes/restore', { pillarenv, at }, editor, { 'if-match': `${etag}` }),
       /reveal/u,
@@ -246,23 +256,23 @@ describe('an editor cannot relocate a secret', () => {
 });
 
 describe('an editor edits a list with secrets', () => {
-  const user = (name: string) => ({ name, shell: 'sh', pw: { '!secret': `secret of ${name}` } });
+  const buildUser = (name: string) => ({ name, shell: 'sh', pw: { '!secret': `secret of ${name}` } });
 
-  for (const way of ['write', 'proposal', 'apply'])
-    test(`in one ${way}, but cannot give a secret to another user`, async () => {
-      const id = `staff-${way}`;
+  for (const mode of ['write', 'proposal', 'apply'])
+    test(`in one ${mode}, but cannot give a secret to another user`, async () => {
+      const id = `staff-${mode}`;
       await addCollection(id);
-      const pillar = await addPillar(id, 'users', { outline: ['user1', 'user2', 'user3'].map(user) });
-      const [one = {}, two = {}, three = {}] = pillar.outline as Row[];
+      const pillar = await addPillar(id, 'users', { outline: ['user1', 'user2', 'user3'].map(buildUser) });
+      const [first = {}, second = {}, third = {}] = pillar.outline as Row[];
       const save = async (outline: Row[]): Promise<Row> => {
-        if (way === 'write') return plain(await edit(pillar, outline));
-        if (way === 'proposal') {
-          const made = plain(
+        if (mode === 'write') return plain(await edit(pillar, outline));
+        if (mode === 'proposal') {
+          const proposal = plain(
             await send('PUT', `/pillars/${pillar.pid}/outline?propose=true`, { outline }, editor),
           );
-          return made.code
-            ? made
-            : plain(await send('POST', `/proposals/${made.id}/apply`, undefined, editor, {}));
+          return proposal.code
+            ? proposal
+            : plain(await send('POST', `/proposals/${proposal.id}/apply`, undefined, editor, {}));
         }
         await send('DELETE', `/repositories/${id}`);
         const scope = { kind: 'collection', id };
@@ -271,28 +281,28 @@ describe('an editor edits a list with secrets', () => {
       };
       const bash = { shell: 'bash' };
       for (const stolen of [
-        [{ ...one, ...bash, pw: two.pw }],
-        [{ ...two, name: 'user4' }],
+        [{ ...first, ...bash, pw: second.pw }],
+        [{ ...second, name: 'user4' }],
         [
-          { ...two, ...bash, pw: three.pw },
-          { ...three, ...bash, pw: two.pw },
+          { ...second, ...bash, pw: third.pw },
+          { ...third, ...bash, pw: second.pw },
         ],
         [
-          { ...two, ...bash },
-          { ...three, pw: two.pw },
+          { ...second, ...bash },
+          { ...third, pw: second.pw },
         ],
       ])
         assert.match(String((await save(stolen)).detail), /to move a secret field.*separate write/u);
       for (const outline of [
-        [{ name: 'user0' }, { ...one, ...bash }, two, three],
-        [{ ...two, ...bash }, three],
+        [{ name: 'user0' }, { ...first, ...bash }, second, third],
+        [{ ...second, ...bash }, third],
         [
-          { ...three, shell: 'zsh' },
-          { ...two, shell: 'fish' },
+          { ...third, shell: 'zsh' },
+          { ...second, shell: 'fish' },
         ],
       ]) {
         assert.equal((await save(outline)).detail, undefined);
-        assert.deepEqual(ok(await send('GET', `/pillars/${pillar.pid}`)).outline, outline);
+        assert.deepEqual(expectOk(await send('GET', `/pillars/${pillar.pid}`)).outline, outline);
       }
     });
 });
@@ -301,21 +311,21 @@ describe('the dry run of a scope restore', () => {
   test('warns if any batch would be refused, unless it is forced', async () => {
     await addCollection('past');
     const link = await addPillar('past', 'link', { outline: { '!ref': 'nowhere' } });
-    ok(await edit(link, 1));
+    expectOk(await edit(link, 1));
     await addPillar('past', 'later', { value: 1 });
     await addMinion('past-1', ['past']);
     // With a limit of 1, the first batch only deletes `later`.
     for (const limit of [200, 1]) {
       const body = { pillarenv: link.pillarenv, at: link.clock, limit };
-      const preview = ok(await previewRestore(body));
+      const preview = expectOk(await previewRestore(body));
       assert.match(String(preview.refusal), /would break references: link/u);
       assert.equal((preview.delete as Row[]).length, 1);
-      assert.equal(ok(await previewRestore(body, '?force=true')).refusal, undefined);
+      assert.equal(expectOk(await previewRestore(body, '?force=true')).refusal, undefined);
       const refused = await send('POST', '/scopes/restore', body, world.admin, {
         'if-match': `${preview.etag}`,
       });
       assert.equal(plain(refused).reason, 'breaks_references');
-      assert.equal(ok(await previewRestore(body)).etag, preview.etag);
+      assert.equal(expectOk(await previewRestore(body)).etag, preview.etag);
     }
   });
 
@@ -324,23 +334,26 @@ describe('the dry run of a scope restore', () => {
     await addMinion('steps-1', ['steps']);
     const link = await addPillar('steps', 'link', { value: 1 });
     await addPillar('steps', 'target', { value: 2 });
-    ok(await edit(link, { '!ref': 'target' }));
+    expectOk(await edit(link, { '!ref': 'target' }));
     const body = { pillarenv: link.pillarenv, at: link.clock };
-    assert.equal(ok(await previewRestore(body)).refusal, undefined);
-    assert.match(String(ok(await previewRestore({ ...body, limit: 1 })).refusal), /would break references/u);
+    assert.equal(expectOk(await previewRestore(body)).refusal, undefined);
+    assert.match(
+      String(expectOk(await previewRestore({ ...body, limit: 1 })).refusal),
+      /would break references/u,
+    );
   });
 
   test('accepts collection:ID, as the restore and a search do, and rejects an unknown scope', async () => {
     await addCollection('short');
     const pillarenv = 'collection:short';
-    ok(await previewRestore({ pillarenv, at: 0 }));
+    expectOk(await previewRestore({ pillarenv, at: 0 }));
     const pillar = await addPillar('short', 'size', { value: 1 });
-    ok(await edit(pillar, 2));
+    expectOk(await edit(pillar, 2));
     const body = { pillarenv, at: pillar.clock };
-    const { etag } = ok(await previewRestore(body));
-    ok(await send('POST', '/scopes/restore', body, editor, { 'if-match': `${etag}` }));
-    assert.equal(ok(await send('GET', `/pillars/${pillar.pid}`)).value, 1);
-    const { items } = ok(await send('POST', '/pillars/search', { scopes: [pillarenv] }, editor, {}));
+    const { etag } = expectOk(await previewRestore(body));
+    expectOk(await send('POST', '/scopes/restore', body, editor, { 'if-match': `${etag}` }));
+    assert.equal(expectOk(await send('GET', `/pillars/${pillar.pid}`)).value, 1);
+    const { items } = expectOk(await send('POST', '/pillars/search', { scopes: [pillarenv] }, editor, {}));
     assert.equal((items as Row[]).length, 1);
     for (const unknown of [
       'collection:nosuch',
@@ -353,16 +366,17 @@ describe('the dry run of a scope restore', () => {
 });
 
 describe('narrow roles', () => {
-  const recipes = (count: number) =>
+  const buildRecipes = (count: number) =>
     Object.fromEntries(
       Array.from({ length: count }, (_, i) => [
         `k${i}`,
         { '!generate': { type: 'password', per: 'minion' } },
       ]),
     );
-  const generatedOf = async (id: string) =>
-    ok(await send('POST', '/pillars/list', { master: 'east', minion_id: id, limit: 500 }, world.admin, {}))
-      .items as Row[];
+  const listGenerated = async (id: string) =>
+    expectOk(
+      await send('POST', '/pillars/list', { master: 'east', minion_id: id, limit: 500 }, world.admin, {}),
+    ).items as Row[];
   let narrow: ApiClient;
   before(async () => {
     await addCollection('db');
@@ -373,53 +387,53 @@ describe('narrow roles', () => {
   test('forcing a merge to fail needs permission to write every name in the scope', async () => {
     const body = { ...inCollection('db'), name: 'app_x', outline: { '!ref': 'backup:nokey' } };
     assertDenied(await send('POST', '/pillars?force=true', body, narrow), /all names of this scope/u);
-    ok(await send('POST', '/pillars?force=true', { ...body, name: 'app_y', outline: 1 }, narrow));
+    expectOk(await send('POST', '/pillars?force=true', { ...body, name: 'app_y', outline: 1 }, narrow));
     const wide = await world.scoped([{ role: 'editor', collections: ['db'] }]);
-    const { pid } = ok(await send('POST', '/pillars?force=true', body, wide));
-    ok(await send('DELETE', `/pillars/${pid}`));
+    const { pid } = expectOk(await send('POST', '/pillars?force=true', body, wide));
+    expectOk(await send('DELETE', `/pillars/${pid}`));
   });
 
   test('a narrow role cannot force a merge to fail through a proposal', async () => {
     const target = await addPillar('db', 'app_port', { value: 80 }, narrow);
     const body = { ...inCollection('db'), name: 'app_link', outline: { '!ref': 'app_port' } };
-    const { id } = ok(await send('POST', '/pillars?force=true&propose=true', body, narrow, {}));
-    ok(await send('DELETE', `/pillars/${target.pid}`, undefined, narrow));
+    const { id } = expectOk(await send('POST', '/pillars?force=true&propose=true', body, narrow, {}));
+    expectOk(await send('DELETE', `/pillars/${target.pid}`, undefined, narrow));
     const applied = await send('POST', `/proposals/${id}/apply`, undefined, narrow, {});
     assert.equal(plain(applied).reason, 'breaks_references');
   });
 
   test('moving a minion to another master needs permission on its collections', async () => {
     await addMinion('db-2', ['db']);
-    const ofMinions = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
+    const minionEditor = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
     assertDenied(
-      await send('POST', `${urlOf('db-2')}/move`, { master: 'west' }, ofMinions),
+      await send('POST', `${toMinionUrl('db-2')}/move`, { master: 'west' }, minionEditor),
       /minion:write.*the collection db/u,
     );
-    ok(await send('DELETE', urlOf('db-2')));
+    expectOk(await send('DELETE', toMinionUrl('db-2')));
   });
 
   test('a minion gets at most 1,000 recipes, even by force', async () => {
     await addCollection('many');
     await addMinion('many-1', ['many']);
     const create = (name: string, count: number) =>
-      send('POST', '/pillars?force=true', { ...inCollection('many'), name, outline: recipes(count) });
+      send('POST', '/pillars?force=true', { ...inCollection('many'), name, outline: buildRecipes(count) });
     assertProblem(await create('a', 1001), 422, 'unprocessable');
-    ok(await create('b', 2));
+    expectOk(await create('b', 2));
     assert.match(String(plain(await create('c', 999)).detail), /east\/many-1 would have 1001 recipes/u);
   });
 
   test('memberships and rules cannot give a minion more than 1,000 recipes either, and an import warns', async () => {
     await addCollection('more');
     // An export from an earlier release may contain a pillar that is over the limit. No minion gets this one yet.
-    const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: recipes(1001) };
+    const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: buildRecipes(1001) };
     assert.equal((await sendLines('/import', [record])).detail, undefined);
     const joined = { collections: ['many', 'more'] };
-    const answers = [
-      plain(await send('PUT', urlOf('many-1'), joined)),
-      plain(await send('PUT', '/collections/more/rule', byId('many-1'))),
+    const responses = [
+      plain(await send('PUT', toMinionUrl('many-1'), joined)),
+      plain(await send('PUT', '/collections/more/rule', buildIdRule('many-1'))),
       plain(await send('PATCH', '/collections/many', { parent_id: 'more' })),
     ];
-    for (const { detail } of answers) assert.match(String(detail), /east\/many-1 would have 1003 recipes/u);
+    for (const { detail } of responses) assert.match(String(detail), /east\/many-1 would have 1003 recipes/u);
 
     const minion = { kind: 'minion', master: 'east', id: 'many-1', ...joined };
     const reports = [
@@ -428,56 +442,57 @@ describe('narrow roles', () => {
     ];
     for (const { warnings } of reports)
       assert.match(JSON.stringify(warnings), /many-1 would have 1003 recipes/u);
-    assert.deepEqual(ok(await send('GET', urlOf('many-1'))).collections, joined.collections);
-    ok(await send('PUT', urlOf('many-1'), { collections: ['many'] }));
+    assert.deepEqual(expectOk(await send('GET', toMinionUrl('many-1'))).collections, joined.collections);
+    expectOk(await send('PUT', toMinionUrl('many-1'), { collections: ['many'] }));
   });
 
   test('a minion gets the values of two pillars with 60 recipes each', async () => {
     await addCollection('sixty');
     await addMinion('sixty-1', ['sixty']);
-    for (const name of ['a', 'b']) await addPillar('sixty', name, { outline: recipes(60) });
-    await waitFor('the values', async () => (await generatedOf('sixty-1')).length === 120, {
+    for (const name of ['a', 'b']) await addPillar('sixty', name, { outline: buildRecipes(60) });
+    await waitFor('the values', async () => (await listGenerated('sixty-1')).length === 120, {
       limitMs: 120_000,
     });
   });
 
   test('setting a rule needs permission to write all minions, and a restore needs permission on its names', async () => {
-    const ofDb = await world.scoped([{ role: 'editor', collections: ['db'] }]);
-    assertDenied(await send('PUT', '/collections/db/rule', byId('many-1'), ofDb), /minion:write/u);
+    const dbEditor = await world.scoped([{ role: 'editor', collections: ['db'] }]);
+    assertDenied(await send('PUT', '/collections/db/rule', buildIdRule('many-1'), dbEditor), /minion:write/u);
     const control = await addPillar('db', 'master_tops', { value: {} });
-    ok(await send('DELETE', `/pillars/${control.pid}`));
-    assertDenied(await undo(control, editor, NEW), /pillar:salt-control/u);
+    expectOk(await send('DELETE', `/pillars/${control.pid}`));
+    assertDenied(await undo(control, editor, IF_ABSENT), /pillar:salt-control/u);
   });
 
   test('values whose recipe is gone stay, an admin can delete them, and they do not block a rename', async () => {
     for (const count of [70, 140, 210]) {
-      const { pid } = await addPillar('db', 'app_keys', { outline: recipes(70) }, narrow);
-      await waitFor('the values', async () => (await generatedOf('db-1')).length === count, {
+      const { pid } = await addPillar('db', 'app_keys', { outline: buildRecipes(70) }, narrow);
+      await waitFor('the values', async () => (await listGenerated('db-1')).length === count, {
         limitMs: 120_000,
       });
-      ok(await send('DELETE', `/pillars/${pid}`, undefined, narrow));
+      expectOk(await send('DELETE', `/pillars/${pid}`, undefined, narrow));
     }
-    const [first, second, ...orphans] = await generatedOf('db-1');
-    ok(await send('DELETE', `/pillars/${first?.pid}`));
-    ok(await send('POST', `/pillars/${second?.pid}/purge`));
+    const [first, second, ...orphans] = await listGenerated('db-1');
+    expectOk(await send('DELETE', `/pillars/${first?.pid}`));
+    expectOk(await send('POST', `/pillars/${second?.pid}/purge`));
     assertProblem(await send('DELETE', `/pillars/${orphans[0]?.pid}`, undefined, editor), 403, 'forbidden');
-    await addPillar('db', 'app_keys', { outline: recipes(1) });
+    await addPillar('db', 'app_keys', { outline: buildRecipes(1) });
     const live = await waitFor(
       'the new value',
-      async () => (await generatedOf('db-1')).find(({ pid }) => !orphans.some((one) => one.pid === pid)),
+      async () =>
+        (await listGenerated('db-1')).find(({ pid }) => !orphans.some((orphan) => orphan.pid === pid)),
       { limitMs: 120_000 },
     );
     assertProblem(await send('DELETE', `/pillars/${live.pid}`), 409, 'conflict');
-    const { clock } = ok(await send('POST', `${urlOf('db-1')}/move`, { id: 'db-9' }));
+    const { clock } = expectOk(await send('POST', `${toMinionUrl('db-1')}/move`, { id: 'db-9' }));
     const types = [
       'minion.deleted',
       'minion.registered',
       ...orphans.map(() => 'pillar.deleted'),
       'pillar.moved',
     ];
-    assert.deepEqual(await typesAt(clock, types.length), types);
+    assert.deepEqual(await waitForEventTypes(clock, types.length), types);
     assert.deepEqual(
-      (await generatedOf('db-9')).map(({ pid }) => pid),
+      (await listGenerated('db-9')).map(({ pid }) => pid),
       [live.pid],
     );
   });
@@ -490,54 +505,60 @@ describe('rule-based memberships', () => {
     const minions = ids.map((id) => ({ kind: 'minion', master: 'west', id }));
     assert.equal((await sendLines('/import', minions)).detail, undefined);
     for (const pattern of ['fleet-1?', 'fleet-*']) {
-      const { clock } = ok(
+      const { clock } = expectOk(
         await send('PUT', '/collections/fleet/rule', { field: 'minion_id', op: 'glob', pattern }),
       );
-      const members = ok(await send('GET', '/minions?collection=fleet&limit=500')).items as Row[];
+      const members = expectOk(await send('GET', '/minions?collection=fleet&limit=500')).items as Row[];
       assert.equal(members.length, pattern === 'fleet-*' ? 201 : 10);
-      assert.equal(Math.max(...members.map((one) => Number(one.clock))), clock);
+      assert.equal(Math.max(...members.map((member) => Number(member.clock))), clock);
     }
-    ok(await send('DELETE', '/collections/fleet/rule'));
-    assert.deepEqual(ok(await send('GET', '/minions?collection=fleet')).items, []);
+    expectOk(await send('DELETE', '/collections/fleet/rule'));
+    assert.deepEqual(expectOk(await send('GET', '/minions?collection=fleet')).items, []);
   });
 
   test('a running process finishes a rule that another process stored before it died', async () => {
     await addCollection('late');
     await addMinion('late-1');
     await using store = await openSqliteStore({ path: world.storePath });
-    const rule = JSON.stringify(byId('late-1'));
+    const rule = JSON.stringify(buildIdRule('late-1'));
     const mutations = [{ kind: 'collection.rule', id: 'late', expect: undefined, rule }] as const;
     await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
-    assert.deepEqual(await waitFor('the member', () => ruledOf(urlOf('late-1')), { limitMs: 30_000 }), [
-      'late',
-    ]);
+    assert.deepEqual(
+      await waitFor('the member', () => fetchRuleCollections(toMinionUrl('late-1')), { limitMs: 30_000 }),
+      ['late'],
+    );
   });
 
   test("are listed in a changed minion's event, after both a write and an import", async () => {
     for (const id of ['ruled', 'named']) await addCollection(id);
-    ok(await send('PUT', '/collections/ruled/rule', byId('both-1')));
+    expectOk(await send('PUT', '/collections/ruled/rule', buildIdRule('both-1')));
     await addMinion('both-1');
-    ok(await send('PUT', urlOf('both-1'), { collections: ['named'] }));
+    expectOk(await send('PUT', toMinionUrl('both-1'), { collections: ['named'] }));
     await sendLines('/import', [{ kind: 'minion', master: 'east', id: 'both-1', collections: [] }]);
-    const told = (await eventsOf('both-1', 'minion.updated', 2)).map(({ collections }) => collections);
-    assert.deepEqual(told, [['ruled', 'named'], ['ruled']]);
+    const announcedCollections = (await waitForEvents('both-1', 'minion.updated', 2)).map(
+      ({ collections }) => collections,
+    );
+    assert.deepEqual(announcedCollections, [['ruled', 'named'], ['ruled']]);
   });
 
   test('are kept in the same write when a minion moves, if they depend on its facts', async () => {
     await addCollection('edge');
-    ok(await send('PUT', '/collections/edge/rule', { field: 'roles', op: 'eq', value: 'edge' }));
+    expectOk(await send('PUT', '/collections/edge/rule', { field: 'roles', op: 'eq', value: 'edge' }));
     await addMinion('edge-1');
-    ok(await send('POST', '/inventories', { master: 'east', minion_id: 'edge-1', roles: ['edge'] }));
-    ok(await send('POST', `${urlOf('edge-1')}/move`, { master: 'west' }));
-    assert.deepEqual((await eventsOf('edge-1', 'minion.moved', 1))[0]?.collections, ['edge']);
-    assert.equal((ok(await send('GET', '/masters/west/minions/edge-1/history')).items as Row[]).length, 1);
+    expectOk(await send('POST', '/inventories', { master: 'east', minion_id: 'edge-1', roles: ['edge'] }));
+    expectOk(await send('POST', `${toMinionUrl('edge-1')}/move`, { master: 'west' }));
+    assert.deepEqual((await waitForEvents('edge-1', 'minion.moved', 1))[0]?.collections, ['edge']);
+    assert.equal(
+      (expectOk(await send('GET', '/masters/west/minions/edge-1/history')).items as Row[]).length,
+      1,
+    );
   });
 });
 
 describe('records are validated at every entry point', () => {
   test('a pillar that is renamed to a directive must fit its technique', async () => {
     const create = async (name: string, value: object) =>
-      ok(await send('POST', '/pillars', { tgt_type: 'root', name, value }));
+      expectOk(await send('POST', '/pillars', { tgt_type: 'root', name, value }));
     const parameters = { type: 'object', properties: { port: { type: 'integer' } } };
     await create('technique/sshd/1', {
       instances: 'one',
@@ -554,30 +575,30 @@ describe('records are validated at every entry point', () => {
   });
 
   test('a proposed directive must still fit its technique when it is applied', async () => {
-    const techniqueWith = (type: string) => ({
+    const buildTechnique = (type: string) => ({
       instances: 'one',
       path: 'ntp/1',
       files: { 'init.sls': '0'.repeat(64) },
       parameters: { type: 'object', properties: { port: { type } } },
     });
     const root = { tgt_type: 'root' };
-    const { pid } = ok(
-      await send('POST', '/pillars', { ...root, name: 'technique/ntp/1', value: techniqueWith('integer') }),
+    const { pid } = expectOk(
+      await send('POST', '/pillars', { ...root, name: 'technique/ntp/1', value: buildTechnique('integer') }),
     );
     const directive = {
       ...root,
       name: 'directive/ntp',
       value: { technique: 'ntp/1', parameters: { port: 123 } },
     };
-    const { id } = ok(await send('POST', '/pillars?propose=true', directive, world.admin, {}));
-    ok(await send('PUT', `/pillars/${pid}`, { value: techniqueWith('string') }));
+    const { id } = expectOk(await send('POST', '/pillars?propose=true', directive, world.admin, {}));
+    expectOk(await send('PUT', `/pillars/${pid}`, { value: buildTechnique('string') }));
     const applied = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
     assertProblem(applied, 422, 'unprocessable');
     assert.match(String(plain(applied).detail), /directive\/ntp is invalid.*must be string/u);
   });
 
   test("invalid merge options cannot replace a template's default", async () => {
-    ok(await send('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} }));
+    expectOk(await send('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} }));
     const save = (value: object) =>
       send(
         'PUT',
@@ -586,14 +607,14 @@ describe('records are validated at every entry point', () => {
         world.admin,
         {},
       );
-    ok(await save({}));
+    expectOk(await save({}));
     assertProblem(await save({ nginx: 'sideways' }), 422, 'value_invalid');
   });
 });
 
 describe('the table of entry points matches what the API rejects', () => {
   /** For each check, a pillar that is invalid for any minion that gets it, and the expected error. */
-  const FAULTS: Record<string, { outline: unknown; refusal: RegExp }> = {
+  const INVALID_PILLARS: Record<string, { outline: unknown; refusal: RegExp }> = {
     references: { outline: { '!ref': 'nowhere' }, refusal: /would break references/u },
     schemas: { outline: 'text', refusal: /must be integer/u },
     certificates: {
@@ -601,26 +622,26 @@ describe('the table of entry points matches what the API rejects', () => {
       refusal: /would get no pillar/u,
     },
   };
-  type Scene = { id: string; outline: unknown };
-  const join = async ({ id }: Scene) => plain(await send('PUT', urlOf(id), { collections: [id] }));
-  const write = async ({ id, outline }: Scene) =>
+  type Scenario = { id: string; outline: unknown };
+  const join = async ({ id }: Scenario) => plain(await send('PUT', toMinionUrl(id), { collections: [id] }));
+  const write = async ({ id, outline }: Scenario) =>
     plain(await send('POST', '/pillars', { ...inCollection(id), name: id, outline }));
-  const setRule = async ({ id }: Scene, rule: object) =>
+  const setRule = async ({ id }: Scenario, rule: object) =>
     plain(await send('PUT', `/collections/${id}/rule`, rule));
-  const inTurn =
-    (...steps: ((scene: Scene) => Promise<Row>)[]) =>
-    async (scene: Scene) => {
-      let answer: Row = {};
+  const chainSteps =
+    (...steps: ((scenario: Scenario) => Promise<Row>)[]) =>
+    async (scenario: Scenario) => {
+      let response: Row = {};
       for (const step of steps) {
-        assert.equal(answer.detail, undefined);
-        answer = await step(scene);
+        assert.equal(response.detail, undefined);
+        response = await step(scenario);
       }
-      return answer;
+      return response;
     };
   /** Each scenario ends with a change through its entry point that gives the invalid pillar to a minion. */
-  const WAYS: Partial<Record<Door, (scene: Scene) => Promise<Row>>> = {
-    pillar: inTurn(join, write),
-    git: inTurn(join, async ({ id, outline: form }) =>
+  const STEPS_BY_ENTRY_POINT: Partial<Record<Door, (scenario: Scenario) => Promise<Row>>> = {
+    pillar: chainSteps(join, write),
+    git: chainSteps(join, async ({ id, outline: form }) =>
       (await addRepository(id))('apply', [
         { kind: 'collection', id, name: id },
         { kind: 'pillar', scope: { kind: 'collection', id }, name: id, form, hidden: false },
@@ -629,35 +650,35 @@ describe('the table of entry points matches what the API rejects', () => {
     // The minion joins only through the rule in the same file.
     import: ({ id, outline }) =>
       sendLines('/import', [
-        { kind: 'collection', id, name: id, rule: byId(id) },
+        { kind: 'collection', id, name: id, rule: buildIdRule(id) },
         { kind: 'pillar', ...inCollection(id), name: id, outline },
       ]),
-    membership: inTurn(write, join),
-    rule: inTurn(write, (scene) => setRule(scene, byId(scene.id))),
-    inventory: inTurn(
+    membership: chainSteps(write, join),
+    rule: chainSteps(write, (scenario) => setRule(scenario, buildIdRule(scenario.id))),
+    inventory: chainSteps(
       write,
-      (scene) => setRule(scene, { field: 'roles', op: 'eq', value: scene.id }),
+      (scenario) => setRule(scenario, { field: 'roles', op: 'eq', value: scenario.id }),
       async ({ id }) =>
         plain(await send('POST', '/inventories', { master: 'east', minion_id: id, roles: [id] })),
     ),
-    minion: inTurn(
+    minion: chainSteps(
       write,
-      (scene) => setRule(scene, byId(`${scene.id}-2`)),
-      async ({ id }) => plain(await send('POST', `${urlOf(id)}/move`, { id: `${id}-2` })),
+      (scenario) => setRule(scenario, buildIdRule(`${scenario.id}-2`)),
+      async ({ id }) => plain(await send('POST', `${toMinionUrl(id)}/move`, { id: `${id}-2` })),
     ),
   };
 
-  for (const [door, way] of Object.entries(WAYS)) {
-    for (const [check, { outline, refusal }] of Object.entries(FAULTS)) {
-      test(`${door}: ${check}`, async () => {
-        const id = `${door}-${check}`;
+  for (const [entryPoint, runSteps] of Object.entries(STEPS_BY_ENTRY_POINT)) {
+    for (const [check, { outline, refusal }] of Object.entries(INVALID_PILLARS)) {
+      test(`${entryPoint}: ${check}`, async () => {
+        const id = `${entryPoint}-${check}`;
         await addCollection(id);
         await addMinion(id);
         const url = `/schemas/${encodeURIComponent(`root:${id}`)}`;
         if (check === 'schemas')
-          ok(await send('PUT', url, { schema: { type: 'integer' } }, world.admin, NEW));
-        const { detail = 'accepted' } = await way({ id, outline });
-        assert.match(String(detail), refuses(door as Door, check) ? refusal : /^accepted$/u);
+          expectOk(await send('PUT', url, { schema: { type: 'integer' } }, world.admin, IF_ABSENT));
+        const { detail = 'accepted' } = await runSteps({ id, outline });
+        assert.match(String(detail), refuses(entryPoint as Door, check) ? refusal : /^accepted$/u);
       });
     }
   }
@@ -671,7 +692,7 @@ test('after a rename by hand, a plan advises a pull and not the opposite move', 
   const login = await addPillar('vendors', 'login', { outline: forms.login });
   const run = await addRepository('vendors');
   for (const { pid, name } of [key, login])
-    ok(await send('POST', `/pillars/${pid}/rename`, { name: `new_${name}` }));
+    expectOk(await send('POST', `/pillars/${pid}/rename`, { name: `new_${name}` }));
   const files = Object.entries(forms).map(([name, form]) => ({
     kind: 'pillar',
     scope,
@@ -689,17 +710,17 @@ test('after a rename by hand, a plan advises a pull and not the opposite move', 
 });
 
 test("a revert restores a minion's secrets, but not after the minion was deleted", async () => {
-  ok(await send('POST', '/masters', { id: 'edge' }));
+  expectOk(await send('POST', '/masters', { id: 'edge' }));
   const url = '/masters/edge/minions/edge-1';
   const scope = { kind: 'minion', master: 'edge', id: 'edge-1' };
   const owns = [{ kind: 'master', id: 'edge' }];
-  ok(await send('PUT', url, { collections: [] }, world.admin, NEW));
+  expectOk(await send('PUT', url, { collections: [] }, world.admin, IF_ABSENT));
   const target = { tgt_type: 'minion', master: 'edge', minion_id: 'edge-1' };
-  ok(await send('POST', '/pillars', { ...target, name: 'api_key', value: 'hunter2', is_secret: true }));
-  const { clock: seen } = ok(await send('POST', '/repositories', { id: 'edge', owns }));
+  expectOk(await send('POST', '/pillars', { ...target, name: 'api_key', value: 'hunter2', is_secret: true }));
+  const { clock: seen } = expectOk(await send('POST', '/repositories', { id: 'edge', owns }));
   const forms = { root_pw: { '!generate': { type: 'password' } }, api_key: { '!secret': null } };
   const run = async (step: string, ...names: (keyof typeof forms)[]) => {
-    const after = Object(ok(await send('GET', '/repositories/edge')).applied).commit;
+    const after = Object(expectOk(await send('GET', '/repositories/edge')).applied).commit;
     const files = names.map((name) => ({ kind: 'pillar', scope, name, form: forms[name], hidden: false }));
     const drop_generated = names.length === 0 ? ['root_pw'] : [];
     const head = { kind: 'head', records: files.length, repository: 'edge', seen, commit: '1'.repeat(40) };
@@ -711,12 +732,13 @@ test("a revert restores a minion's secrets, but not after the minion was deleted
   const apply = async (...names: (keyof typeof forms)[]) =>
     assert.equal((await run('apply', ...names)).detail, undefined);
   const reveal = async () => {
-    const { items } = ok(
+    const { items } = expectOk(
       await send('POST', '/pillars/list', { master: 'edge', minion_id: 'edge-1' }, world.admin, {}),
     );
     const { pid } = (items as Row[]).find(({ name }) => name === 'root_pw') ?? assert.fail();
     return (
-      ok(await send('POST', `/pillars/${pid}/reveal`, undefined, world.admin, {})).value ?? assert.fail()
+      expectOk(await send('POST', `/pillars/${pid}/reveal`, undefined, world.admin, {})).value ??
+      assert.fail()
     );
   };
   await apply('root_pw', 'api_key');
@@ -726,8 +748,8 @@ test("a revert restores a minion's secrets, but not after the minion was deleted
   assert.deepEqual(await reveal(), stolen);
 
   await apply();
-  ok(await send('DELETE', url));
-  ok(await send('PUT', url, { collections: [] }, world.admin, NEW));
+  expectOk(await send('DELETE', url));
+  expectOk(await send('PUT', url, { collections: [] }, world.admin, IF_ABSENT));
   assert.match(JSON.stringify((await run('plan', 'api_key')).problems), /the minion was deleted/u);
   assert.match(String((await run('plan', 'root_pw')).notes), /gets a new value.*the minion was deleted/u);
   await apply('root_pw');
@@ -737,16 +759,17 @@ test("a revert restores a minion's secrets, but not after the minion was deleted
 describe('under a protection', () => {
   test('a proposal outlives the token of its author, unless that token is deleted', async () => {
     await addCollection('jobs');
-    const job = ok(await send('POST', '/tokens', { sub: 'job', roles: ['editor'] }));
+    const job = expectOk(await send('POST', '/tokens', { sub: 'job', roles: ['editor'] }));
     const client = createApiClient(world.api.url, String(job.token));
     const propose = async (name: string) =>
-      ok(await send('POST', '/pillars?propose=true', { ...inCollection('jobs'), name, value: 1 }, client, {}))
-        .id;
+      expectOk(
+        await send('POST', '/pillars?propose=true', { ...inCollection('jobs'), name, value: 1 }, client, {}),
+      ).id;
     const [first, second] = [await propose('first'), await propose('second')];
     await addMinion('jobs-1', ['jobs']);
     const rule = { collection: 'jobs', approvers: ['job-lead'] };
     const lead = await world.as(['viewer'], 'job-lead');
-    ok(await send('PUT', '/protections/jobs', rule, world.admin, NEW));
+    expectOk(await send('PUT', '/protections/jobs', rule, world.admin, IF_ABSENT));
     // A short lifetime could run out before the proposals are made, so shorten it afterward.
     await using store = await openSqliteStore({ path: world.storePath });
     const { tick, ...token } = (await store.getToken(String(job.id))) ?? assert.fail();
@@ -755,13 +778,16 @@ describe('under a protection', () => {
     await store.write({ by: 'test', atMs: Date.now(), mutations, events: [] });
     assert.equal((await send('GET', '/whoami', undefined, client, {})).status, 401);
 
-    const { digest } = ok(await send('GET', `/proposals/${first}/effects`));
-    ok(await send('POST', `/proposals/${first}/approve`, { digest }, lead, {}));
-    assert.equal(ok(await send('POST', `/proposals/${first}/apply`, undefined, lead, {})).state, 'applied');
-    ok(await send('DELETE', `/tokens/${job.id}`, undefined, world.admin, {}));
-    const late = await send('POST', `/proposals/${second}/apply`, undefined, lead, {});
-    assertProblem(late, 409, 'conflict');
-    assert.match(String(plain(late).detail), /is closed; its author's token was deleted/u);
+    const { digest } = expectOk(await send('GET', `/proposals/${first}/effects`));
+    expectOk(await send('POST', `/proposals/${first}/approve`, { digest }, lead, {}));
+    assert.equal(
+      expectOk(await send('POST', `/proposals/${first}/apply`, undefined, lead, {})).state,
+      'applied',
+    );
+    expectOk(await send('DELETE', `/tokens/${job.id}`, undefined, world.admin, {}));
+    const lateResponse = await send('POST', `/proposals/${second}/apply`, undefined, lead, {});
+    assertProblem(lateResponse, 409, 'conflict');
+    assert.match(String(plain(lateResponse).detail), /is closed; its author's token was deleted/u);
   });
 
   test('the approver is told that a commit puts a plain value over a secret', async () => {
@@ -772,11 +798,11 @@ describe('under a protection', () => {
     await protect('opened');
     const scope = { kind: 'collection', id: 'opened' };
     const file = { kind: 'pillar', scope, name: 'db', form: { key: 'none' }, hidden: false };
-    const answer = await run('apply', [{ ...scope, name: 'opened' }, file]);
-    const id = answer.id ?? assert.fail(JSON.stringify(answer));
-    const { notes } = ok(await send('GET', `/proposals/${id}/effects`));
+    const response = await run('apply', [{ ...scope, name: 'opened' }, file]);
+    const id = response.id ?? assert.fail(JSON.stringify(response));
+    const { notes } = expectOk(await send('GET', `/proposals/${id}/effects`));
     assert.match(String(notes), /db:key in collection opened replaces a secret .* stays in git's history/u);
-    ok(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
+    expectOk(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
   });
 
   test('a proposal names the minions that lose a protection, and a later approver learns who withdrew it', async () => {
@@ -784,18 +810,18 @@ describe('under a protection', () => {
     await addMinion('wide-1', ['wide']);
     await addMinion('wide-2', ['wide', 'other']);
     await protect('wide');
-    const notesOf = async (method: string, collection?: string | null) => {
+    const fetchNotes = async (method: string, collection?: string | null) => {
       const body = collection === undefined ? undefined : { collection, approvers: ['lead'] };
-      const { id } = ok(await send(method, '/protections/wide?propose=true', body));
-      const { notes } = ok(await send('GET', `/proposals/${id}/effects`));
-      ok(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
-      const late = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
-      assert.match(String(plain(late).detail), /is closed; it was withdrawn by /u);
+      const { id } = expectOk(await send(method, '/protections/wide?propose=true', body));
+      const { notes } = expectOk(await send('GET', `/proposals/${id}/effects`));
+      expectOk(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
+      const lateResponse = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
+      assert.match(String(plain(lateResponse).detail), /is closed; it was withdrawn by /u);
       return String((notes as string[])[0]);
     };
-    assert.match(await notesOf('PUT', null), /will cover all minions instead of collection wide\.$/u);
-    assert.match(await notesOf('PUT', 'other'), /1 minion will lose this protection: east\/wide-1\.$/u);
-    assert.match(await notesOf('DELETE'), /stop covering collection wide\. 2 minions will lose/u);
+    assert.match(await fetchNotes('PUT', null), /will cover all minions instead of collection wide\.$/u);
+    assert.match(await fetchNotes('PUT', 'other'), /1 minion will lose this protection: east\/wide-1\.$/u);
+    assert.match(await fetchNotes('DELETE'), /stop covering collection wide\. 2 minions will lose/u);
   });
 
   test('a plan says that a protected collection cannot be deleted', async () => {
@@ -814,12 +840,12 @@ describe('under a protection', () => {
     await addMinion('prod-1', ['prod']);
     await protect('prod');
     hookRuns.length = 0;
-    assertProblem(await send('DELETE', urlOf('prod-1')), 409, 'conflict');
-    assertProblem(await send('POST', `${urlOf('prod-1')}/move`, { id: 'prod-2' }), 409, 'conflict');
-    assert.equal((await send('DELETE', `${urlOf('prod-1')}?propose=true`)).status, 202);
+    assertProblem(await send('DELETE', toMinionUrl('prod-1')), 409, 'conflict');
+    assertProblem(await send('POST', `${toMinionUrl('prod-1')}/move`, { id: 'prod-2' }), 409, 'conflict');
+    assert.equal((await send('DELETE', `${toMinionUrl('prod-1')}?propose=true`)).status, 202);
     assert.equal(hookRuns.length, 0);
-    ok(await send('DELETE', `${urlOf('prod-1')}?emergency=true`));
-    assert.deepEqual(hookRuns, [urlOf('prod-1')]);
+    expectOk(await send('DELETE', `${toMinionUrl('prod-1')}?emergency=true`));
+    assert.deepEqual(hookRuns, [toMinionUrl('prod-1')]);
   });
 });
 
@@ -827,7 +853,7 @@ describe('the audit records of an apply', () => {
   const apply = ({ id }: Row, client = world.admin) =>
     send('POST', `/proposals/${id}/apply`, undefined, client, {});
   /** Waits for the record that a batch left for one object. */
-  const partOf = (name: string) =>
+  const waitForAuditRecord = (name: string) =>
     waitFor(`the audit record of ${name}`, async () =>
       (await auditRecords(world.bus)).find(
         ({ objectRef, annotations }) => objectRef?.name === name && annotations?.['colonnade/part-of'],
@@ -837,9 +863,11 @@ describe('the audit records of an apply', () => {
   test('name a protection that a proposal wrote', async () => {
     await addCollection('audited');
     const body = { collection: 'audited', approvers: ['lead'] };
-    const proposal = ok(await send('PUT', '/protections/guard?propose=true', body, world.admin, NEW));
-    ok(await apply(proposal));
-    const { verb, objectRef, annotations } = await partOf('guard');
+    const proposal = expectOk(
+      await send('PUT', '/protections/guard?propose=true', body, world.admin, IF_ABSENT),
+    );
+    expectOk(await apply(proposal));
+    const { verb, objectRef, annotations } = await waitForAuditRecord('guard');
     assert.deepEqual([verb, objectRef?.resource], ['create', 'protections']);
     assert.equal(annotations?.['colonnade/proposal'], proposal.id);
     assert.match(annotations?.['colonnade/reason'] ?? '', /applied by/u);
@@ -848,10 +876,10 @@ describe('the audit records of an apply', () => {
   test('tell a restore from a change', async () => {
     await addCollection('restored');
     const pillar = await addPillar('restored', 'comes_back', { value: 1 });
-    ok(await edit(pillar, 2));
+    expectOk(await edit(pillar, 2));
     const body = { tick: pillar.clock };
-    ok(await apply(ok(await send('POST', `/pillars/${pillar.pid}/restore?propose=true`, body))));
-    assert.equal((await partOf('comes_back')).annotations?.['colonnade/restored'], 'true');
+    expectOk(await apply(expectOk(await send('POST', `/pillars/${pillar.pid}/restore?propose=true`, body))));
+    assert.equal((await waitForAuditRecord('comes_back')).annotations?.['colonnade/restored'], 'true');
   });
 
   test('name both ends of a move in the files', () => {
@@ -869,12 +897,12 @@ describe('the audit records of an apply', () => {
   test("keep the caller's own reason if the apply is refused", async () => {
     await addCollection('refused');
     const { pid } = await addPillar('refused', 'stays_sealed', { value: 'x', is_secret: true });
-    const proposal = ok(await send('POST', `/pillars/${pid}/unseal?propose=true`, {}));
+    const proposal = expectOk(await send('POST', `/pillars/${pid}/unseal?propose=true`, {}));
     const approver = await world.as(['viewer'], 'checker');
     const body = { collection: 'refused', approvers: ['checker'] };
-    ok(await send('PUT', '/protections/refused', body, world.admin, NEW));
-    const { digest } = ok(await send('GET', `/proposals/${proposal.id}/effects`));
-    ok(await send('POST', `/proposals/${proposal.id}/approve`, { digest }, approver, {}));
+    expectOk(await send('PUT', '/protections/refused', body, world.admin, IF_ABSENT));
+    const { digest } = expectOk(await send('GET', `/proposals/${proposal.id}/effects`));
+    expectOk(await send('POST', `/proposals/${proposal.id}/approve`, { digest }, approver, {}));
     const refused = await apply(proposal, approver);
     assertDenied(refused, /decrypts a secret/u);
     const record = await waitFor('the audit record of the refusal', async () =>

@@ -21,19 +21,19 @@ const root = { tgt_type: 'root' } as const;
 /** This merger only echoes its requests. The real one has its own tests, and test/e2e covers both together. */
 describe("a preview's request to a merger", () => {
   let world: ApiWorld;
-  const asked: Record<string, unknown>[] = [];
+  const requests: Record<string, unknown>[] = [];
 
   const preview = (body: object) =>
     sendPlain(world.admin, 'POST', '/explain/preview', { master: 'm1', minion_id: 'web-1', ...body });
-  const set = (name: string, more: object) => ({ op: 'set', ...root, name, ...more });
-  const warningsAbout = async (body: object) => {
+  const buildSetChange = (name: string, overrides: object) => ({ op: 'set', ...root, name, ...overrides });
+  const fetchWarnings = async (body: object) => {
     // On a busy machine, a preview may give up on the checks.
-    const answer = await waitFor('the checks to finish', async () => {
-      const one = await preview(body);
-      return String(plain(one).warnings).includes('did not finish') ? undefined : one;
+    const response = await waitFor('the checks to finish', async () => {
+      const attempt = await preview(body);
+      return String(plain(attempt).warnings).includes('did not finish') ? undefined : attempt;
     });
-    assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
-    return plain(answer).warnings;
+    assert.equal(response.status, 200, JSON.stringify(plain(response)));
+    return plain(response).warnings;
   };
 
   before(async () => {
@@ -47,29 +47,29 @@ describe("a preview's request to a merger", () => {
       is_secret: true,
     });
     const merger = await world.bus.as('pillar-merger');
-    const repeat = route(mergerExplain, async (request) => {
-      asked.push(request);
+    const echoRoute = route(mergerExplain, async (request) => {
+      requests.push(request);
       if (request.past !== undefined) throw new ColonnadeError('too_large', 'the answer is too large');
       const { master, minion_id, pillarenv, changes = [] } = request;
-      const keys = changes.map(({ name, is_secret, op: _, ...place }, change) => {
-        return { name, is_secret, value: null, winner: { pid: null, ...place, change }, overrode: [] };
+      const keys = changes.map(({ name, is_secret, op: _, ...location }, change) => {
+        return { name, is_secret, value: null, winner: { pid: null, ...location, change }, overrode: [] };
       });
       return { clock: 1, master, minion_id, pillarenv, scopes: [], keys };
     });
-    await merger.serve({ name: 'pillar-merger', version: '0.1.0', description: 'test' }, [repeat]);
+    await merger.serve({ name: 'pillar-merger', version: '0.1.0', description: 'test' }, [echoRoute]);
   });
   after(() => world[Symbol.asyncDispose]());
 
   test('values are not sent, and no secret appears in the response or the audit log', async () => {
     const changes = [
-      set('open', { value: [PLAIN] }),
-      set('password', { value: SECRET, is_secret: true }),
-      set('sealed', { value: SECRET }),
-      set('no_value', { is_secret: true }),
+      buildSetChange('open', { value: [PLAIN] }),
+      buildSetChange('password', { value: SECRET, is_secret: true }),
+      buildSetChange('sealed', { value: SECRET }),
+      buildSetChange('no_value', { is_secret: true }),
     ];
-    const answer = await preview({ changes });
-    assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
-    const keys = plain(answer).keys as { name: string; value: unknown; is_secret: boolean }[];
+    const response = await preview({ changes });
+    assert.equal(response.status, 200, JSON.stringify(plain(response)));
+    const keys = plain(response).keys as { name: string; value: unknown; is_secret: boolean }[];
     assert.deepEqual(
       keys.map(({ name, value, is_secret }) => [name, value, is_secret]),
       [
@@ -79,22 +79,22 @@ describe("a preview's request to a merger", () => {
         ['no_value', '*******', true],
       ],
     );
-    const request = JSON.stringify(asked.at(-1));
+    const request = JSON.stringify(requests.at(-1));
     assert.ok(!request.includes(PLAIN) && !request.includes('horse'), request);
     const hidden = plain(await preview({ changes, values: 'omit' })).keys as { value: unknown }[];
     assert.deepEqual(
       hidden.map(({ value }) => value),
       [null, null, null, null],
     );
-    const ofPreviews = async () => {
+    const findPreviewRecords = async () => {
       const records = await auditRecords(world.bus);
-      const own = records.filter(({ requestURI, stage }) => {
+      const matches = records.filter(({ requestURI, stage }) => {
         return requestURI === '/explain/preview' && stage === 'ResponseComplete';
       });
-      return own.length >= 2 ? own : undefined;
+      return matches.length >= 2 ? matches : undefined;
     };
-    const own = await waitFor('the records of both', ofPreviews);
-    for (const { verb, objectRef } of own) {
+    const previewRecords = await waitFor('the records of both', findPreviewRecords);
+    for (const { verb, objectRef } of previewRecords) {
       assert.equal(verb, 'get');
       assert.deepEqual(
         [objectRef?.namespace, objectRef?.name, objectRef?.subresource],
@@ -106,32 +106,37 @@ describe("a preview's request to a merger", () => {
   });
 
   test('a change that could not be written is rejected, with its position', async () => {
-    const before = asked.length;
-    const many = Array.from({ length: 201 }, (_, i) => set(`n${i}`, { value: 1 }));
-    const refused = [
-      [[set('a', {})], 422, 'unprocessable', 'changes.0.value'],
-      [[set('a', { value: 1 }), set('a', { value: 2 })], 422, 'unprocessable', 'changes.1.name'],
+    const before = requests.length;
+    const tooManyChanges = Array.from({ length: 201 }, (_, i) => buildSetChange(`n${i}`, { value: 1 }));
+    const refusedCases = [
+      [[buildSetChange('a', {})], 422, 'unprocessable', 'changes.0.value'],
+      [
+        [buildSetChange('a', { value: 1 }), buildSetChange('a', { value: 2 })],
+        422,
+        'unprocessable',
+        'changes.1.name',
+      ],
       [[{ op: 'delete', ...root, name: 'none' }], 422, 'unprocessable', 'changes.0.name'],
       [[{ op: 'delete', ...root, name: 'sealed', value: 1 }], 422, 'unprocessable', 'changes.0.value'],
-      [[set('a', { value: { $enc: {} } })], 422, 'value_invalid', 'changes.0.value'],
-      [[set('_errors', { value: 1 })], 422, 'unprocessable', 'changes.0.name'],
+      [[buildSetChange('a', { value: { $enc: {} } })], 422, 'value_invalid', 'changes.0.value'],
+      [[buildSetChange('_errors', { value: 1 })], 422, 'unprocessable', 'changes.0.name'],
       [
         [{ op: 'set', tgt_type: 'minion', minion_id: 'x', master: 'm1', name: 'a', value: 1 }],
         422,
         'unknown_minion',
         'changes.0.minion_id',
       ],
-      [many, 422, 'unprocessable', 'changes'],
+      [tooManyChanges, 422, 'unprocessable', 'changes'],
     ] as const;
-    for (const [changes, status, code, field] of refused) {
+    for (const [changes, status, code, field] of refusedCases) {
       assertProblem(await preview({ changes }), status, code, field);
     }
     assertProblem(await preview({ collections: ['none'] }), 422, 'unprocessable', 'collections.0');
-    assert.equal(asked.length, before, 'no merger was asked');
+    assert.equal(requests.length, before, 'no merger was asked');
   });
 
   test('a preview says why its changes could not be saved', async () => {
-    const warningsOf = (...changes: object[]) => warningsAbout({ changes });
+    const fetchChangeWarnings = (...changes: object[]) => fetchWarnings({ changes });
     await sendPlain(
       world.admin,
       'PUT',
@@ -147,18 +152,29 @@ describe("a preview's request to a merger", () => {
       copyOfOwn: { '!secret-ref': 'fields:own' },
       copyOfShared: { '!secret-ref': 'fields:shared' },
     };
-    assert.equal(await warningsOf(set('fields', { outline }), set('sealed', { value: SECRET })), undefined);
-    const broken = String(await warningsOf(set('app', { outline: { '!ref': 'nowhere' } })));
+    assert.equal(
+      await fetchChangeWarnings(
+        buildSetChange('fields', { outline }),
+        buildSetChange('sealed', { value: SECRET }),
+      ),
+      undefined,
+    );
+    const broken = String(
+      await fetchChangeWarnings(buildSetChange('app', { outline: { '!ref': 'nowhere' } })),
+    );
     assert.match(broken, /^saving this would be refused: this would break references: .*m1\/other/u);
-    const grain = set('site', { outline: { '!ref': 'colonnade:grains' } });
-    assert.match(String(await warningsOf(grain)), /^saving this would be refused: site: name one grain/u);
+    const grain = buildSetChange('site', { outline: { '!ref': 'colonnade:grains' } });
+    assert.match(
+      String(await fetchChangeWarnings(grain)),
+      /^saving this would be refused: site: name one grain/u,
+    );
   });
 
   test('past scopes that are too large are rejected with a suggested alternative', async () => {
-    const answer = await preview({ at: 1, values: 'omit' });
-    assertProblem(answer, 422, 'unprocessable', 'at');
+    const response = await preview({ at: 1, values: 'omit' });
+    assertProblem(response, 422, 'unprocessable', 'at');
     assert.match(
-      String(plain(answer).detail),
+      String(plain(response).detail),
       /over 4 MiB: ask for some of its environments with pillarenv/u,
     );
     for (const at of [-1, 1.5, 'noon', '2026-01-01', null]) {
@@ -176,11 +192,11 @@ describe("a preview's request to a merger", () => {
       { collections: ['shop'] },
       { 'if-none-match': '*' },
     );
-    const move = (collection_id: string, parent_id: string | null, more = {}) =>
-      preview({ minion_id: 'shop-1', moved: { collection_id, parent_id }, ...more });
+    const move = (collection_id: string, parent_id: string | null, overrides = {}) =>
+      preview({ minion_id: 'shop-1', moved: { collection_id, parent_id }, ...overrides });
     for (const parent of ['db', null]) {
       assert.equal((await move('shop', parent)).status, 200);
-      const { collections, tree } = (asked.at(-1) as { former: FormerPlace }).former;
+      const { collections, tree } = (requests.at(-1) as { former: FormerPlace }).former;
       assert.deepEqual(
         [collections, tree.find(({ id }) => id === 'shop')?.parent_id ?? null],
         [['shop'], parent],
@@ -199,8 +215,8 @@ describe("a preview's request to a merger", () => {
 
   test('memberships and moves are checked like their writes, and nothing is stored', async () => {
     const create = async (method: 'PUT' | 'POST', url: string, body: object) => {
-      const answer = await sendPlain(world.admin, method, url, body, { 'if-none-match': '*' });
-      assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
+      const response = await sendPlain(world.admin, method, url, body, { 'if-none-match': '*' });
+      assert.ok(response.status < 300, JSON.stringify(plain(response)));
     };
     for (const id of ['free', 'strict', 'held']) await create('POST', '/collections', { id, name: id });
     await create('POST', '/collections', { id: 'listed', name: 'listed.sls (not proved)' });
@@ -210,13 +226,22 @@ describe("a preview's request to a merger", () => {
     await create('PUT', '/schemas/root%3Aport', { schema: { type: 'integer' } });
     await world.tokenOf(['viewer'], 'ann');
     await create('PUT', '/protections/prod', { collection: 'held', approvers: ['ann'] });
-    const told = (body: object) => warningsAbout({ minion_id: 'dry-1', ...body }).then(String);
-    assert.equal(await told({ collections: ['free'] }), 'undefined');
-    const misfit = /^saving this would be refused: .*must be integer/u;
-    assert.match(await told({ collections: ['strict'] }), misfit);
-    assert.match(await told({ moved: { collection_id: 'free', parent_id: 'strict' } }), misfit);
-    assert.match(await told({ collections: ['held'], with_rules: true }), /^the protection prod holds/u);
-    assert.match(await told({ minion_id: 'new-1', with_rules: true }), /^new-1 is in none of the/u);
+    const fetchWarningText = (body: object) => fetchWarnings({ minion_id: 'dry-1', ...body }).then(String);
+    assert.equal(await fetchWarningText({ collections: ['free'] }), 'undefined');
+    const violationPattern = /^saving this would be refused: .*must be integer/u;
+    assert.match(await fetchWarningText({ collections: ['strict'] }), violationPattern);
+    assert.match(
+      await fetchWarningText({ moved: { collection_id: 'free', parent_id: 'strict' } }),
+      violationPattern,
+    );
+    assert.match(
+      await fetchWarningText({ collections: ['held'], with_rules: true }),
+      /^the protection prod holds/u,
+    );
+    assert.match(
+      await fetchWarningText({ minion_id: 'new-1', with_rules: true }),
+      /^new-1 is in none of the/u,
+    );
     const { collections } = plain(await sendPlain(world.admin, 'GET', '/masters/m1/minions/dry-1'));
     assert.deepEqual(collections, ['free', 'listed']);
   });
@@ -226,7 +251,7 @@ describe("a preview's request to a merger", () => {
     const pillar = { tgt_type: 'collection', tgt_id: 'broken', name: 'x', outline: { '!ref': 'nowhere:y' } };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
     const body = { collections: ['broken'] };
-    const warnings = await warningsAbout({ minion_id: 'other', ...body, with_rules: true });
+    const warnings = await fetchWarnings({ minion_id: 'other', ...body, with_rules: true });
     assert.match(String(warnings), /^this would break references: x for m1\/other: /u);
     const written = await sendPlain(world.admin, 'PUT', '/masters/m1/minions/other', body, {
       'if-match': '*',
@@ -235,12 +260,16 @@ describe("a preview's request to a merger", () => {
   });
 
   test('a change that hides a mapping from the minion gets a warning', async () => {
-    const below = { tgt_type: 'collection', tgt_id: 'web', name: 'sshd', value: { port: 22 } };
-    assert.equal((await sendPlain(world.admin, 'POST', '/pillars', below)).status, 201);
+    const inheritedPillar = { tgt_type: 'collection', tgt_id: 'web', name: 'sshd', value: { port: 22 } };
+    assert.equal((await sendPlain(world.admin, 'POST', '/pillars', inheritedPillar)).status, 201);
     const change = { op: 'set', tgt_type: 'collection', collection_id: 'shop', name: 'sshd' };
-    const told = (value: object) => warningsAbout({ minion_id: 'shop-1', changes: [{ ...change, value }] });
-    assert.match(String(await told({ root: false })), /^sshd is not deep-merged, .* hides sshd:port/u);
-    assert.equal(await told({ port: 23 }), undefined);
+    const fetchValueWarnings = (value: object) =>
+      fetchWarnings({ minion_id: 'shop-1', changes: [{ ...change, value }] });
+    assert.match(
+      String(await fetchValueWarnings({ root: false })),
+      /^sshd is not deep-merged, .* hides sshd:port/u,
+    );
+    assert.equal(await fetchValueWarnings({ port: 23 }), undefined);
   });
 
   test("a rule's preview names the protection that would hold it", async () => {

@@ -10,19 +10,23 @@ const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 
 test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () => {
   await using world = await startWorld({ start: inProcess, env: { HISTORY_KEEP_DAYS: '30' } });
-  async function ok(method: string, url: string, body?: unknown, headers = {}) {
-    const answer = await sendPlain(world.admin, method, url, body, {
+  async function sendOk(method: string, url: string, body?: unknown, headers = {}) {
+    const response = await sendPlain(world.admin, method, url, body, {
       'colonnade-reason': 'Testing',
       ...headers,
     });
-    assert.ok(answer.status < 300, `${url}: ${JSON.stringify(plain(answer))}`);
-    return plain(answer);
+    assert.ok(response.status < 300, `${url}: ${JSON.stringify(plain(response))}`);
+    return plain(response);
   }
-  await ok('PUT', '/review', { enabled: true }, { 'if-match': '*' });
-  const open = await ok('POST', '/pillars?propose=true', { tgt_type: 'root', name: 'motd', value: 'Hello' });
+  await sendOk('PUT', '/review', { enabled: true }, { 'if-match': '*' });
+  const openProposal = await sendOk('POST', '/pillars?propose=true', {
+    tgt_type: 'root',
+    name: 'motd',
+    value: 'Hello',
+  });
 
   await using store = await openSqliteStore({ path: world.storePath });
-  const model = readProposal((await store.getProposal(String(open.id))) ?? assert.fail());
+  const model = readProposal((await store.getProposal(String(openProposal.id))) ?? assert.fail());
   async function addClosed(atMs: number): Promise<string> {
     const closed = { ...endProposal(model, 'closed', 'ann'), id: newProposalId(atMs), tick: 0 };
     const { mutations } = putProposal(
@@ -33,8 +37,9 @@ test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () =>
     return closed.id;
   }
   const [recent, old] = [await addClosed(daysAgo(29)), await addClosed(daysAgo(31))];
-  const list = async () => ((await ok('GET', '/proposals')).items as { id: string }[]).map(({ id }) => id);
-  assert.deepEqual(await list(), [open.id, recent, old]);
-  await ok('POST', '/history/retention');
-  assert.deepEqual(await list(), [open.id, recent]);
+  const list = async () =>
+    ((await sendOk('GET', '/proposals')).items as { id: string }[]).map(({ id }) => id);
+  assert.deepEqual(await list(), [openProposal.id, recent, old]);
+  await sendOk('POST', '/history/retention');
+  assert.deepEqual(await list(), [openProposal.id, recent]);
 });

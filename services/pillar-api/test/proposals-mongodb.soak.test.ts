@@ -3,10 +3,10 @@ import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support
 import { testProposals } from './proposals-suite.ts';
 
 describe('approvals and the life cycle of proposals, on MongoDB', { skip: await skipWithoutMongo() }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   testProposals(async () => {
-    const mongo = owned.use(await mongoForTests());
+    const mongo = resources.use(await mongoForTests());
     return storeEnv(mongo, mongo.freshDatabase());
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 });

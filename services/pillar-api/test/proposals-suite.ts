@@ -7,20 +7,20 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
 type Row = Record<string, unknown>;
 
-const NEW = { 'if-none-match': '*' };
-const ANY = { 'if-match': '*' };
+const IF_ABSENT = { 'if-none-match': '*' };
+const IF_MATCH_ANY = { 'if-match': '*' };
 const REASON = { 'colonnade-reason': 'Testing' };
 
-/** Tests what an approval covers and how proposals age, on the store that `envOf` configures. */
-export function testProposals(envOf: () => Promise<Record<string, string>>): void {
+/** Tests what an approval covers and how proposals age, on the store that `getStoreEnv` configures. */
+export function testProposals(getStoreEnv: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;
   let [editor, lead] = [] as unknown as [ApiClient, ApiClient];
 
   before(async () => {
-    world = await startWorld({ env: await envOf(), kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
+    world = await startWorld({ env: await getStoreEnv(), kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
     [editor, lead] = [await world.as(['editor'], 'editor'), await world.as(['viewer'], 'lead')];
-    await ok('POST /masters', { id: 'east' }, {}, world.admin);
-    await ok('PUT /review', { enabled: true }, ANY, world.admin);
+    await sendOk('POST /masters', { id: 'east' }, {}, world.admin);
+    await sendOk('PUT /review', { enabled: true }, IF_MATCH_ANY, world.admin);
   });
   after(() => world?.[Symbol.asyncDispose]());
 
@@ -28,10 +28,10 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     const [method = '', url = ''] = request.split(' ');
     return sendPlain(client, method, url, body, { ...REASON, ...headers });
   }
-  async function ok(...request: Parameters<typeof send>): Promise<Row> {
-    const answer = await send(...request);
-    assert.ok(answer.status < 300, `${request[0]}: ${JSON.stringify(plain(answer))}`);
-    return plain(answer);
+  async function sendOk(...request: Parameters<typeof send>): Promise<Row> {
+    const response = await send(...request);
+    assert.ok(response.status < 300, `${request[0]}: ${JSON.stringify(plain(response))}`);
+    return plain(response);
   }
   async function sendLines(
     url: string,
@@ -39,17 +39,18 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     client = editor,
     reason: object = REASON,
   ): Promise<Row> {
-    const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+    const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
     const headers = { 'content-type': BULK_MEDIA_TYPES.json, ...reason };
     return (await (await client.stream('POST', url, { body, headers })).json()) as Row;
   }
-  const urlOf = (id: string) => `/masters/east/minions/${id}`;
-  const addCollection = (id: string) => ok('POST /collections', { id, name: id });
-  const addMinion = (id: string, ...collections: string[]) => ok(`PUT ${urlOf(id)}`, { collections }, NEW);
+  const toMinionUrl = (id: string) => `/masters/east/minions/${id}`;
+  const addCollection = (id: string) => sendOk('POST /collections', { id, name: id });
+  const addMinion = (id: string, ...collections: string[]) =>
+    sendOk(`PUT ${toMinionUrl(id)}`, { collections }, IF_ABSENT);
   const addPillar = (collection_id: string, name: string, content: object, query = '') =>
-    ok(`POST /pillars${query}`, { tgt_type: 'collection', collection_id, name, ...content });
+    sendOk(`POST /pillars${query}`, { tgt_type: 'collection', collection_id, name, ...content });
   const protect = (collection: string) =>
-    ok(`PUT /protections/${collection}`, { collection, approvers: ['lead'] }, NEW, world.admin);
+    sendOk(`PUT /protections/${collection}`, { collection, approvers: ['lead'] }, IF_ABSENT, world.admin);
   /** Creates a protected collection with these minions, after `fill` has added its pillars. */
   async function addProtected<T>(id: string, minions: string[], fill?: () => Promise<T>): Promise<T> {
     await addCollection(id);
@@ -59,65 +60,69 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     return filled as T;
   }
   const proposeJoin = (id: string, ...collections: string[]) =>
-    ok(`PUT ${urlOf(id)}?propose=true`, { collections }, ANY);
+    sendOk(`PUT ${toMinionUrl(id)}?propose=true`, { collections }, IF_MATCH_ANY);
   const proposeEdit = ({ pid }: Row, outline: unknown) =>
-    ok(`PUT /pillars/${pid}/outline?propose=true`, { outline }, ANY);
-  const replace = ({ pid }: Row, value: unknown) => ok(`PUT /pillars/${pid}`, { value }, ANY);
-  const inEmergency = (request: string, body?: unknown, headers: Record<string, string> = ANY) =>
-    ok(`${request}?emergency=true`, body, headers, world.admin);
-  const read = ({ id }: Row) => ok(`GET /proposals/${id}`) as Promise<ProposalView>;
-  const planOf = ({ id }: Row) =>
-    ok(`GET /proposals/${id}/effects`, undefined, {}, lead) as Promise<ProposalPlan>;
+    sendOk(`PUT /pillars/${pid}/outline?propose=true`, { outline }, IF_MATCH_ANY);
+  const replace = ({ pid }: Row, value: unknown) => sendOk(`PUT /pillars/${pid}`, { value }, IF_MATCH_ANY);
+  const sendAsEmergency = (request: string, body?: unknown, headers: Record<string, string> = IF_MATCH_ANY) =>
+    sendOk(`${request}?emergency=true`, body, headers, world.admin);
+  const read = ({ id }: Row) => sendOk(`GET /proposals/${id}`) as Promise<ProposalView>;
+  const fetchPlan = ({ id }: Row) =>
+    sendOk(`GET /proposals/${id}/effects`, undefined, {}, lead) as Promise<ProposalPlan>;
   const sendApproval = async (proposal: Row) =>
-    send(`POST /proposals/${proposal.id}/approve`, { digest: (await planOf(proposal)).digest }, {}, lead);
+    send(`POST /proposals/${proposal.id}/approve`, { digest: (await fetchPlan(proposal)).digest }, {}, lead);
   async function approve(proposal: Row): Promise<Row> {
-    const answer = await sendApproval(proposal);
-    assert.equal(answer.status, 200, JSON.stringify(plain(answer)));
+    const response = await sendApproval(proposal);
+    assert.equal(response.status, 200, JSON.stringify(plain(response)));
     return proposal;
   }
-  const apply = ({ id }: Row) => ok(`POST /proposals/${id}/apply`);
-  async function assertLapsed({ id }: Row): Promise<void> {
+  const apply = ({ id }: Row) => sendOk(`POST /proposals/${id}/apply`);
+  async function assertApprovalLapsed({ id }: Row): Promise<void> {
     const { detail } = plain(await send(`POST /proposals/${id}/apply`));
     assert.match(String(detail), /has 0\. Approvals of an earlier plan no longer count \(lead\)\. Its/u);
   }
   const reveal = async ({ pid }: Row, field: string) =>
-    (await ok(`POST /pillars/${pid}/reveal?field=${field}`, undefined, {}, world.admin)).value;
-  const numbered = (count: number, value: number) =>
+    (await sendOk(`POST /pillars/${pid}/reveal?field=${field}`, undefined, {}, world.admin)).value;
+  const buildNumberedFields = (count: number, value: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, value]));
 
   test('an approval ends when a secret that it covers is swapped', async () => {
     await addProtected('swap', ['swap-1']);
     await addCollection('extras');
     const keys = await addPillar('extras', 'admin_keys', { outline: { root: { '!secret': 'one' } } });
-    const whole = await addPillar('extras', 'token', { value: 'one', is_secret: true });
+    const wholeSecret = await addPillar('extras', 'token', { value: 'one', is_secret: true });
     const proposal = await approve(await proposeJoin('swap-1', 'swap', 'extras'));
-    await ok(`PUT /pillars/${keys.pid}/outline`, { outline: { root: { '!secret': 'two' } } }, ANY);
-    await assertLapsed(proposal);
+    await sendOk(
+      `PUT /pillars/${keys.pid}/outline`,
+      { outline: { root: { '!secret': 'two' } } },
+      IF_MATCH_ANY,
+    );
+    await assertApprovalLapsed(proposal);
     await approve(proposal);
-    await ok(`POST /pillars/${whole.pid}/replace`, { value: 'two' }, ANY);
-    await assertLapsed(proposal);
+    await sendOk(`POST /pillars/${wholeSecret.pid}/replace`, { value: 'two' }, IF_MATCH_ANY);
+    await assertApprovalLapsed(proposal);
 
     // An import can replace a generated value while keeping its recipe.
     await addPillar('extras', 'made', { outline: { '!generate': { type: 'ssh-key' } } });
     await approve(proposal);
     const lines = await (await world.admin.stream('GET', '/export?format=json', {})).text();
-    const made = lines.split('\n').find((line) => line.includes('"name":"made"')) ?? '';
-    const forged = JSON.parse(made.replace('ssh-ed25519 ', 'ssh-ed25519 x'));
+    const generatedLine = lines.split('\n').find((line) => line.includes('"name":"made"')) ?? '';
+    const forged = JSON.parse(generatedLine.replace('ssh-ed25519 ', 'ssh-ed25519 x'));
     // The importer has the generator's name, and gives no reason.
     const importer = await world.as(['admin'], 'pillar-api');
     await sendLines('/import?replace_secrets=true', [forged], importer, {});
-    await assertLapsed(proposal);
+    await assertApprovalLapsed(proposal);
   });
 
-  /** Waits until a minion's generated value is exported as something other than `unlike`, and returns that record. */
-  async function exportGenerated(minion: string, unlike?: string): Promise<string> {
-    let found: string | undefined;
+  /** Waits until a minion's generated value is exported as something other than `previousRecord`, and returns that record. */
+  async function exportGenerated(minion: string, previousRecord?: string): Promise<string> {
+    let record: string | undefined;
     await waitFor(`a generated value for ${minion}`, async () => {
       const lines = (await (await world.admin.stream('GET', '/export?format=json', {})).text()).split('\n');
-      found = lines.find((line) => line.includes('"name":"generated/') && line.includes(minion));
-      return found !== undefined && found !== unlike;
+      record = lines.find((line) => line.includes('"name":"generated/') && line.includes(minion));
+      return record !== undefined && record !== previousRecord;
     });
-    return found ?? '';
+    return record ?? '';
   }
 
   test('an approval ends when a user replaces a generated value of a minion that becomes protected', async () => {
@@ -128,11 +133,11 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     const { pid } = await addPillar('own-side', 'login', { outline });
     const first = await exportGenerated('own-1');
     const proposal = await approve(await proposeJoin('own-1', 'own-side', 'own'));
-    await ok(`POST /pillars/${pid}/rotate`, { minion: 'east/own-1' });
-    await assertLapsed(proposal);
+    await sendOk(`POST /pillars/${pid}/rotate`, { minion: 'east/own-1' });
+    await assertApprovalLapsed(proposal);
     await approve(proposal);
     await sendLines('/import?replace_secrets=true', [JSON.parse(first)], world.admin);
-    await assertLapsed(proposal);
+    await assertApprovalLapsed(proposal);
     await apply(await approve(proposal));
   });
 
@@ -142,14 +147,14 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     await addMinion('due-1', 'due-side');
     // While this pillar overrides the recipe, nothing is generated.
     const override = { tgt_type: 'minion', master: 'east', minion_id: 'due-1', name: 'login', value: 'x' };
-    const { pid } = await ok('POST /pillars', override);
+    const { pid } = await sendOk('POST /pillars', override);
     const outline = { '!generate': { type: 'password', per: 'minion', every: '2s' } };
-    const place = { tgt_type: 'collection', collection_id: 'due-side', name: 'login' };
-    await ok('POST /pillars', { ...place, outline }, {}, world.admin);
+    const location = { tgt_type: 'collection', collection_id: 'due-side', name: 'login' };
+    await sendOk('POST /pillars', { ...location, outline }, {}, world.admin);
     const proposal = await approve(await proposeJoin('due-1', 'due-side', 'due'));
-    await ok(`DELETE /pillars/${pid}`, undefined, ANY);
+    await sendOk(`DELETE /pillars/${pid}`, undefined, IF_MATCH_ANY);
     await exportGenerated('due-1', await exportGenerated('due-1'));
-    await ok('POST /pillars', override);
+    await sendOk('POST /pillars', override);
     await apply(proposal);
   });
 
@@ -157,14 +162,19 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     await addProtected('trust', ['trust-1']);
     const recipes = { shared: { names: ['lb.example'] }, each: { per: 'minion' } };
     for (const [ca, options] of Object.entries(recipes)) {
-      await ok('POST /authorities', { name: ca, hosts: ['east/*'], names: ['*.example'] }, {}, world.admin);
+      await sendOk(
+        'POST /authorities',
+        { name: ca, hosts: ['east/*'], names: ['*.example'] },
+        {},
+        world.admin,
+      );
       await addCollection(ca);
       const outline = { '!generate': { type: 'certificate', ca, ...options } };
-      const place = { tgt_type: 'collection', collection_id: ca, name: 'tls' };
-      await ok('POST /pillars', { ...place, outline }, {}, world.admin);
+      const location = { tgt_type: 'collection', collection_id: ca, name: 'tls' };
+      await sendOk('POST /pillars', { ...location, outline }, {}, world.admin);
       const proposal = await approve(await proposeJoin('trust-1', 'trust', ca));
-      await ok(`POST /authorities/${ca}/rotate`, undefined, {}, world.admin);
-      await assertLapsed(proposal);
+      await sendOk(`POST /authorities/${ca}/rotate`, undefined, {}, world.admin);
+      await assertApprovalLapsed(proposal);
     }
   });
 
@@ -173,17 +183,19 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     await addCollection('canary');
     await addPillar('canary', 'debug_user', { value: 'root' });
     const report = (minion_id: string) =>
-      ok('POST /inventories', { master: 'east', minion_id, os: { name: 'Canary' } });
+      sendOk('POST /inventories', { master: 'east', minion_id, os: { name: 'Canary' } });
     await addMinion('bare');
     await report('bare');
     const rule = { field: 'os.name', op: 'eq', value: 'Canary' };
-    const proposal = await approve(await ok('PUT /collections/canary/rule?propose=true', rule, ANY));
+    const proposal = await approve(
+      await sendOk('PUT /collections/canary/rule?propose=true', rule, IF_MATCH_ANY),
+    );
     await report('steer-1');
-    await assertLapsed(proposal);
+    await assertApprovalLapsed(proposal);
     // The second minion gets only rows that the approver has already seen.
     await approve(proposal);
     await report('steer-2');
-    await assertLapsed(proposal);
+    await assertApprovalLapsed(proposal);
   });
 
   test('an approval survives a registration, a deletion, a rotation and a rewrap', async () => {
@@ -193,26 +205,29 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     );
     await addCollection('more');
     const key = { '!generate': { type: 'ssh-key', every: '2s' } };
-    const place = { tgt_type: 'collection', collection_id: 'more', name: 'more' };
+    const location = { tgt_type: 'collection', collection_id: 'more', name: 'more' };
     const outline = { key, fixed: { '!secret': 'one' } };
-    const more = await ok('POST /pillars', { ...place, outline }, {}, world.admin);
+    const extraPillar = await sendOk('POST /pillars', { ...location, outline }, {}, world.admin);
     const edit = await approve(await proposeEdit(app, { workers: 2, admin, added: { '!secret': 'new' } }));
     const join = await approve(await proposeJoin('calm-1', 'calm', 'more'));
 
-    await inEmergency(`PUT ${urlOf('calm-3')}`, { collections: ['calm'] }, NEW);
-    await inEmergency(`DELETE ${urlOf('calm-2')}`);
-    await inEmergency(`POST /pillars/${app.pid}/rotate`, {});
-    const { clock } = await ok(`GET /pillars/${more.pid}`);
-    await waitFor('a scheduled rotation', async () => (await ok(`GET /pillars/${more.pid}`)).clock !== clock);
+    await sendAsEmergency(`PUT ${toMinionUrl('calm-3')}`, { collections: ['calm'] }, IF_ABSENT);
+    await sendAsEmergency(`DELETE ${toMinionUrl('calm-2')}`);
+    await sendAsEmergency(`POST /pillars/${app.pid}/rotate`, {});
+    const { clock } = await sendOk(`GET /pillars/${extraPillar.pid}`);
+    await waitFor(
+      'a scheduled rotation',
+      async () => (await sendOk(`GET /pillars/${extraPillar.pid}`)).clock !== clock,
+    );
     const rotated = await reveal(app, 'admin');
-    const { kid } = await ok('POST /keys/pillars/rotate', undefined, {}, world.admin);
+    const { kid } = await sendOk('POST /keys/pillars/rotate', undefined, {}, world.admin);
     await waitFor('the new key', async () => {
-      const { items } = await ok('GET /keys', undefined, {}, world.admin);
-      return (items as Row[]).some((one) => one.kid === kid && one.state === 'active');
+      const { items } = await sendOk('GET /keys', undefined, {}, world.admin);
+      return (items as Row[]).some((keyVersion) => keyVersion.kid === kid && keyVersion.state === 'active');
     });
-    await ok('POST /keys/pillars/rewrap', undefined, {}, world.admin);
+    await sendOk('POST /keys/pillars/rewrap', undefined, {}, world.admin);
     await waitFor('the rewrap', async () => {
-      const { run } = await ok('GET /keys/pillars/rewrap', undefined, {}, world.admin);
+      const { run } = await sendOk('GET /keys/pillars/rewrap', undefined, {}, world.admin);
       return Number((run as Row | null)?.rewrapped) > 0;
     });
 
@@ -222,8 +237,8 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     assert.deepEqual(written?.changes.map(({ path }) => path).sort(), ['app:added', 'app:workers']);
     // A scheduled rotation can overtake the deletion.
     await waitFor('the deletion', async () => {
-      const request = `DELETE /pillars/${more.pid}?emergency=true`;
-      return (await send(request, undefined, ANY, world.admin)).status < 300;
+      const request = `DELETE /pillars/${extraPillar.pid}?emergency=true`;
+      return (await send(request, undefined, IF_MATCH_ANY, world.admin)).status < 300;
     });
     assert.deepEqual([await reveal(app, 'admin'), await reveal(app, 'added')], [rotated, 'new']);
   });
@@ -231,24 +246,26 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
   test('the approver sees the whole pillar of a minion that becomes protected, and the approval covers it', async () => {
     await addProtected('entry', []);
     await addMinion('entry-1');
-    const own = { tgt_type: 'minion', master: 'east', minion_id: 'entry-1' };
-    const sudoers = await ok('POST /pillars', { ...own, name: 'sudoers', value: ['ann'] });
+    const minionTarget = { tgt_type: 'minion', master: 'east', minion_id: 'entry-1' };
+    const sudoers = await sendOk('POST /pillars', { ...minionTarget, name: 'sudoers', value: ['ann'] });
     const proposal = await approve(await proposeJoin('entry-1', 'entry'));
-    assert.deepEqual((await planOf(proposal)).newly_protected?.changes, [
+    assert.deepEqual((await fetchPlan(proposal)).newly_protected?.changes, [
       { path: 'sudoers', after: ['ann'], count: 1, minions: ['east/entry-1'], new_minion: false },
     ]);
     await replace(sudoers, ['ann', 'editor']);
-    await assertLapsed(proposal);
+    await assertApprovalLapsed(proposal);
   });
 
   test('the plan names the own pillars of a minion that becomes protected, and warns of its generation', async () => {
     await addProtected('bring', []);
-    await ok('POST /masters', { id: 'gated', serve: 'generation' }, {}, world.admin);
+    await sendOk('POST /masters', { id: 'gated', serve: 'generation' }, {}, world.admin);
     const url = '/masters/gated/minions/bring-1';
-    await ok(`PUT ${url}`, { collections: [] }, NEW);
-    const own = { tgt_type: 'minion', master: 'gated', minion_id: 'bring-1' };
-    await ok('POST /pillars', { ...own, name: 'shared/word', outline: 1, hidden: true });
-    const { notes } = await planOf(await ok(`PUT ${url}?propose=true`, { collections: ['bring'] }, ANY));
+    await sendOk(`PUT ${url}`, { collections: [] }, IF_ABSENT);
+    const minionTarget = { tgt_type: 'minion', master: 'gated', minion_id: 'bring-1' };
+    await sendOk('POST /pillars', { ...minionTarget, name: 'shared/word', outline: 1, hidden: true });
+    const { notes } = await fetchPlan(
+      await sendOk(`PUT ${url}?propose=true`, { collections: ['bring'] }, IF_MATCH_ANY),
+    );
     assert.match(notes.join(), /pillars of their own.*: gated\/bring-1 \(shared\/word\)/u);
     assert.match(notes.join(), /last accepted generation.*: gated\/bring-1\./u);
   });
@@ -256,93 +273,98 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
   test('an approval covers the live tasks and overridden values that a protected minion gains', async () => {
     await addProtected('gain', ['gain-1'], () => addPillar('gain', 'workers', { value: 1 }));
     await addCollection('side');
-    await ok('POST /tasks/templates', { id: 'ship', name: 'Ship', schema: { type: 'object' } });
+    await sendOk('POST /tasks/templates', { id: 'ship', name: 'Ship', schema: { type: 'object' } });
     const task = { tpl_id: 'ship', pillars: [{ name: 'version', value: 1 }] };
     const join = await approve(await proposeJoin('gain-1', 'side', 'gain'));
     await addPillar('side', 'workers', { value: 2 });
-    await assertLapsed(join);
+    await assertApprovalLapsed(join);
     await approve(join);
-    const { id } = await ok('POST /tasks', { ...task, collections: ['side'] });
-    await assertLapsed(join);
-    assert.match((await planOf(join)).notes.join(), new RegExp(`tasks.*${id}.*collections: side`, 'u'));
+    const { id } = await sendOk('POST /tasks', { ...task, collections: ['side'] });
+    await assertApprovalLapsed(join);
+    assert.match((await fetchPlan(join)).notes.join(), new RegExp(`tasks.*${id}.*collections: side`, 'u'));
     await approve(join);
-    await ok('POST /pillars', { tgt_type: 'task', tgt_id: id, name: 'added', value: 1 });
-    await assertLapsed(join);
+    await sendOk('POST /pillars', { tgt_type: 'task', tgt_id: id, name: 'added', value: 1 });
+    await assertApprovalLapsed(join);
 
     await addMinion('gain-2');
-    const own = await ok('POST /tasks', { ...task, minions: [{ master: 'east', minion_id: 'gain-2' }] });
+    const minionTask = await sendOk('POST /tasks', {
+      ...task,
+      minions: [{ master: 'east', minion_id: 'gain-2' }],
+    });
     const entry = await approve(await proposeJoin('gain-2', 'gain'));
-    assert.ok((await planOf(entry)).notes.join().includes(String(own.id)));
-    await ok('POST /tasks', { ...task, collections: ['side'] });
+    assert.ok((await fetchPlan(entry)).notes.join().includes(String(minionTask.id)));
+    await sendOk('POST /tasks', { ...task, collections: ['side'] });
     await apply(entry);
   });
 
   test('protected rows come first, those that do not fit are named and covered, and too many are refused', async () => {
-    const many = LIMITS.diffChanges + 100;
+    const fieldCount = LIMITS.diffChanges + 100;
     await addCollection('lab');
-    await addPillar('lab', 'a', { value: numbered(many, 0) });
+    await addPillar('lab', 'a', { value: buildNumberedFields(fieldCount, 0) });
     await addMinion('lab-1', 'lab');
     await addProtected('rows', ['rows-1']);
     await addCollection('top');
-    await addPillar('top', 'a', { value: numbered(many, 1) });
+    await addPillar('top', 'a', { value: buildNumberedFields(fieldCount, 1) });
     const joins = [
       { kind: 'minion', master: 'east', id: 'lab-1', collections: ['lab', 'top'] },
       { kind: 'minion', master: 'east', id: 'rows-1', collections: ['rows', 'top'] },
     ];
-    const { effects } = await planOf(await sendLines('/import?propose=true', joins));
+    const { effects } = await fetchPlan(await sendLines('/import?propose=true', joins));
     assert.deepEqual(effects?.changes[0]?.minions, ['east/rows-1']);
 
-    await addProtected('cut', ['cut-1'], () => addPillar('cut', 'big', { value: numbered(many, 0) }));
+    await addProtected('cut', ['cut-1'], () =>
+      addPillar('cut', 'big', { value: buildNumberedFields(fieldCount, 0) }),
+    );
     await addCollection('filler');
-    const filler = await addPillar('filler', 'big', { value: numbered(many, 1) });
+    const filler = await addPillar('filler', 'big', { value: buildNumberedFields(fieldCount, 1) });
     const proposal = await approve(await proposeJoin('cut-1', 'cut', 'filler'));
-    const plan = await planOf(proposal);
+    const plan = await fetchPlan(proposal);
     assert.deepEqual([plan.effects?.changes.length, plan.more_paths?.length], [LIMITS.diffChanges, 100]);
-    assert.ok(plan.more_paths?.includes(`big:k${many - 1}`));
-    await replace(filler, { ...numbered(many, 1), [`k${many - 1}`]: 2 });
-    await assertLapsed(proposal);
+    assert.ok(plan.more_paths?.includes(`big:k${fieldCount - 1}`));
+    await replace(filler, { ...buildNumberedFields(fieldCount, 1), [`k${fieldCount - 1}`]: 2 });
+    await assertApprovalLapsed(proposal);
 
-    await replace(filler, numbered(10_001, 1));
+    await replace(filler, buildNumberedFields(10_001, 1));
     assert.match(String(plain(await sendApproval(proposal)).detail), /more than 10000 paths/u);
   });
 
   test('proposals on different fields of a pillar all apply, including secret fields', async () => {
-    const kept = { '!secret': null };
+    const keepSecret = { '!secret': null };
     const fields = { port: 1, a: { '!secret': 'a1' }, b: { '!secret': 'b1' } };
     const [db, web] = await addProtected('both', ['both-1'], async () => [
       await addPillar('both', 'db', { outline: fields }),
       await addPillar('both', 'web', { value: { x: 1, y: 1 } }),
     ]);
     const proposals = [
-      await proposeEdit(db as Row, { port: 1, a: { '!secret': 'a2' }, b: kept }),
-      await proposeEdit(db as Row, { port: 1, a: kept, b: { '!secret': 'b2' } }),
-      await proposeEdit(db as Row, { port: 2, a: kept, b: kept }),
+      await proposeEdit(db as Row, { port: 1, a: { '!secret': 'a2' }, b: keepSecret }),
+      await proposeEdit(db as Row, { port: 1, a: keepSecret, b: { '!secret': 'b2' } }),
+      await proposeEdit(db as Row, { port: 2, a: keepSecret, b: keepSecret }),
       await proposeEdit(web as Row, { x: 2, y: 1 }),
       await proposeEdit(web as Row, { x: 1, y: 1, z: { '!secret': 'z' } }),
       await proposeEdit(web as Row, { x: 1, y: 2 }),
     ];
-    for (const one of proposals) await approve(one);
+    for (const proposal of proposals) await approve(proposal);
     const [first, second] = proposals as [Row, Row];
-    const rival = await proposeEdit(db as Row, { port: 1, a: { '!secret': 'a3' }, b: kept });
-    const revealIn = async ({ id }: Row) =>
-      (await ok(`POST /pillars/${db?.pid}/reveal?proposal=${id}`, undefined, {}, world.admin)).value;
+    const rival = await proposeEdit(db as Row, { port: 1, a: { '!secret': 'a3' }, b: keepSecret });
+    const revealInProposal = async ({ id }: Row) =>
+      (await sendOk(`POST /pillars/${db?.pid}/reveal?proposal=${id}`, undefined, {}, world.admin)).value;
     await apply(first);
-    assert.deepEqual(await revealIn(second), { port: 1, a: 'a2', b: 'b2' });
+    assert.deepEqual(await revealInProposal(second), { port: 1, a: 'a2', b: 'b2' });
     // The competing proposal is outdated now, but its secret can still be read.
     assert.deepEqual(
-      (await planOf(rival)).secrets?.map(({ pid }) => pid),
+      (await fetchPlan(rival)).secrets?.map(({ pid }) => pid),
       [db?.pid],
     );
-    assert.deepEqual(await revealIn(rival), { port: 1, a: 'a3', b: 'b1' });
-    for (const one of proposals.slice(1)) await apply(one);
+    assert.deepEqual(await revealInProposal(rival), { port: 1, a: 'a3', b: 'b1' });
+    for (const proposal of proposals.slice(1)) await apply(proposal);
     const secrets = [
       await reveal(db as Row, 'a'),
       await reveal(db as Row, 'b'),
       await reveal(web as Row, 'z'),
     ];
     assert.deepEqual(secrets, ['a2', 'b2', 'z']);
-    const { port } = (await ok(`GET /pillars/${db?.pid}`)).outline as Row;
-    const { x, y } = (await ok(`GET /pillars/${web?.pid}`)).outline as Row;
+    const { port } = (await sendOk(`GET /pillars/${db?.pid}`)).outline as Row;
+    const { x, y } = (await sendOk(`GET /pillars/${web?.pid}`)).outline as Row;
     assert.deepEqual([port, x, y], [2, 2, 2]);
   });
 
@@ -357,26 +379,26 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
     const { clock } = await apply(await approve(first));
     const why = `editor changed nginx:workers in collection late at clock ${clock}`;
     const outdated = { why, record: 'nginx:workers in collection late', by: 'editor', clock };
-    const { items } = await ok('GET /proposals?state=open');
+    const { items } = await sendOk('GET /proposals?state=open');
     for (const view of [await read(second), (items as ProposalView[]).find(({ id }) => id === second.id)])
       assert.deepEqual([view?.state, view?.waiting, view?.outdated], ['open', false, outdated]);
-    const { changes, may } = await planOf(second);
+    const { changes, may } = await fetchPlan(second);
     assert.deepEqual([changes[0]?.before, changes[0]?.after, may.approve], [1, 3, false]);
     const refused = plain(await send(`POST /proposals/${second.id}/apply`));
     assert.deepEqual([refused.status, refused.reason], [412, 'outdated']);
     assert.ok(String(refused.detail).includes(why));
 
-    const fix = await inEmergency(`PUT /pillars/${nginx.pid}`, { value: { workers: 128 } });
+    const fix = await sendAsEmergency(`PUT /pillars/${nginx.pid}`, { value: { workers: 128 } });
     assert.equal(
       (await read(second)).outdated?.why,
       `${why}, and ${fix.updated_by} last changed the pillar at clock ${fix.clock} in an emergency`,
     );
-    assert.deepEqual((await planOf(second)).notes, [
+    assert.deepEqual((await fetchPlan(second)).notes, [
       'Since this was proposed, nginx:workers was changed in collection late: 1 -> 128',
     ]);
 
     const join = await proposeJoin('late-1');
-    await inEmergency(`DELETE ${urlOf('late-1')}`);
+    await sendAsEmergency(`DELETE ${toMinionUrl('late-1')}`);
     assert.match(
       (await read(join)).outdated?.why ?? '',
       /^\S+ deleted the minion east\/late-1 at clock \d+$/u,
@@ -385,22 +407,22 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
 
   test('the history names the emergency that wrote a version, also after it is acknowledged', async () => {
     const motd = await addProtected('fire', ['fire-1'], () => addPillar('fire', 'motd', { value: 'calm' }));
-    const { clock } = await inEmergency(`PUT /pillars/${motd.pid}`, { value: 'fire' });
-    const { items } = await ok('GET /proposals?state=overridden');
+    const { clock } = await sendAsEmergency(`PUT /pillars/${motd.pid}`, { value: 'fire' });
+    const { items } = await sendOk('GET /proposals?state=overridden');
     const id = (items as ProposalView[]).find(({ protections }) => protections.includes('fire'))?.id;
-    const marks = async () =>
-      ((await ok(`GET /pillars/${motd.pid}/versions`)).items as Row[]).map(({ emergency }) => emergency);
-    assert.deepEqual(await marks(), [undefined, id]);
-    const { waiting } = await ok(`POST /proposals/${id}/acknowledge`, undefined, {}, lead);
-    assert.deepEqual([waiting, await marks()], [false, [undefined, id]]);
-    assert.equal((await ok(`GET /pillars/${motd.pid}/versions/${clock}`)).emergency, id);
+    const fetchEmergencyIds = async () =>
+      ((await sendOk(`GET /pillars/${motd.pid}/versions`)).items as Row[]).map(({ emergency }) => emergency);
+    assert.deepEqual(await fetchEmergencyIds(), [undefined, id]);
+    const { waiting } = await sendOk(`POST /proposals/${id}/acknowledge`, undefined, {}, lead);
+    assert.deepEqual([waiting, await fetchEmergencyIds()], [false, [undefined, id]]);
+    assert.equal((await sendOk(`GET /pillars/${motd.pid}/versions/${clock}`)).emergency, id);
   });
 
   test('a closed proposal says whether it was withdrawn or rejected', async () => {
     const motd = await addProtected('shut', ['shut-1'], () => addPillar('shut', 'motd', { value: 0 }));
     const closeAs = async (client: ApiClient) => {
       const proposal = await proposeEdit(motd, 1);
-      await ok(`POST /proposals/${proposal.id}/close`, undefined, {}, client);
+      await sendOk(`POST /proposals/${proposal.id}/close`, undefined, {}, client);
       return (await read(proposal)).ended?.how;
     };
     assert.deepEqual([await closeAs(editor), await closeAs(lead)], ['withdrawn', 'rejected']);
@@ -411,7 +433,7 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
       addPillar('git', 'motd', { value: { a: 0, b: 0 } }),
     );
     const owns = [{ kind: 'collection', id: 'git' }];
-    let { clock: seen } = await ok('POST /repositories', { id: 'git', owns }, {}, world.admin);
+    let { clock: seen } = await sendOk('POST /repositories', { id: 'git', owns }, {}, world.admin);
     async function push(a: number, b: number): Promise<Row> {
       const records = [
         { kind: 'head', records: 2, repository: 'git', seen, commit: String(a).repeat(40) },
@@ -421,7 +443,7 @@ export function testProposals(envOf: () => Promise<Record<string, string>>): voi
       return await sendLines('/estate-files/apply', records);
     }
     const first = await push(1, 0);
-    ({ clock: seen } = await inEmergency(`PUT /pillars/${motd.pid}`, { value: { a: 0, b: 1 } }));
+    ({ clock: seen } = await sendAsEmergency(`PUT /pillars/${motd.pid}`, { value: { a: 0, b: 1 } }));
     assert.match((await read(first)).outdated?.why ?? '', /changed motd in collection git/u);
     const second = await push(2, 1);
     await apply(await approve(second));

@@ -15,24 +15,24 @@ import {
 } from './change-steps.ts';
 import { plain, sendPlain } from './support.ts';
 
-const WAYS = ['route', 'force', 'import', 'proposal', 'approval', 'emergency'] as const;
+const MODES = ['route', 'force', 'import', 'proposal', 'approval', 'emergency'] as const;
 
-const anyProtectedStep = fc
-  .tuple(anyStep, fc.constantFrom(...WAYS))
-  .map(([one, way]): Step => ({ ...one, way }));
+const arbitraryProtectedStep = fc
+  .tuple(anyStep, fc.constantFrom(...MODES))
+  .map(([step, mode]): Step => ({ ...step, way: mode }));
 
 /** Steps that every run includes: each kind of change without approval, each way to write, and a trusted deletion. */
-const EXAMPLE = [
+const EXAMPLE_STEPS = [
   ...KINDS.map((kind) => step('admin', kind, 'app_motd', 1)),
-  ...WAYS.map((way, at): Step => ({ ...step('admin', 'write', 'app_motd', at), way })),
+  ...MODES.map((mode, index): Step => ({ ...step('admin', 'write', 'app_motd', index), way: mode })),
   { ...step('editor', 'write', 'app_motd', 0), way: 'emergency' } as const,
   step('ofMinions', 'renameMinion', 'main', 1),
   step('editor', 'deleteMinion', 'main', 1),
   step('ofMinions', 'deleteMinion', 'main', 1),
 ];
 
-export async function checkProtectedChanges(stage: Stage): Promise<void> {
-  const { world } = stage;
+export async function checkProtectedChanges(context: Stage): Promise<void> {
+  const { world } = context;
   const clients = await createClients(world);
   const guard = { approver: await world.as(['viewer'], 'lead'), trusted: ['remover:deletions'] };
   const readLatest = async () => {
@@ -41,34 +41,35 @@ export async function checkProtectedChanges(stage: Stage): Promise<void> {
   };
   const passed = new Set<string>();
   const run = async (steps: Step[]) => {
-    const scene = await openScene(stage, guard);
-    const watchSecrets = createSecretWatch();
-    let before = await scene.read();
-    for (const one of steps) {
-      const earlier = await readLatest();
-      const { isAccepted } = await scene.take(one, clients[one.role]);
-      const after = await scene.read();
+    const scenario = await openScene(context, guard);
+    const assertNoLeaks = createSecretWatch();
+    let before = await scenario.read();
+    for (const step of steps) {
+      const previousProposal = await readLatest();
+      const { isAccepted } = await scenario.take(step, clients[step.role]);
+      const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
-      watchSecrets(before, after, RIGHTS[one.role]);
-      const { removed, changed } = findTouched(before, after, scene.guarded);
+      assertNoLeaks(before, after, RIGHTS[step.role]);
+      const { removed, changed } = findTouched(before, after, scenario.guarded);
       before = after;
       if (changed.length + removed.length === 0) continue;
-      if (changed.length === 0 && one.role === 'ofMinions') {
+      if (changed.length === 0 && step.role === 'ofMinions') {
         passed.add('trust');
         continue;
       }
       const record = await readLatest();
-      const isApproved = one.way === 'approval' && record?.state === 'applied' && record.approvals.length > 0;
-      const isEmergency = one.way === 'emergency' && one.role === 'admin' && record?.state === 'overridden';
+      const isApproved =
+        step.way === 'approval' && record?.state === 'applied' && record.approvals.length > 0;
+      const isEmergency = step.way === 'emergency' && step.role === 'admin' && record?.state === 'overridden';
       assert.ok(
-        record?.id !== earlier?.id && (isApproved || isEmergency),
-        `${[...changed, ...removed]} changed without review: ${JSON.stringify(one)}`,
+        record?.id !== previousProposal?.id && (isApproved || isEmergency),
+        `${[...changed, ...removed]} changed without review: ${JSON.stringify(step)}`,
       );
-      passed.add(one.way);
+      passed.add(step.way);
     }
   };
-  await fc.assert(fc.asyncProperty(fc.array(anyProtectedStep, { minLength: 12, maxLength: 12 }), run), {
-    examples: [[EXAMPLE]],
+  await fc.assert(fc.asyncProperty(fc.array(arbitraryProtectedStep, { minLength: 12, maxLength: 12 }), run), {
+    examples: [[EXAMPLE_STEPS]],
     numRuns: 1 + generatedCases(20, 3),
     endOnFailure: true,
   });

@@ -9,17 +9,19 @@ import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorl
 const ROUNDS = generatedCases(1000);
 
 const skip = await skipWithoutMongo();
-const ANY = { 'if-match': '*' };
-const NEW = { 'if-none-match': '*' };
+const IF_MATCH_ANY = { 'if-match': '*' };
+const IF_ABSENT = { 'if-none-match': '*' };
 
-function ok(answer: ApiAnswer) {
-  assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
-  return plain(answer);
+function expectOk(response: ApiAnswer) {
+  assert.ok(response.status < 300, JSON.stringify(plain(response)));
+  return plain(response);
 }
 
 async function assertOneWins(reason: string, ...rivals: Promise<ApiAnswer>[]): Promise<void> {
-  const ends = (await Promise.all(rivals)).map((one) => (one.status < 300 ? 'written' : plain(one).reason));
-  assert.deepEqual(ends.toSorted(), [reason, 'written']);
+  const outcomes = (await Promise.all(rivals)).map((response) =>
+    response.status < 300 ? 'written' : plain(response).reason,
+  );
+  assert.deepEqual(outcomes.toSorted(), [reason, 'written']);
 }
 
 /** src/pipeline/races.test.ts covers the other variations of this race, in both orders. */
@@ -27,21 +29,21 @@ async function raceForTargets(world: ApiWorld, otherUrl: string): Promise<void> 
   const clients = [world.admin, createApiClient(otherUrl, world.adminToken)] as const;
   const create = (client: ApiClient, pillar: object) =>
     sendPlain(client, 'POST', '/pillars', { tgt_type: 'root', ...pillar });
-  ok(await sendPlain(world.admin, 'PUT', '/review', { enabled: true }));
+  expectOk(await sendPlain(world.admin, 'PUT', '/review', { enabled: true }));
   for (let round = 0; round < 6; round++) {
-    const [one, other] = round % 2 === 0 ? clients : [clients[1], clients[0]];
+    const [firstClient, secondClient] = round % 2 === 0 ? clients : [clients[1], clients[0]];
     const [db, port] = [`db${round}`, `port${round}`];
-    const target = ok(await create(one, { name: db, value: { host: 'db-1' } }));
+    const target = expectOk(await create(firstClient, { name: db, value: { host: 'db-1' } }));
     await assertOneWins(
       'breaks_references',
-      create(one, { name: `app${round}`, outline: { host: { '!ref': `${db}:host` } } }),
-      other.send('DELETE', `/pillars/${target.pid}`, undefined, ANY),
+      create(firstClient, { name: `app${round}`, outline: { host: { '!ref': `${db}:host` } } }),
+      secondClient.send('DELETE', `/pillars/${target.pid}`, undefined, IF_MATCH_ANY),
     );
-    const value = ok(await create(one, { name: port, value: 80 }));
+    const value = expectOk(await create(firstClient, { name: port, value: 80 }));
     await assertOneWins(
       'breaks_schema',
-      sendPlain(one, 'PUT', `/schemas/root:${port}`, { schema: { type: 'integer' } }, NEW),
-      sendPlain(other, 'PUT', `/pillars/${value.pid}`, { value: 'http' }, ANY),
+      sendPlain(firstClient, 'PUT', `/schemas/root:${port}`, { schema: { type: 'integer' } }, IF_ABSENT),
+      sendPlain(secondClient, 'PUT', `/pillars/${value.pid}`, { value: 'http' }, IF_MATCH_ANY),
     );
   }
 }
@@ -54,12 +56,12 @@ describe('concurrent requests', () => {
   let bob: ApiClient;
   /** Ann, through another process on the same store. */
   let annElsewhere: ApiClient;
-  let elsewhere: string;
+  let otherApiUrl: string;
 
   before(async () => {
     world = await startWorld();
     const second = await world.startApi();
-    elsewhere = second.url;
+    otherApiUrl = second.url;
     const annToken = (await world.tokenOf(['editor'], 'ann')).token;
     ann = createApiClient(world.api.url, annToken);
     annElsewhere = createApiClient(second.url, annToken);
@@ -69,28 +71,28 @@ describe('concurrent requests', () => {
 
   const create = (client: ApiClient, name: string, headers?: Record<string, string>, value: unknown = 1) =>
     sendPlain(client, 'POST', '/pillars', { tgt_type: 'root', name, value }, headers);
-  const namesakes = async (name: string) =>
+  const countByName = async (name: string) =>
     (plain(await sendPlain(ann, 'POST', '/pillars/list', { name })) as { items: unknown[] }).items.length;
 
   test(`two editors race from the same state ${ROUNDS} times, and each time one wins and the other gets an error`, async () => {
-    const made = await create(ann, 'contended');
-    const url = `/pillars/${plain(made).pid}`;
-    let etag = etagOfAnswer(made);
+    const created = await create(ann, 'contended');
+    const url = `/pillars/${plain(created).pid}`;
+    let etag = etagOfAnswer(created);
     for (let round = 0; round < ROUNDS; round += 1) {
-      const put = (client: ApiClient, by: string) =>
-        sendPlain(client, 'PUT', url, { value: `${by} ${round}` }, { 'if-match': etag });
-      const answers = await Promise.all([put(ann, 'ann'), put(bob, 'bob')]);
-      assert.deepEqual(answers.map((a) => a.status).sort(), [200, 412], `round ${round}`);
-      const won = answers.find((a) => a.status === 200);
-      assert.ok(won);
-      etag = etagOfAnswer(won);
-      const now = await ann.send('GET', url);
-      assert.deepEqual([plain(now).value, etagOfAnswer(now)], [plain(won).value, etag]);
+      const put = (client: ApiClient, author: string) =>
+        sendPlain(client, 'PUT', url, { value: `${author} ${round}` }, { 'if-match': etag });
+      const responses = await Promise.all([put(ann, 'ann'), put(bob, 'bob')]);
+      assert.deepEqual(responses.map((a) => a.status).sort(), [200, 412], `round ${round}`);
+      const winner = responses.find((response) => response.status === 200);
+      assert.ok(winner);
+      etag = etagOfAnswer(winner);
+      const current = await ann.send('GET', url);
+      assert.deepEqual([plain(current).value, etagOfAnswer(current)], [plain(winner).value, etag]);
     }
     let versions = 0;
     for (let cursor: unknown = ''; cursor !== null; ) {
-      const more = cursor === '' ? '' : `&cursor=${encodeURIComponent(String(cursor))}`;
-      const page = plain(await ann.send('GET', `${url}/versions?limit=500${more}`));
+      const cursorQuery = cursor === '' ? '' : `&cursor=${encodeURIComponent(String(cursor))}`;
+      const page = plain(await ann.send('GET', `${url}/versions?limit=500${cursorQuery}`));
       versions += (page.items as unknown[]).length;
       cursor = page.next_cursor;
     }
@@ -99,47 +101,50 @@ describe('concurrent requests', () => {
 
   test("when two admins delete each other's token, one remains and can still create another", async () => {
     for (let round = 0; round < 10; round += 1) {
-      const [one, two] = [await world.tokenOf(['admin'], 'one'), await world.tokenOf(['admin'], 'two')];
-      const [first, second] = [
-        createApiClient(world.api.url, one.token),
-        createApiClient(elsewhere, two.token),
+      const [firstToken, secondToken] = [
+        await world.tokenOf(['admin'], 'one'),
+        await world.tokenOf(['admin'], 'two'),
       ];
-      const answers = await Promise.all([
-        first.send('DELETE', `/tokens/${two.id}`),
-        second.send('DELETE', `/tokens/${one.id}`),
+      const [first, second] = [
+        createApiClient(world.api.url, firstToken.token),
+        createApiClient(otherApiUrl, secondToken.token),
+      ];
+      const responses = await Promise.all([
+        first.send('DELETE', `/tokens/${secondToken.id}`),
+        second.send('DELETE', `/tokens/${firstToken.id}`),
       ]);
-      const statuses = answers.map(({ status }) => status);
+      const statuses = responses.map(({ status }) => status);
       assert.equal(statuses.filter((status) => status === 204).length, 1, statuses.join());
       const winner = statuses[0] === 204 ? first : second;
-      const next = await sendPlain(winner, 'POST', '/tokens', { sub: 'next', roles: ['admin'] });
-      assert.equal(next.status, 201);
-      for (const id of [plain(next).id, statuses[0] === 204 ? one.id : two.id])
+      const nextToken = await sendPlain(winner, 'POST', '/tokens', { sub: 'next', roles: ['admin'] });
+      assert.equal(nextToken.status, 201);
+      for (const id of [plain(nextToken).id, statuses[0] === 204 ? firstToken.id : secondToken.id])
         assert.equal((await world.admin.send('DELETE', `/tokens/${id}`)).status, 204);
     }
   });
 
   test('when a deletion races with an update, exactly one succeeds', async () => {
     for (let round = 0; round < 20; round += 1) {
-      const made = await create(ann, `doomed-${round}`);
-      const url = `/pillars/${plain(made).pid}`;
-      const headers = { 'if-match': etagOfAnswer(made) };
-      const [put, gone] = await Promise.all([
+      const created = await create(ann, `doomed-${round}`);
+      const url = `/pillars/${plain(created).pid}`;
+      const headers = { 'if-match': etagOfAnswer(created) };
+      const [put, deleted] = await Promise.all([
         sendPlain(ann, 'PUT', url, { value: 2 }, headers),
         bob.send('DELETE', url, undefined, headers),
       ]);
-      if (gone.status === 204) assert.ok([404, 412].includes(put.status), String(put.status));
-      else assert.deepEqual([put.status, gone.status], [200, 412]);
+      if (deleted.status === 204) assert.ok([404, 412].includes(put.status), String(put.status));
+      else assert.deepEqual([put.status, deleted.status], [200, 412]);
     }
   });
 
   test('twenty concurrent requests for the same pillar create it once', async () => {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 20 }, (_, i) => create(i % 2 === 0 ? ann : bob, 'unique')),
     );
-    assert.equal(answers.filter((a) => a.status === 201).length, 1);
-    for (const answer of answers.filter((a) => a.status !== 201))
-      assertProblem(answer, 409, 'already_exists');
-    assert.equal(await namesakes('unique'), 1);
+    assert.equal(responses.filter((a) => a.status === 201).length, 1);
+    for (const response of responses.filter((candidate) => candidate.status !== 201))
+      assertProblem(response, 409, 'already_exists');
+    assert.equal(await countByName('unique'), 1);
   });
 
   test('the same Idempotency-Key gets the same response, even after the pillar is changed and deleted', async () => {
@@ -150,13 +155,13 @@ describe('concurrent requests', () => {
     const put = await sendPlain(ann, 'PUT', url, { value: 2 }, { 'if-match': etagOfAnswer(first) });
     await ann.call('DELETE', url, undefined, { 'if-match': etagOfAnswer(put) });
     for (const client of [ann, annElsewhere]) {
-      const again = await create(client, 'idem', headers);
-      assert.deepEqual([again.status, again.headers.get('idempotent-replayed')], [201, 'true']);
-      assert.deepEqual(plain(again), plain(first));
-      assert.equal(etagOfAnswer(again), etagOfAnswer(first));
-      assert.equal(again.headers.get('location'), first.headers.get('location'));
+      const retry = await create(client, 'idem', headers);
+      assert.deepEqual([retry.status, retry.headers.get('idempotent-replayed')], [201, 'true']);
+      assert.deepEqual(plain(retry), plain(first));
+      assert.equal(etagOfAnswer(retry), etagOfAnswer(first));
+      assert.equal(retry.headers.get('location'), first.headers.get('location'));
     }
-    assert.equal(await namesakes('idem'), 0);
+    assert.equal(await countByName('idem'), 0);
   });
 
   test('a key is bound to its body, user and route', async () => {
@@ -165,8 +170,8 @@ describe('concurrent requests', () => {
     assertProblem(await create(ann, 'bound-2', headers), 422, 'idempotency_mismatch', 'Idempotency-Key');
     assert.equal((await create(bob, 'bound-of-bob', headers)).status, 201);
     assert.equal((await sendPlain(ann, 'POST', '/collections', { name: 'c' }, headers)).status, 201);
-    const again = await sendPlain(ann, 'POST', '/collections', { name: 'c' }, headers);
-    assert.deepEqual([again.status, again.headers.get('idempotent-replayed')], [201, 'true']);
+    const retry = await sendPlain(ann, 'POST', '/collections', { name: 'c' }, headers);
+    assert.deepEqual([retry.status, retry.headers.get('idempotent-replayed')], [201, 'true']);
   });
 
   test('a refused request leaves its key free', async () => {
@@ -178,27 +183,28 @@ describe('concurrent requests', () => {
 
   test('ten retries at once through two processes make one pillar', async () => {
     const headers = { 'idempotency-key': 'key-4' };
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 10 }, (_, i) => create(i % 2 === 0 ? ann : annElsewhere, 'retried', headers)),
     );
-    const made = answers.filter((a) => a.status === 201);
-    assert.ok(made.length >= 1);
-    assert.equal(new Set(made.map((a) => plain(a).pid)).size, 1);
-    for (const answer of answers.filter((a) => a.status !== 201)) assertProblem(answer, 409, 'in_flight');
-    assert.equal(await namesakes('retried'), 1);
+    const created = responses.filter((candidate) => candidate.status === 201);
+    assert.ok(created.length >= 1);
+    assert.equal(new Set(created.map((a) => plain(a).pid)).size, 1);
+    for (const response of responses.filter((candidate) => candidate.status !== 201))
+      assertProblem(response, 409, 'in_flight');
+    assert.equal(await countByName('retried'), 1);
   });
 
   test('a request in flight keeps its key busy', async () => {
     const headers = { 'idempotency-key': 'key-5' };
     await world.kms.kill('SIGSTOP');
     // The request that arrives first waits for crypto-kms.
-    const both = [create(ann, 'slow', headers), create(ann, 'slow', headers)];
+    const requests = [create(ann, 'slow', headers), create(ann, 'slow', headers)];
     try {
-      assertProblem(await Promise.race(both), 409, 'in_flight');
+      assertProblem(await Promise.race(requests), 409, 'in_flight');
     } finally {
       await world.kms.kill('SIGCONT');
     }
-    assert.deepEqual((await Promise.all(both)).map(({ status }) => status).sort(), [201, 409]);
+    assert.deepEqual((await Promise.all(requests)).map(({ status }) => status).sort(), [201, 409]);
   });
 
   test('the stored response for a key contains no value', async () => {
@@ -215,7 +221,7 @@ describe('concurrent requests', () => {
     assert.ok(!JSON.stringify(rows).includes(canary));
   });
 
-  test(`${ONE_WINS} on SQLite`, () => raceForTargets(world, elsewhere));
+  test(`${ONE_WINS} on SQLite`, () => raceForTargets(world, otherApiUrl));
 });
 
 test(`${ONE_WINS} on MongoDB`, { skip }, async () => {

@@ -18,11 +18,11 @@ describe('the minions a pillar reaches', () => {
   let world: ApiWorld;
 
   const send = async (method: string, url: string, body: unknown, headers?: Record<string, string>) => {
-    const answer = await sendPlain(world.admin, method, url, body, headers);
-    assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
-    return plain(answer);
+    const response = await sendPlain(world.admin, method, url, body, headers);
+    assert.ok(response.status < 300, JSON.stringify(plain(response)));
+    return plain(response);
   };
-  const make = async (body: Record<string, unknown>) =>
+  const createPillar = async (body: Record<string, unknown>) =>
     String((await send('POST', '/pillars', { name: 'n', value: 1, ...body })).pid);
   const put = (master: string, id: string, collections: readonly string[]) =>
     send(
@@ -32,20 +32,20 @@ describe('the minions a pillar reaches', () => {
       { 'if-none-match': '*' },
     );
   /** Reads all pages, formatting each row as `master/minion` or `master/minion via collection`. */
-  const reach = async (pid: string, limit = 500, client: ApiClient = world.admin) => {
-    const found: string[] = [];
+  const fetchReach = async (pid: string, limit = 500, client: ApiClient = world.admin) => {
+    const rows: string[] = [];
     let cursor: unknown;
     do {
-      const more = typeof cursor === 'string' ? `&cursor=${cursor}` : '';
-      const page = plain(await client.call('GET', `/pillars/${pid}/reach?limit=${limit}${more}`));
+      const cursorQuery = typeof cursor === 'string' ? `&cursor=${cursor}` : '';
+      const page = plain(await client.call('GET', `/pillars/${pid}/reach?limit=${limit}${cursorQuery}`));
       const items = page.items as { master: string; minion_id: string; collection: string | null }[];
       assert.ok(items.length <= limit);
       for (const { master, minion_id, collection } of items) {
-        found.push(`${master}/${minion_id}${collection === null ? '' : ` via ${collection}`}`);
+        rows.push(`${master}/${minion_id}${collection === null ? '' : ` via ${collection}`}`);
       }
       cursor = page.next_cursor;
     } while (cursor !== null);
-    return found;
+    return rows;
   };
 
   before(async () => {
@@ -63,42 +63,45 @@ describe('the minions a pillar reaches', () => {
   after(() => world[Symbol.asyncDispose]());
 
   test('a partial ID finds minions on all masters, if the caller may see them', async () => {
-    const found = async (query: string, client = world.admin) => {
+    const findMinions = async (query: string, client = world.admin) => {
       const { items } = plain(await client.call('GET', `/minions?${query}`));
       return (items as { master: string; id: string }[]).map(({ master, id }) => `${master}/${id}`);
     };
-    assert.deepEqual(await found('search=EB-1'), ['m1/web-1', 'm2/web-1']);
-    assert.deepEqual(await found('search=web&master=m1&collection=shop'), ['m1/web-2']);
-    assert.deepEqual(await found('', await world.scoped([{ role: 'viewer', tgt_types: ['root'] }])), []);
+    assert.deepEqual(await findMinions('search=EB-1'), ['m1/web-1', 'm2/web-1']);
+    assert.deepEqual(await findMinions('search=web&master=m1&collection=shop'), ['m1/web-2']);
+    assert.deepEqual(
+      await findMinions('', await world.scoped([{ role: 'viewer', tgt_types: ['root'] }])),
+      [],
+    );
     assertProblem(await world.admin.send('GET', '/minions?master=m9'), 404, 'not_found');
   });
 
   test("a root pillar reaches all minions, a minion's pillar only that minion, and a template's none", async () => {
-    const root = await make({ tgt_type: 'root' });
-    const all = ['db-1', 'shop-1', 'web-1', 'web-2', '\u{ff5e}', '\u{1f600}'].map((id) => `m1/${id}`);
-    assert.deepEqual(await reach(root), [...all, 'm2/web-1']);
-    assert.deepEqual(await reach(root, 2), [...all, 'm2/web-1']);
-    const minion = await make({ tgt_type: 'minion', minion_id: 'web-1', master: 'm2' });
-    assert.deepEqual(await reach(minion), ['m2/web-1']);
-    assert.deepEqual(await reach(await make({ tgt_type: 'task_tpl', tgt_id: 'tpl' })), []);
+    const root = await createPillar({ tgt_type: 'root' });
+    const allMinions = ['db-1', 'shop-1', 'web-1', 'web-2', '\u{ff5e}', '\u{1f600}'].map((id) => `m1/${id}`);
+    assert.deepEqual(await fetchReach(root), [...allMinions, 'm2/web-1']);
+    assert.deepEqual(await fetchReach(root, 2), [...allMinions, 'm2/web-1']);
+    const minion = await createPillar({ tgt_type: 'minion', minion_id: 'web-1', master: 'm2' });
+    assert.deepEqual(await fetchReach(minion), ['m2/web-1']);
+    assert.deepEqual(await fetchReach(await createPillar({ tgt_type: 'task_tpl', tgt_id: 'tpl' })), []);
     assertProblem(await world.admin.send('GET', '/pillars/none/reach'), 404, 'not_found');
     assertProblem(await world.admin.send('GET', `/pillars/${root}/reach?limit=501`), 422, 'unprocessable');
   });
 
   test("a collection's pillar reaches its members and its descendants' members once each, at any page size", async () => {
-    const of = (id: string) => make({ tgt_type: 'collection', collection_id: id });
-    const eu = await of('eu');
+    const createInCollection = (id: string) => createPillar({ tgt_type: 'collection', collection_id: id });
+    const eu = await createInCollection('eu');
     const expected = ['m1/shop-1 via eu', 'm1/web-1 via web', 'm1/web-2 via shop', 'm1/\u{ff5e} via web'];
-    for (const limit of [1, 2, 3, 500]) assert.deepEqual(await reach(eu, limit), expected);
-    assert.deepEqual(await reach(await of('shop')), ['m1/web-2 via shop']);
-    assert.deepEqual(await reach(await of('us')), ['m2/web-1 via us']);
+    for (const limit of [1, 2, 3, 500]) assert.deepEqual(await fetchReach(eu, limit), expected);
+    assert.deepEqual(await fetchReach(await createInCollection('shop')), ['m1/web-2 via shop']);
+    assert.deepEqual(await fetchReach(await createInCollection('us')), ['m2/web-1 via us']);
   });
 
   test("a live task's pillar reaches the minions it names and the members of its collections", async () => {
-    const named = ['\u{1f600}', 'web-2', 'db-1'].map((minion_id) => ({ master: 'm1', minion_id }));
+    const namedMinions = ['\u{1f600}', 'web-2', 'db-1'].map((minion_id) => ({ master: 'm1', minion_id }));
     const task = await send('POST', '/tasks', {
       tpl_id: 'tpl',
-      minions: named,
+      minions: namedMinions,
       collections: ['web', 'us'],
       pillars: [{ name: 'n', value: 1 }],
     });
@@ -108,35 +111,38 @@ describe('the minions a pillar reaches', () => {
       ...['m1/db-1', 'm1/web-1 via web', 'm1/web-2 via shop', 'm1/\u{ff5e} via web', 'm1/\u{1f600}'],
       'm2/web-1 via us',
     ];
-    for (const limit of [1, 2, 4, 500]) assert.deepEqual(await reach(pid, limit), expected);
+    for (const limit of [1, 2, 4, 500]) assert.deepEqual(await fetchReach(pid, limit), expected);
     await send('POST', `/tasks/${task.id}/state`, { state: 'cancelled' });
-    assert.deepEqual(await reach(pid), []);
+    assert.deepEqual(await fetchReach(pid), []);
   });
 
   test('scoped roles see only the minions and pillars in their scope', async () => {
-    const pid = await make({ tgt_type: 'collection', collection_id: 'web', name: 'scoped' });
+    const pid = await createPillar({ tgt_type: 'collection', collection_id: 'web', name: 'scoped' });
     const inWeb = { role: 'viewer', collections: ['web'] };
     assert.deepEqual(
-      await reach(pid, 9, await world.scoped([inWeb])),
+      await fetchReach(pid, 9, await world.scoped([inWeb])),
       [],
       'minions are in no collection scope',
     );
     const withMinions = await world.scoped([inWeb, { role: 'viewer', tgt_types: ['minion'] }]);
-    assert.equal((await reach(pid, 9, withMinions)).length, 3);
-    const elsewhere = await world.scoped([{ role: 'viewer', collections: ['us'] }]);
-    assertProblem(await elsewhere.send('GET', `/pillars/${pid}/reach`), 403, 'forbidden');
+    assert.equal((await fetchReach(pid, 9, withMinions)).length, 3);
+    const otherViewer = await world.scoped([{ role: 'viewer', collections: ['us'] }]);
+    assertProblem(await otherViewer.send('GET', `/pillars/${pid}/reach`), 403, 'forbidden');
   });
 
   test('a write that breaks references needs force, and health then names the minions', async () => {
     const db = await send('POST', '/pillars', { tgt_type: 'root', name: 'db', value: { host: 'one' } });
     const outline = { host: { '!ref': 'db:host' } };
     await send('POST', '/pillars', { tgt_type: 'collection', collection_id: 'us', name: 'app', outline });
-    const usedBy = async (client: ApiClient) =>
+    const fetchReferences = async (client: ApiClient) =>
       (plain(await client.call('GET', '/references?name=db')).items as { references: unknown }[]).map(
         ({ references }) => references,
       );
-    assert.deepEqual(await usedBy(world.admin), [[{ field: 'host', tag: '!ref', to: 'db:host' }]]);
-    assert.deepEqual(await usedBy(await world.scoped([{ role: 'viewer', collections: ['eu'] }])), []);
+    assert.deepEqual(await fetchReferences(world.admin), [[{ field: 'host', tag: '!ref', to: 'db:host' }]]);
+    assert.deepEqual(
+      await fetchReferences(await world.scoped([{ role: 'viewer', collections: ['eu'] }])),
+      [],
+    );
     const { used_by } = await send('GET', `/pillars/${db.pid}/impact`, undefined);
     assert.deepEqual(
       (used_by as { name: string }[]).map(({ name }) => name),
@@ -154,19 +160,19 @@ describe('the minions a pillar reaches', () => {
         is_secret: true,
       },
     ];
-    const answer = await fetch(`${world.api.url}/import?dry_run=true&effects=true`, {
+    const response = await fetch(`${world.api.url}/import?dry_run=true&effects=true`, {
       method: 'POST',
       headers: { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' },
       body: records.map((record) => `${JSON.stringify(record)}\n`).join(''),
     });
-    const { effects } = (await answer.json()) as { effects: { changes: { path: string }[] } };
-    const who = { count: 1, minions: ['m2/web-1'], new_minion: false };
+    const { effects } = (await response.json()) as { effects: { changes: { path: string }[] } };
+    const affected = { count: 1, minions: ['m2/web-1'], new_minion: false };
     assert.deepEqual(effects.changes.slice(1), [
-      { path: 'app:host', before: 'one', after: 'two', ...who },
-      { path: 'key', after: '*******', secret: 'gained', ...who },
+      { path: 'app:host', before: 'one', after: 'two', ...affected },
+      { path: 'key', after: '*******', secret: 'gained', ...affected },
     ]);
 
-    const broken = async () => {
+    const findReferenceProblem = async () => {
       const { problems } = await send('GET', '/health', undefined);
       return (problems as { title: string; detail: string }[]).find(({ title }) => /References/u.test(title));
     };
@@ -175,11 +181,11 @@ describe('the minions a pillar reaches', () => {
     assertProblem(refused, 409, 'conflict');
     assert.match(String(plain(refused).detail), /app:host for m2\/web-1: .*--force/u);
     assert.equal(plain(refused).reason, 'breaks_references');
-    assert.equal(await broken(), undefined);
+    assert.equal(await findReferenceProblem(), undefined);
     await world.admin.call('DELETE', `/pillars/${db.pid}?force=true`, undefined, headers);
     assert.ok((await auditRecords(world.bus)).some(({ annotations }) => annotations?.['colonnade/forced']));
-    assert.match((await broken())?.detail ?? '', /app:host for m2\/web-1/u);
+    assert.match((await findReferenceProblem())?.detail ?? '', /app:host for m2\/web-1/u);
     await put('m2', 'web-3', ['us']);
-    assert.equal((await broken())?.title, 'References are broken for 2 minions');
+    assert.equal((await findReferenceProblem())?.title, 'References are broken for 2 minions');
   });
 });

@@ -17,11 +17,11 @@ let lead: User;
 let masterToken: string;
 before(async () => {
   world = await startWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
-  const userOf = async (role: string, sub: string) => ({
+  const createUser = async (role: string, sub: string) => ({
     ...(await world.tokenOf([role], sub)),
     url: world.api.url,
   });
-  [admin, lead] = [await userOf('admin', 'ann'), await userOf('viewer', 'lead')];
+  [admin, lead] = [await createUser('admin', 'ann'), await createUser('viewer', 'lead')];
   masterToken = Object((await ok(admin, 'POST /masters', { id: 'edge' })).token).token;
   await ok(admin, 'PUT /review', { enabled: true });
 });
@@ -30,9 +30,9 @@ after(() => world[Symbol.asyncDispose]());
 const PASSWORD = { '!generate': { type: 'password' } };
 const RENEWED = /^login:pw gets a new value, because its minion was deleted/u;
 
-const urlOf = (id: string) => `/masters/edge/minions/${id}`;
+const toMinionUrl = (id: string) => `/masters/edge/minions/${id}`;
 const addHost = (id: string, collections: string[] = []) =>
-  ok(admin, `PUT ${urlOf(id)}`, { collections }, NEW);
+  ok(admin, `PUT ${toMinionUrl(id)}`, { collections }, NEW);
 const remove = (path: string) => ok(admin, `DELETE ${path}`, undefined, ANY);
 const reveal = async ({ pid }: Row) => Object((await ok(admin, `POST /pillars/${pid}/reveal`)).value);
 const restore = ({ pid, clock }: Row, headers: object, query = '') =>
@@ -47,7 +47,7 @@ async function addLogin(id: string, name = 'login') {
 }
 
 async function rebuild(id: string): Promise<void> {
-  await remove(urlOf(id));
+  await remove(toMinionUrl(id));
   await addHost(id);
 }
 
@@ -84,8 +84,8 @@ describe('a generated value does not come back after its minion was deleted', ()
     const preview = await ok(admin, 'POST /scopes/restore', { ...body, dry_run: true });
     assert.match(String(preview.warnings), RENEWED);
     assert.equal(preview.refusal, undefined);
-    const done = await ok(admin, 'POST /scopes/restore', body, { 'if-match': preview.etag });
-    assert.deepEqual(done.warnings, preview.warnings);
+    const restored = await ok(admin, 'POST /scopes/restore', body, { 'if-match': preview.etag });
+    assert.deepEqual(restored.warnings, preview.warnings);
     await assertRenewed(pillar, stolen);
   });
 
@@ -94,28 +94,32 @@ describe('a generated value does not come back after its minion was deleted', ()
     await remove(`/pillars/${pillar.pid}`);
     await rebuild('refused');
     const editor = { ...(await world.tokenOf(['editor'])), url: world.api.url };
-    const witness = await world.bus.witness();
-    const requests = witness.subscribe(kmsFields.subject);
-    await witness.flush();
+    const observer = await world.bus.witness();
+    const requests = observer.subscribe(kmsFields.subject);
+    await observer.flush();
     const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
     const preview = await ok(admin, 'POST /scopes/restore', { ...body, dry_run: true });
-    for (const answer of [
+    for (const response of [
       await ask(editor, 'POST /scopes/restore', body, { 'if-match': preview.etag }),
       await ask(editor, `POST /pillars/${pillar.pid}/restore`, { tick: pillar.clock }, NEW),
     ])
-      assertRefused(answer, 403, /pillar:salt-control/u);
-    await witness.flush();
+      assertRefused(response, 403, /pillar:salt-control/u);
+    await observer.flush();
     assert.equal(requests.getReceived(), 0);
   });
 
   test('through a proposal from before the deletion', async () => {
     const { pillar, stolen } = await addLogin('three');
     await remove(`/pillars/${pillar.pid}`);
-    const early = await restore(pillar, NEW, '?propose=true');
+    const earlyProposal = await restore(pillar, NEW, '?propose=true');
     await rebuild('three');
-    assertRefused(await apply(admin, early.id), 412, /login:pw was generated before .*three was deleted/u);
-    const late = await restore(pillar, NEW, '?propose=true');
-    await ok(admin, `POST /proposals/${late.id}/apply`);
+    assertRefused(
+      await apply(admin, earlyProposal.id),
+      412,
+      /login:pw was generated before .*three was deleted/u,
+    );
+    const lateProposal = await restore(pillar, NEW, '?propose=true');
+    await ok(admin, `POST /proposals/${lateProposal.id}/apply`);
     await assertRenewed(pillar, stolen);
   });
 
@@ -123,8 +127,8 @@ describe('a generated value does not come back after its minion was deleted', ()
     const old = await addLogin('four');
     const spare = await addLogin('spare');
     await remove(`/pillars/${old.pillar.pid}`);
-    await remove(urlOf('four'));
-    await ok(admin, `POST ${urlOf('spare')}/move`, { id: 'four' }, ANY);
+    await remove(toMinionUrl('four'));
+    await ok(admin, `POST ${toMinionUrl('spare')}/move`, { id: 'four' }, ANY);
     await ok(admin, `POST /pillars/${spare.pillar.pid}/rotate`, { field: 'pw' });
     assert.equal((await restore(spare.pillar, ANY)).warnings, undefined);
     assert.deepEqual(await reveal(spare.pillar), spare.stolen);
@@ -136,36 +140,36 @@ describe('a generated value does not come back after its minion was deleted', ()
   test("through an import of an earlier export, nor from a collection's recipe", async () => {
     const { pillar, stolen } = await addLogin('five');
     await ok(admin, 'POST /collections', { id: 'keys', name: 'keys' });
-    await ok(admin, `PUT ${urlOf('five')}`, { collections: ['keys'] }, ANY);
+    await ok(admin, `PUT ${toMinionUrl('five')}`, { collections: ['keys'] }, ANY);
     const outline = { '!generate': { type: 'password', per: 'minion' } };
     const target = { tgt_type: 'collection', collection_id: 'keys' };
     const recipe = await ok(admin, 'POST /pillars', { ...target, name: 'host_key', outline });
     const name = `generated/${Object(recipe.outline)['!generate'].state.id}`;
     const merger = await world.bus.as('pillar-merger');
-    const findOwn = async (wanted: string) => {
-      const asked = { token: masterToken, master: 'edge', minion_id: 'five', names: [name] };
-      await merger.request(estateGenerate, asked, startCall(30_000));
+    const findMinionPillar = async (pillarName: string) => {
+      const request = { token: masterToken, master: 'edge', minion_id: 'five', names: [name] };
+      await merger.request(estateGenerate, request, startCall(30_000));
       const { items } = await ok(admin, 'POST /pillars/list', { master: 'edge', minion_id: 'five' });
-      return (items as Row[]).find((one) => one.name === wanted) ?? assert.fail(JSON.stringify(items));
+      return (items as Row[]).find((item) => item.name === pillarName) ?? assert.fail(JSON.stringify(items));
     };
-    const stolenKey = String(await reveal(await findOwn(name)));
+    const stolenKey = String(await reveal(await findMinionPillar(name)));
     const exported = await (await world.admin.stream('GET', '/export?format=json', {})).text();
     const records = exported.split('\n').filter((line) => /"pillar".*"five"/u.test(line));
     assert.equal(records.length, 2);
 
     await remove(`/pillars/${pillar.pid}`);
-    await remove(urlOf('five'));
+    await remove(toMinionUrl('five'));
     await addHost('five', ['keys']);
-    const newKey = String(await reveal(await findOwn(name)));
+    const newKey = String(await reveal(await findMinionPillar(name)));
     assert.notEqual(newKey, stolenKey);
     const body = new Blob([records.join('\n')]).stream();
     const headers = { 'content-type': BULK_MEDIA_TYPES.json };
-    const answer = await world.admin.stream('POST', '/import?replace_secrets=true', { body, headers });
-    const { warnings } = (await answer.json()) as { warnings: Row[] };
+    const response = await world.admin.stream('POST', '/import?replace_secrets=true', { body, headers });
+    const { warnings } = (await response.json()) as { warnings: Row[] };
     assert.equal(warnings.filter(({ detail }) => /its minion was deleted/u.test(`${detail}`)).length, 2);
     assert.ok(warnings.some(({ detail }) => `${detail}`.startsWith(`${name} is not imported`)));
-    await assertRenewed(await findOwn('login'), stolen);
-    assert.equal(String(await reveal(await findOwn(name))), newKey);
+    await assertRenewed(await findMinionPillar('login'), stolen);
+    assert.equal(String(await reveal(await findMinionPillar(name))), newKey);
   });
 });
 
@@ -182,10 +186,15 @@ describe('a host that boots before its proposal is applied', () => {
   });
 
   async function approveAndBoot(minion_id: string): Promise<unknown> {
-    const { id } = await ok(admin, `PUT ${urlOf(minion_id)}?propose=true`, { collections: ['shop'] }, NEW);
+    const { id } = await ok(
+      admin,
+      `PUT ${toMinionUrl(minion_id)}?propose=true`,
+      { collections: ['shop'] },
+      NEW,
+    );
     assert.equal((await approve(lead, id)).status, 200);
-    const asked = { token: masterToken, master: 'edge', minion_id };
-    await (await world.bus.as('pillar-merger')).request(estateRegisterMinion, asked, startCall(30_000));
+    const request = { token: masterToken, master: 'edge', minion_id };
+    await (await world.bus.as('pillar-merger')).request(estateRegisterMinion, request, startCall(30_000));
     return id;
   }
 
@@ -193,7 +202,7 @@ describe('a host that boots before its proposal is applied', () => {
     const id = await approveAndBoot('shop-1');
     assert.equal((await ok(lead, `GET /proposals/${id}`)).outdated, undefined);
     assert.equal((await ok(lead, `POST /proposals/${id}/apply`)).state, 'applied');
-    assert.deepEqual((await ask(admin, `GET ${urlOf('shop-1')}`)).collections, ['shop']);
+    assert.deepEqual((await ask(admin, `GET ${toMinionUrl('shop-1')}`)).collections, ['shop']);
   });
 
   test('outdates it if someone has given the host a pillar or a collection', async () => {
@@ -201,7 +210,7 @@ describe('a host that boots before its proposal is applied', () => {
     const target = { tgt_type: 'minion', master: 'edge', minion_id: 'shop-2' };
     await ok(admin, 'POST /pillars', { ...target, name: 'sudoers', value: 'ALL' });
     await ok(admin, 'POST /collections', { id: 'tools', name: 'tools' });
-    await ok(admin, `PUT ${urlOf('shop-3')}`, { collections: ['tools'] }, ANY);
+    await ok(admin, `PUT ${toMinionUrl('shop-3')}`, { collections: ['tools'] }, ANY);
     for (const id of [first, second]) assertRefused(await apply(lead, id), 412, /the minion .* was created/u);
   });
 });

@@ -21,15 +21,15 @@ type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
 const RELAY_LEASE = 'outbox-relay';
 
 /** Returns every event as `[clock, index]` in stream order, and asserts that no ID appears twice. */
-async function published(bus: RealBus): Promise<[number, number][]> {
-  const events = (await readStream(bus, EVENTS_STREAM)).map((m) => decode(zCloudEvent, m.data));
-  assert.equal(new Set(events.map((e) => e.id)).size, events.length, 'an event is there twice');
-  return events.map((e) => [Number(e.clock), Number(e.id.split('.').at(-1))]);
+async function readPublished(bus: RealBus): Promise<[number, number][]> {
+  const events = (await readStream(bus, EVENTS_STREAM)).map((message) => decode(zCloudEvent, message.data));
+  assert.equal(new Set(events.map((event) => event.id)).size, events.length, 'an event is there twice');
+  return events.map((event) => [Number(event.clock), Number(event.id.split('.').at(-1))]);
 }
 
-function assertInOrder(seen: readonly [number, number][]): void {
-  const sorted = seen.toSorted(([a, i], [b, j]) => a - b || i - j);
-  assert.deepEqual(seen, sorted, 'not in the order of the clock');
+function assertInOrder(positions: readonly [number, number][]): void {
+  const sorted = positions.toSorted(([a, i], [b, j]) => a - b || i - j);
+  assert.deepEqual(positions, sorted, 'not in the order of the clock');
 }
 
 describe('the relay', () => {
@@ -46,40 +46,45 @@ describe('the relay', () => {
     scope = new AsyncDisposableStack();
     const dir = scope.use(await tempDir('relay'));
     store = scope.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
-    expected = (await published(bus)).length;
+    expected = (await readPublished(bus)).length;
   });
   afterEach(() => scope.disposeAsync());
 
-  const log = () => {
-    const told = { leads: [] as (number | undefined)[], failures: [] as string[], relayed: 0, duplicates: 0 };
-    const events = {
-      relayed: (e: { duplicate: boolean }) => {
-        told.relayed += 1;
-        if (e.duplicate) told.duplicates += 1;
-      },
-      countRelayFailure: ({ code }: { code: string }) => void told.failures.push(code),
-      relayFailed: () => {},
-      relayLeads: (e: { fence: number | undefined }) => void told.leads.push(e.fence),
+  const createTelemetrySpy = () => {
+    const recorded = {
+      leads: [] as (number | undefined)[],
+      failures: [] as string[],
+      relayed: 0,
+      duplicates: 0,
     };
-    return { told, events };
+    const telemetry = {
+      relayed: (event: { duplicate: boolean }) => {
+        recorded.relayed += 1;
+        if (event.duplicate) recorded.duplicates += 1;
+      },
+      countRelayFailure: ({ code }: { code: string }) => void recorded.failures.push(code),
+      relayFailed: () => {},
+      relayLeads: (event: { fence: number | undefined }) => void recorded.leads.push(event.fence),
+    };
+    return { told: recorded, events: telemetry };
   };
 
-  async function relay(through?: Partial<RelayBus>, holder = randomUUID()) {
-    const { told, events } = log();
-    const api = { ...(await bus.as('pillar-api')), ...through };
+  async function startRelay(busOverrides?: Partial<RelayBus>, holder = randomUUID()) {
+    const { told, events } = createTelemetrySpy();
+    const api = { ...(await bus.as('pillar-api')), ...busOverrides };
     const config = { relayPollMs: 20, relayLeaseMs: 10_000 };
     const lease = { ...leasesOf(store, config).relay, holder };
-    const parts = {
+    const deps = {
       config,
       store,
       events,
       relay: createRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
     };
-    const started = scope.use(startJob(estateJobs(parts as unknown as JobParts).relayOutbox));
+    const started = scope.use(startJob(estateJobs(deps as unknown as JobParts).relayOutbox));
     return { started, told };
   }
 
-  function writeOf(count: number) {
+  function buildWrite(count: number) {
     const events = Array.from({ length: count }, (_, i) => ({
       type: 'pillar.updated',
       subject: `/pillars/${i}`,
@@ -89,68 +94,68 @@ describe('the relay', () => {
   }
 
   async function write(count: number): Promise<void> {
-    await store.write(writeOf(count));
+    await store.write(buildWrite(count));
     expected += count;
   }
 
-  const arrived = () =>
+  const waitForAllEvents = () =>
     waitFor(
       'all events',
-      async () => (await store.readOutbox(1)).length === 0 && (await published(bus)).length === expected,
+      async () => (await store.readOutbox(1)).length === 0 && (await readPublished(bus)).length === expected,
     );
   /** Returns only the events from this test's store. */
-  const own = async (from: number) => (await published(bus)).slice(from);
+  const readPublishedSince = async (startIndex: number) => (await readPublished(bus)).slice(startIndex);
 
   test('publishes each event once in clock order, and empties the outbox', async () => {
-    const from = expected;
-    const { started, told } = await relay();
+    const startIndex = expected;
+    const { started, told } = await startRelay();
     for (let i = 0; i < 120; i += 1) {
       await write(1 + (i % 3));
       started.wake();
     }
-    await arrived();
-    assertInOrder(await own(from));
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
     assert.equal(told.duplicates, 0);
   });
 
   test('publishes pending events before it stops', async () => {
-    const from = expected;
-    const { started } = await relay();
+    const startIndex = expected;
+    const { started } = await startRelay();
     await write(1);
     started.wake();
     await started.idle();
     for (let i = 0; i < 50; i += 1) await write(3);
     await started[Symbol.asyncDispose]();
     assert.equal((await store.readOutbox(1)).length, 0);
-    assertInOrder(await own(from));
-    assert.equal((await own(from)).length, 151);
+    assertInOrder(await readPublishedSince(startIndex));
+    assert.equal((await readPublishedSince(startIndex)).length, 151);
   });
 
   test('only one of four relays on a store publishes, and another takes over when it stops', async () => {
-    const from = expected;
-    const relays = await Promise.all([relay(), relay(), relay(), relay()]);
+    const startIndex = expected;
+    const relays = await Promise.all([startRelay(), startRelay(), startRelay(), startRelay()]);
     for (let i = 0; i < 60; i += 1) await write(2);
-    await arrived();
-    const leaders = relays.filter((r) => r.told.relayed > 0);
+    await waitForAllEvents();
+    const leaders = relays.filter((relay) => relay.told.relayed > 0);
     assert.equal(leaders.length, 1);
     await leaders[0]?.started[Symbol.asyncDispose]();
     for (let i = 0; i < 20; i += 1) await write(1);
-    await arrived();
-    assertInOrder(await own(from));
-    assert.equal(relays.filter((r) => r.told.relayed > 0).length, 2);
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
+    assert.equal(relays.filter((relay) => relay.told.relayed > 0).length, 2);
     assert.equal(
-      relays.reduce((sum, r) => sum + r.told.duplicates, 0),
+      relays.reduce((sum, relay) => sum + relay.told.duplicates, 0),
       0,
     );
-    const fences = relays.flatMap((r) => r.told.leads).filter((fence) => fence !== undefined);
+    const fences = relays.flatMap((relay) => relay.told.leads).filter((fence) => fence !== undefined);
     assert.equal(new Set(fences).size, fences.length, 'a fence was given twice');
   });
 
   test('a lost acknowledgement causes a duplicate message, which the stream drops', async () => {
-    const from = expected;
+    const startIndex = expected;
     const api = await bus.as('pillar-api');
     let lost = 0;
-    const { started, told } = await relay({
+    const { started, told } = await startRelay({
       isConnected: () => api.isConnected(),
       async publishDurable(message, call) {
         const ack = await api.publishDurable(message, call);
@@ -163,8 +168,8 @@ describe('the relay', () => {
     });
     await write(5);
     started.wake();
-    await arrived();
-    assertInOrder(await own(from));
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
     assert.deepEqual([told.duplicates, told.failures.length], [3, 3]);
   });
 
@@ -172,14 +177,14 @@ describe('the relay', () => {
     const startedMs = performance.now();
     let rounds = 0;
     // Each round finds one more event.
-    const { started } = await relay({
+    const { started } = await startRelay({
       async publishTogether() {
         rounds += 1;
-        if (rounds < ROUNDS.burst + 20) await store.write(writeOf(1));
+        if (rounds < ROUNDS.burst + 20) await store.write(buildWrite(1));
         return true;
       },
     });
-    await store.write(writeOf(1));
+    await store.write(buildWrite(1));
     started.wake();
     await waitFor('all rounds', () => rounds === ROUNDS.burst + 20);
     const allowed = ROUNDS.burst + 1 + (ROUNDS.perSecond * (performance.now() - startedMs)) / 1000;
@@ -187,36 +192,36 @@ describe('the relay', () => {
   });
 
   test('many events are sent as one batch', async () => {
-    const from = expected;
+    const startIndex = expected;
     await write(40);
-    const { told } = await relay({ publishDurable: () => assert.fail('published singly') });
-    await arrived();
-    assertInOrder(await own(from));
+    const { told } = await startRelay({ publishDurable: () => assert.fail('published singly') });
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
     assert.deepEqual([told.relayed, told.failures], [40, []]);
   });
 
   test("after a batch's acknowledgement is lost, the stream drops the repeated events", async () => {
     const api = await bus.as('pillar-api');
     await write(20);
-    const { told } = await relay({
+    const { told } = await startRelay({
       publishTogether: (messages, timeoutMs) => api.publishTogether(messages, timeoutMs).then(() => false),
     });
-    await arrived();
+    await waitForAllEvents();
     assert.equal(told.duplicates, 20);
   });
 
   test('a batch that begins with already stored events is sent one event at a time', async () => {
-    const from = expected;
+    const startIndex = expected;
     const api = await bus.as('pillar-api');
     await write(20);
-    const { told } = await relay({
+    const { told } = await startRelay({
       async publishTogether(messages, timeoutMs) {
         for (const message of messages.slice(0, 3)) await api.publishDurable(message, startCall(30_000));
         return await api.publishTogether(messages, timeoutMs);
       },
     });
-    await arrived();
-    assertInOrder(await own(from));
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
     assert.equal(told.duplicates, 3);
   });
 
@@ -227,8 +232,8 @@ describe('the relay', () => {
       config: object;
     }>();
     const update = async (next: object) => {
-      const answer = await witness.request(`$JS.API.STREAM.UPDATE.${EVENTS_STREAM}`, JSON.stringify(next));
-      assert.equal(answer.json<{ error?: unknown }>().error, undefined);
+      const reply = await witness.request(`$JS.API.STREAM.UPDATE.${EVENTS_STREAM}`, JSON.stringify(next));
+      assert.equal(reply.json<{ error?: unknown }>().error, undefined);
     };
     await update({ ...config, ...change });
     scope.defer(() => update(config));
@@ -236,49 +241,49 @@ describe('the relay', () => {
   }
 
   test('a stream provisioned by an earlier release gets events one at a time', async () => {
-    const from = expected;
+    const startIndex = expected;
     await changeStream({ allow_atomic: false });
     await write(20);
-    const { told } = await relay();
-    await arrived();
-    assertInOrder(await own(from));
+    const { told } = await startRelay();
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
     assert.deepEqual([told.duplicates, told.failures], [0, []]);
   });
 
   test('a stream without room for a batch accepts the first events, and the rest once it has room', async () => {
-    const from = expected;
-    const restore = await changeStream({ max_msgs: from + 5 });
+    const startIndex = expected;
+    const restore = await changeStream({ max_msgs: startIndex + 5 });
     await write(30);
-    const { told } = await relay();
+    const { told } = await startRelay();
     await waitFor('a failure', () => told.failures.length > 0);
     assert.equal((await store.readOutbox(100)).length, 25);
     await restore();
-    await arrived();
-    assertInOrder(await own(from));
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
   });
 
   test('an event that cannot be stored blocks later ones, and none is skipped', async () => {
-    const from = expected;
+    const startIndex = expected;
     const api = await bus.as('pillar-api');
-    let open = false;
-    const { started, told } = await relay({
-      isConnected: () => open && api.isConnected(),
+    let isOpen = false;
+    const { started, told } = await startRelay({
+      isConnected: () => isOpen && api.isConnected(),
       publishDurable: (message, call) => api.publishDurable(message, call),
     });
     await write(3);
     started.wake();
     await waitFor('failures', () => told.failures.length >= 2);
     assert.equal((await store.readOutbox(10)).length, 3);
-    open = true;
-    await arrived();
-    assertInOrder(await own(from));
+    isOpen = true;
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
   });
 
   test('a relay whose lease was taken drops nothing', async () => {
     const api = await bus.as('pillar-api');
     const [holder, usurper] = [randomUUID(), randomUUID()];
     let usurped = false;
-    const through: Partial<RelayBus> = {
+    const busOverrides: Partial<RelayBus> = {
       isConnected: () => true,
       async publishDurable(message, call) {
         const ack = await api.publishDurable(message, call);
@@ -290,27 +295,27 @@ describe('the relay', () => {
         return ack;
       },
     };
-    const { started, told } = await relay(through, holder);
+    const { started, told } = await startRelay(busOverrides, holder);
     await write(2);
     started.wake();
     await waitFor('the conflict', () => told.failures.includes('conflict'));
     assert.equal((await store.readOutbox(10)).length, 2);
     await store.releaseLease(RELAY_LEASE, usurper);
-    await arrived();
+    await waitForAllEvents();
     assert.equal(told.duplicates, 2);
   });
 
   test('no event is lost or repeated when NATS is killed and restarted', async () => {
-    const from = expected;
-    const { started } = await relay();
+    const startIndex = expected;
+    const { started } = await startRelay();
     for (let i = 0; i < 100; i += 1) {
       await write(1);
       started.wake();
       if (i === 50) await bus.nats.kill('SIGKILL');
     }
     await bus.nats.restart();
-    await arrived();
-    assertInOrder(await own(from));
+    await waitForAllEvents();
+    assertInOrder(await readPublishedSince(startIndex));
   });
 });
 
@@ -322,13 +327,13 @@ describe('the relay when processes are killed', () => {
   after(() => world[Symbol.asyncDispose]());
 
   /** Writes until the process is gone; returns the ticks that were acknowledged. */
-  async function writeUntilGone(names: string): Promise<number[]> {
+  async function writeUntilGone(namePrefix: string): Promise<number[]> {
     const ticks: number[] = [];
     for (let i = 0; ; i += 1) {
-      const body = { tgt_type: 'root', name: `${names}-${i}`, value: i };
-      const answer = await sendPlain(world.admin, 'POST', '/pillars', body).catch(() => undefined);
-      if (answer?.status !== 201) return ticks;
-      ticks.push(Number(plain(answer).clock));
+      const body = { tgt_type: 'root', name: `${namePrefix}-${i}`, value: i };
+      const response = await sendPlain(world.admin, 'POST', '/pillars', body).catch(() => undefined);
+      if (response?.status !== 201) return ticks;
+      ticks.push(Number(plain(response).clock));
     }
   }
 
@@ -346,19 +351,19 @@ describe('the relay when processes are killed', () => {
     const acknowledged: number[] = [];
     for (let round = 0; round < 2; round += 1) {
       const writing = writeUntilGone(`killed-${round}`);
-      const from = (await published(world.bus)).length;
-      await waitFor('some events', async () => (await published(world.bus)).length > from + 15);
+      const startIndex = (await readPublished(world.bus)).length;
+      await waitFor('some events', async () => (await readPublished(world.bus)).length > startIndex + 15);
       await world.api.kill('SIGKILL');
       acknowledged.push(...(await writing));
       await world.api.restart();
     }
     assert.ok(acknowledged.length > 20);
-    const seen = await waitFor('the events of all acknowledged writes', async () => {
-      const all = await published(world.bus);
-      const ticks = new Set(all.map(([tick]) => tick));
-      return acknowledged.every((tick) => ticks.has(tick)) ? all : undefined;
+    const positions = await waitFor('the events of all acknowledged writes', async () => {
+      const published = await readPublished(world.bus);
+      const ticks = new Set(published.map(([tick]) => tick));
+      return acknowledged.every((tick) => ticks.has(tick)) ? published : undefined;
     });
-    assertInOrder(seen);
+    assertInOrder(positions);
   });
 
   test('a relay that is stopped for longer than its lease does not disturb the one that took over', async () => {
@@ -369,19 +374,22 @@ describe('the relay when processes are killed', () => {
         headers: { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/json' },
         body: JSON.stringify({ tgt_type: 'root', name, value: true }),
       });
-    const leaderIs = async (url: string) => {
+    const isLeader = async (url: string) => {
       const response = await fetch(new URL('/metrics', url), {
         headers: { authorization: `Bearer ${world.adminToken}` },
       });
       return /colonnade_api_relay_leading\{[^}]*\} 1/u.test(await response.text());
     };
     await write('who-leads', world.api.url);
-    await waitFor('a leader', async () => (await leaderIs(world.api.url)) || (await leaderIs(second.url)));
-    const [leader, other] = (await leaderIs(world.api.url)) ? [world.api, second] : [second, world.api];
-    const before = (await published(world.bus)).length;
+    await waitFor('a leader', async () => (await isLeader(world.api.url)) || (await isLeader(second.url)));
+    const [leader, other] = (await isLeader(world.api.url)) ? [world.api, second] : [second, world.api];
+    const before = (await readPublished(world.bus)).length;
     await stopBetweenWrites(leader);
     for (let i = 0; i < 10; i += 1) assert.equal((await write(`over-${i}`, other.url)).status, 201);
-    await waitFor('the other to take over', async () => (await published(world.bus)).length >= before + 10);
+    await waitFor(
+      'the other to take over',
+      async () => (await readPublished(world.bus)).length >= before + 10,
+    );
     await leader.kill('SIGCONT');
     // Its first requests may hit timeouts that expired while it was stopped, in which case 503 is correct.
     await waitFor(
@@ -389,7 +397,7 @@ describe('the relay when processes are killed', () => {
       async () => (await write('again', leader.url)).status !== 503,
     );
     for (let i = 0; i < 10; i += 1) assert.equal((await write(`back-${i}`, leader.url)).status, 201);
-    await waitFor('the rest', async () => (await published(world.bus)).length >= before + 21);
-    assertInOrder(await published(world.bus));
+    await waitFor('the rest', async () => (await readPublished(world.bus)).length >= before + 21);
+    assertInOrder(await readPublished(world.bus));
   });
 });

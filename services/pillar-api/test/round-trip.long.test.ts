@@ -17,7 +17,7 @@ const SCHEMA = parseValue(
 );
 const MAPPING = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
 /** Strings that YAML, JSON or a database is known to misinterpret. */
-const NASTY = [
+const TRICKY_STRINGS = [
   ...['1', '1.0', '-0.0'],
   ...['9223372036854775807', '-9223372036854775808', '5e-324', 'true', 'null', '[]', '{}', '""'],
   ...[
@@ -60,7 +60,7 @@ async function send(world: ApiWorld, method: string, path: string, body?: string
 }
 
 /** Returns an export without the fields that say when it was made. */
-async function exported(world: ApiWorld, format: Format): Promise<string> {
+async function exportEstate(world: ApiWorld, format: Format): Promise<string> {
   const text = await send(world, 'GET', `/export?format=${format}`);
   const end = format === 'json' ? text.indexOf('\n') + 1 : text.indexOf('---\n', 3);
   assert.match(text.slice(0, end), /"?kind"?: ?"?estate/u);
@@ -72,39 +72,40 @@ const skip = await skipWithoutMongo();
 
 type Counts = Record<string, { created: number; updated: number; unchanged: number }>;
 
-async function imported(world: ApiWorld, text: string, format: Format): Promise<Counts> {
-  const dry = toPlain(parseValue(await send(world, 'POST', '/import?dry_run=true', text, format))) as Record<
-    string,
-    unknown
-  >;
-  assert.deepEqual(dry.problems, []);
-  const done = await send(world, 'POST', `/import?confirm=${dry.confirm}`, text, format);
-  return (toPlain(parseValue(done)) as { counts: Counts }).counts;
+async function importEstate(world: ApiWorld, text: string, format: Format): Promise<Counts> {
+  const dryRun = toPlain(
+    parseValue(await send(world, 'POST', '/import?dry_run=true', text, format)),
+  ) as Record<string, unknown>;
+  assert.deepEqual(dryRun.problems, []);
+  const reportText = await send(world, 'POST', `/import?confirm=${dryRun.confirm}`, text, format);
+  return (toPlain(parseValue(reportText)) as { counts: Counts }).counts;
 }
 
-async function made(answer: ReturnType<typeof sendPlain>): Promise<Record<string, unknown>> {
-  const { status, value } = await answer;
+async function expectSuccess(response: ReturnType<typeof sendPlain>): Promise<Record<string, unknown>> {
+  const { status, value } = await response;
   assert.ok(status === 200 || status === 201, `${status} ${value === undefined ? '' : canonicalText(value)}`);
   return toPlain(value ?? null) as Record<string, unknown>;
 }
 
 /** Creates one record of every kind through its own endpoint. */
-async function fill(world: ApiWorld): Promise<void> {
+async function seedEstate(world: ApiWorld): Promise<void> {
   const { admin } = world;
-  const post = (path: string, body: unknown) => made(sendPlain(admin, 'POST', path, body));
+  const post = (path: string, body: unknown) => expectSuccess(sendPlain(admin, 'POST', path, body));
   await post('/collections', { id: 'all', name: 'Everything: yes' });
   await post('/collections', { id: 'web', name: 'y', parent_id: 'all' });
   const etag = { 'if-match': (await admin.send('GET', '/collections/web')).headers.get('etag') ?? '' };
   const rule = { all: [{ field: 'roles', op: 'in', values: ['a', 'yes'] }] };
-  await made(sendPlain(admin, 'PUT', '/collections/web/rule', rule, etag));
+  await expectSuccess(sendPlain(admin, 'PUT', '/collections/web/rule', rule, etag));
   await post('/masters', { id: 'salt-a', envs: ['prod'], on_unknown_minion: 'refuse' });
   await post('/masters', { id: 'salt-b' });
-  const none = { 'if-none-match': '*' };
+  const ifNoneMatch = { 'if-none-match': '*' };
   for (const [id, collections] of [
     ['web-1', ['web', 'all']],
     ['007', []],
   ] as const) {
-    await made(sendPlain(admin, 'PUT', `/masters/salt-a/minions/${id}`, { collections }, none));
+    await expectSuccess(
+      sendPlain(admin, 'PUT', `/masters/salt-a/minions/${id}`, { collections }, ifNoneMatch),
+    );
   }
   const facts = {
     hostname: 'web-1.example',
@@ -120,11 +121,11 @@ async function fill(world: ApiWorld): Promise<void> {
     schema: SCHEMA,
   } as Value);
   assert.equal(template.status, 201);
-  await fillTasks(world);
-  await fillServices(world);
+  await seedTasks(world);
+  await seedServices(world);
   const web = { tgt_type: 'collection', collection_id: 'web' };
   const minion = { tgt_type: 'minion', master: 'salt-a', minion_id: 'web-1' };
-  for (const [i, text] of NASTY.entries()) {
+  for (const [i, text] of TRICKY_STRINGS.entries()) {
     const body = {
       ...(fromPlain({ tgt_type: 'root', name: `nasty ${i}` }) as object),
       value: parseValue(text),
@@ -142,14 +143,14 @@ async function fill(world: ApiWorld): Promise<void> {
   }
 }
 
-async function fillServices({ admin }: ApiWorld): Promise<void> {
+async function seedServices({ admin }: ApiWorld): Promise<void> {
   const types = [{ type: 'order.placed', schema: SCHEMA }, { type: 'order.paid' }];
   assert.equal((await admin.call('POST', '/services', { id: 'shop', types } as Value)).status, 201);
-  await made(sendPlain(admin, 'POST', '/services', { id: 'mill', types: [] }));
-  await made(sendPlain(admin, 'POST', '/services/shop/enrolments'));
+  await expectSuccess(sendPlain(admin, 'POST', '/services', { id: 'mill', types: [] }));
+  await expectSuccess(sendPlain(admin, 'POST', '/services/shop/enrolments'));
 }
 
-async function fillTasks(world: ApiWorld): Promise<void> {
+async function seedTasks(world: ApiWorld): Promise<void> {
   const { admin } = world;
   const task = {
     tpl_id: 'deploy',
@@ -159,17 +160,17 @@ async function fillTasks(world: ApiWorld): Promise<void> {
       { name: 'token', value: 'hunter2 task', is_secret: true },
     ],
   };
-  const more: Record<string, object> = {
+  const overridesByState: Record<string, object> = {
     created: { expires_in_s: 3600, save_as_defaults: true },
     running: { collections: ['web'] },
     succeeded: {},
     failed: {},
     cancelled: {},
   };
-  for (const [state, extra] of Object.entries(more)) {
-    const { id } = await made(sendPlain(admin, 'POST', '/tasks', { ...task, ...extra }));
+  for (const [state, extra] of Object.entries(overridesByState)) {
+    const { id } = await expectSuccess(sendPlain(admin, 'POST', '/tasks', { ...task, ...extra }));
     if (state === 'created') continue;
-    await made(sendPlain(admin, 'POST', `/tasks/${id}/state`, { state }));
+    await expectSuccess(sendPlain(admin, 'POST', `/tasks/${id}/state`, { state }));
   }
   const editor = await world.as(['editor'], 'eve');
   const defaults = {
@@ -178,15 +179,15 @@ async function fillTasks(world: ApiWorld): Promise<void> {
       { name: 'token', value: 'hunter2 eve', is_secret: true },
     ],
   };
-  await made(sendPlain(editor, 'PUT', '/tasks/template/deploy/defaults', defaults));
+  await expectSuccess(sendPlain(editor, 'PUT', '/tasks/template/deploy/defaults', defaults));
 }
 
 /** Returns every secret in an estate, decrypted and keyed by location. */
-async function secretsOf(world: ApiWorld): Promise<Record<string, unknown>> {
-  const opened: Record<string, unknown> = {};
+async function revealAllSecrets(world: ApiWorld): Promise<Record<string, unknown>> {
+  const plaintexts: Record<string, unknown> = {};
   for (const tgt_type of ['root', 'collection', 'minion', 'task', 'task_tpl']) {
-    const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { tgt_type }));
-    for (const item of found.items as {
+    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { tgt_type }));
+    for (const item of searchResult.items as {
       pid: string;
       pillarenv: string;
       name: string;
@@ -194,15 +195,15 @@ async function secretsOf(world: ApiWorld): Promise<Record<string, unknown>> {
     }[]) {
       if (!item.is_secret) continue;
       const { value } = plain(await sendPlain(world.admin, 'POST', `/pillars/${item.pid}/reveal`));
-      opened[`${item.pillarenv} ${item.name}`] = value;
+      plaintexts[`${item.pillarenv} ${item.name}`] = value;
     }
   }
-  return opened;
+  return plaintexts;
 }
 
-async function checkSame(from: ApiWorld, to: ApiWorld, format: Format): Promise<void> {
-  const text = await exported(from, format);
-  const counts = await imported(to, text, format);
+async function assertRoundTrip(sourceWorld: ApiWorld, targetWorld: ApiWorld, format: Format): Promise<void> {
+  const text = await exportEstate(sourceWorld, format);
+  const counts = await importEstate(targetWorld, text, format);
   const numbers = Object.fromEntries(Object.entries(counts).map(([kind, count]) => [kind, count.created]));
   const others = {
     collections: 2,
@@ -213,15 +214,19 @@ async function checkSame(from: ApiWorld, to: ApiWorld, format: Format): Promise<
     tasks: 5,
     services: 2,
   };
-  assert.deepEqual(numbers, { ...others, pillars: NASTY.length + 6 + 10 + 4 });
-  for (const either of ['yaml', 'json'] as const)
-    assert.equal(await exported(to, either), await exported(from, either));
-  const again = await imported(to, text, format);
-  for (const { created, updated } of Object.values(again)) assert.deepEqual([created, updated], [0, 0]);
-  const secrets = await secretsOf(from);
+  assert.deepEqual(numbers, { ...others, pillars: TRICKY_STRINGS.length + 6 + 10 + 4 });
+  for (const exportFormat of ['yaml', 'json'] as const)
+    assert.equal(
+      await exportEstate(targetWorld, exportFormat),
+      await exportEstate(sourceWorld, exportFormat),
+    );
+  const repeatCounts = await importEstate(targetWorld, text, format);
+  for (const { created, updated } of Object.values(repeatCounts))
+    assert.deepEqual([created, updated], [0, 0]);
+  const secrets = await revealAllSecrets(sourceWorld);
   assert.equal(Object.keys(secrets).length, 3 + 5 + 2);
-  assert.deepEqual(await secretsOf(to), secrets);
-  const pending = plain(await sendPlain(to.admin, 'GET', '/inventories?state=pending'));
+  assert.deepEqual(await revealAllSecrets(targetWorld), secrets);
+  const pending = plain(await sendPlain(targetWorld.admin, 'GET', '/inventories?state=pending'));
   assert.deepEqual(
     (pending.items as { minion_id: string }[]).map(({ minion_id }) => minion_id),
     ['waits'],
@@ -229,19 +234,19 @@ async function checkSame(from: ApiWorld, to: ApiWorld, format: Format): Promise<
 }
 
 describe('an estate that is exported and imported', () => {
-  let from: ApiWorld;
+  let sourceWorld: ApiWorld;
   before(async () => {
-    from = await startWorld({ start: inProcess, kmsEnv });
-    await fill(from);
+    sourceWorld = await startWorld({ start: inProcess, kmsEnv });
+    await seedEstate(sourceWorld);
   });
-  after(() => from?.[Symbol.asyncDispose]());
+  after(() => sourceWorld?.[Symbol.asyncDispose]());
 
   test('contains everything except the plaintext of secrets', async () => {
     for (const format of ['yaml', 'json'] as const) {
-      const text = await exported(from, format);
+      const text = await exportEstate(sourceWorld, format);
       assert.ok(!text.includes('hunter2'));
       assert.equal(text.match(/\$enc/gu)?.length, 10);
-      const { enrolment_ids } = plain(await sendPlain(from.admin, 'GET', '/services/shop'));
+      const { enrolment_ids } = plain(await sendPlain(sourceWorld.admin, 'GET', '/services/shop'));
       for (const id of enrolment_ids as string[]) assert.ok(!text.includes(id));
     }
   });
@@ -249,20 +254,26 @@ describe('an estate that is exported and imported', () => {
   test('keeps the key order of mappings, and treats a different order as a change', async () => {
     const record = (value: string) =>
       `{"kind":"pillar","tgt_type":"root","name":"mapping","value":${value}}\n`;
-    await using to = await startWorld({ start: inProcess, kmsEnv });
-    assert.equal((await imported(to, record(MAPPING), 'json')).pillars?.created, 1);
-    assert.ok((await exported(to, 'json')).includes(`"value":${MAPPING}`));
-    assert.match(await exported(to, 'yaml'), /zeta: 1\n +"22": 2\n +"\*": 3\n +alpha:\n +b: 1\n +a: 2\n/u);
-    assert.equal((await imported(to, await exported(to, 'yaml'), 'yaml')).pillars?.unchanged, 1);
+    await using targetWorld = await startWorld({ start: inProcess, kmsEnv });
+    assert.equal((await importEstate(targetWorld, record(MAPPING), 'json')).pillars?.created, 1);
+    assert.ok((await exportEstate(targetWorld, 'json')).includes(`"value":${MAPPING}`));
+    assert.match(
+      await exportEstate(targetWorld, 'yaml'),
+      /zeta: 1\n +"22": 2\n +"\*": 3\n +alpha:\n +b: 1\n +a: 2\n/u,
+    );
+    assert.equal(
+      (await importEstate(targetWorld, await exportEstate(targetWorld, 'yaml'), 'yaml')).pillars?.unchanged,
+      1,
+    );
     const moved = MAPPING.replace('"b":1,"a":2', '"a":2,"b":1');
-    assert.equal((await imported(to, record(moved), 'json')).pillars?.updated, 1);
-    assert.ok((await exported(to, 'json')).includes(`"value":${moved}`));
+    assert.equal((await importEstate(targetWorld, record(moved), 'json')).pillars?.updated, 1);
+    assert.ok((await exportEstate(targetWorld, 'json')).includes(`"value":${moved}`));
   });
 
   for (const format of ['yaml', 'json'] as const) {
     test(`as ${format}, from SQLite to SQLite`, async () => {
-      await using to = await startWorld({ start: inProcess, kmsEnv });
-      await checkSame(from, to, format);
+      await using targetWorld = await startWorld({ start: inProcess, kmsEnv });
+      await assertRoundTrip(sourceWorld, targetWorld, format);
     });
   }
 
@@ -277,52 +288,56 @@ describe('an estate that is exported and imported', () => {
       ...(mongo.user === undefined ? {} : { STORE_USER: mongo.user }),
       ...(mongo.password === undefined ? {} : { STORE_PASSWORD: mongo.password }),
     };
-    await using to = await startWorld({ start: inProcess, kmsEnv, env });
-    const pillars = (count: number, value: string) =>
-      Array.from({ length: count }, (_, n) =>
-        JSON.stringify({ kind: 'pillar', tgt_type: 'root', name: `p${n}`, value: [value] }),
+    await using targetWorld = await startWorld({ start: inProcess, kmsEnv, env });
+    const buildPillarLines = (count: number, value: string) =>
+      Array.from({ length: count }, (_, i) =>
+        JSON.stringify({ kind: 'pillar', tgt_type: 'root', name: `p${i}`, value: [value] }),
       ).join('\n');
-    const many = pillars(520, '');
+    const manyPillars = buildPillarLines(520, '');
     for (const [path, body, line] of [
-      ['/import?dry_run=true', many, 512],
-      ['/import', many, 512],
-      ['/import', pillars(21, 'x'.repeat(50_000)), 21],
+      ['/import?dry_run=true', manyPillars, 512],
+      ['/import', manyPillars, 512],
+      ['/import', buildPillarLines(21, 'x'.repeat(50_000)), 21],
     ] as const) {
-      const headers = { authorization: `Bearer ${to.adminToken}`, 'content-type': FORMATS.json };
-      const response = await fetch(new URL(path, to.api.url), { method: 'POST', headers, body });
+      const headers = { authorization: `Bearer ${targetWorld.adminToken}`, 'content-type': FORMATS.json };
+      const response = await fetch(new URL(path, targetWorld.api.url), { method: 'POST', headers, body });
       assert.match(await response.text(), new RegExp(`1 MiB at line ${line}\\..*IMPORT_MAX_MIB`, 'u'));
       assert.equal(response.status, 413);
     }
-    await checkSame(from, to, 'yaml');
-    await using back = await startWorld({ start: inProcess, kmsEnv, env: { MONGODB_IMPORT_MAX_MIB: '1' } });
-    await checkSame(to, back, 'json');
-    assert.equal((await imported(back, many, 'json')).pillars?.created, 520);
+    await assertRoundTrip(sourceWorld, targetWorld, 'yaml');
+    await using returnWorld = await startWorld({
+      start: inProcess,
+      kmsEnv,
+      env: { MONGODB_IMPORT_MAX_MIB: '1' },
+    });
+    await assertRoundTrip(targetWorld, returnWorld, 'json');
+    assert.equal((await importEstate(returnWorld, manyPillars, 'json')).pillars?.created, 520);
   });
 
   test("keeps an existing service's enrolments, and takes its types from the file", async () => {
-    await using to = await startWorld({ start: inProcess, kmsEnv });
-    await made(sendPlain(to.admin, 'POST', '/services', { id: 'shop', types: [] }));
-    const { id } = await made(sendPlain(to.admin, 'POST', '/services/shop/enrolments'));
-    const counts = await imported(to, await exported(from, 'yaml'), 'yaml');
+    await using targetWorld = await startWorld({ start: inProcess, kmsEnv });
+    await expectSuccess(sendPlain(targetWorld.admin, 'POST', '/services', { id: 'shop', types: [] }));
+    const { id } = await expectSuccess(sendPlain(targetWorld.admin, 'POST', '/services/shop/enrolments'));
+    const counts = await importEstate(targetWorld, await exportEstate(sourceWorld, 'yaml'), 'yaml');
     assert.deepEqual(counts.services, { created: 1, updated: 1, unchanged: 0 });
-    const shop = plain(await sendPlain(to.admin, 'GET', '/services/shop'));
+    const shop = plain(await sendPlain(targetWorld.admin, 'GET', '/services/shop'));
     assert.deepEqual(shop.enrolment_ids, [id]);
-    assert.deepEqual(shop.types, plain(await sendPlain(from.admin, 'GET', '/services/shop')).types);
-    assert.deepEqual(plain(await sendPlain(to.admin, 'GET', '/services/mill')).enrolment_ids, []);
+    assert.deepEqual(shop.types, plain(await sendPlain(sourceWorld.admin, 'GET', '/services/shop')).types);
+    assert.deepEqual(plain(await sendPlain(targetWorld.admin, 'GET', '/services/mill')).enrolment_ids, []);
   });
 
   test('is rejected entirely if a secret cannot be decrypted because its key, location or kid differs', async () => {
-    await using to = await startWorld({ start: inProcess });
-    const text = await exported(from, 'json');
-    const response = await fetch(new URL('/import', to.api.url), {
+    await using targetWorld = await startWorld({ start: inProcess });
+    const text = await exportEstate(sourceWorld, 'json');
+    const response = await fetch(new URL('/import', targetWorld.api.url), {
       method: 'POST',
-      headers: { authorization: `Bearer ${to.adminToken}`, 'content-type': FORMATS.json },
+      headers: { authorization: `Bearer ${targetWorld.adminToken}`, 'content-type': FORMATS.json },
       body: text,
     });
     const problem = await response.text();
     assert.equal(response.status, 422, problem);
     assert.match(problem, /line \d+.*nothing was imported/u);
     const empty = '{"kind":"estate","version":2}\n{"kind":"estate","records":0,"version":2}\n';
-    assert.equal(await exported(to, 'json'), empty);
+    assert.equal(await exportEstate(targetWorld, 'json'), empty);
   });
 });

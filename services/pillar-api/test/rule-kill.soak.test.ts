@@ -44,8 +44,8 @@ test('on MongoDB, the surviving process finishes a rule that is too large for on
   assert.equal(await countMembers(), MINIONS_PER_FILE);
 
   const setting = setRule(world.admin, 'web-*').catch(() => undefined);
-  const ruleOf = async () => JSON.stringify(plain(await survivor.send('GET', '/collections/web')).rule);
-  await waitFor('the rule', async () => (await ruleOf()).includes('"web-*"'), { everyMs: 5 });
+  const fetchRule = async () => JSON.stringify(plain(await survivor.send('GET', '/collections/web')).rule);
+  await waitFor('the rule', async () => (await fetchRule()).includes('"web-*"'), { everyMs: 5 });
   await world.api.kill('SIGKILL');
   assert.equal(await setting, undefined);
   await waitFor('all members', async () => (await countMembers()) === FILES * MINIONS_PER_FILE, {

@@ -15,7 +15,7 @@ const ENGINES = path.join(import.meta.dirname, '../../../infra/salt/colonnade_sa
 /**
  * Runs one engine check as if the given number of seconds had passed. With `lost`, pillar-api's response is dropped.
  */
-const KEEP = `
+const KEEP_IDENTITY_SCRIPT = `
 import json, sys, time
 sys.path.insert(0, sys.argv[1])
 import colonnade_identity as engine
@@ -41,49 +41,56 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
   const enrolment = plain(await world.admin.call('POST', '/masters/salt-east/enrolments'));
   const identityFile = path.join(world.dir, 'salt-identity');
-  const onceFile = path.join(world.dir, 'salt-once');
-  await writeFile(onceFile, `${enrolment.token}\n`, { mode: 0o600 });
-  const options = { identity_file: identityFile, enrol_token_file: onceFile, api_url: world.api.url };
-  const keep = async (lateS = 0, ...lost: string[]) =>
+  const enrollmentFile = path.join(world.dir, 'salt-once');
+  await writeFile(enrollmentFile, `${enrolment.token}\n`, { mode: 0o600 });
+  const options = { identity_file: identityFile, enrol_token_file: enrollmentFile, api_url: world.api.url };
+  const runKeepIdentity = async (lateS = 0, ...lost: string[]) =>
     (
-      await run(command, ['-c', KEEP, ENGINES, JSON.stringify(options), String(lateS), ...lost])
+      await run(command, [
+        '-c',
+        KEEP_IDENTITY_SCRIPT,
+        ENGINES,
+        JSON.stringify(options),
+        String(lateS),
+        ...lost,
+      ])
     ).stdout.trim();
-  const whoIs = async () => {
+  const fetchIdentity = async () => {
     const { token } = JSON.parse(await readFile(identityFile, 'utf8')) as { token: string };
     return plain(await createApiClient(world.api.url, token).send('GET', '/identity'));
   };
 
-  assert.equal(await keep(0, 'lost'), 'refused: the connection broke');
+  assert.equal(await runKeepIdentity(0, 'lost'), 'refused: the connection broke');
   assert.equal((await stat(`${identityFile}.enrolling`)).mode & 0o777, 0o600);
-  assert.equal(await keep(), 'enrolled');
+  assert.equal(await runKeepIdentity(), 'enrolled');
   const files = (await readdir(world.dir)).filter((name) => name.startsWith('salt-'));
   assert.deepEqual(files.sort(), ['salt-identity', 'salt-identity.lock']);
   assert.equal((await stat(identityFile)).mode & 0o777, 0o600);
-  const first = await whoIs();
+  const first = await fetchIdentity();
   assert.deepEqual([first.sub, first.sid], ['master:salt-east', enrolment.id]);
-  assert.equal(await keep(), 'fresh');
-  assert.equal(await keep(500), 'renewed');
-  const second = await whoIs();
+  assert.equal(await runKeepIdentity(), 'fresh');
+  assert.equal(await runKeepIdentity(500), 'renewed');
+  const second = await fetchIdentity();
   assert.equal(second.sub, 'master:salt-east');
   assert.notEqual(second.jti, first.jti);
 
-  assert.equal(await keep(DAY_S), 'recovered');
-  assert.equal((await whoIs()).sid, enrolment.id);
+  assert.equal(await runKeepIdentity(DAY_S), 'recovered');
+  assert.equal((await fetchIdentity()).sid, enrolment.id);
 
   // A copy of the one-time token is useless to a host without the key.
-  await writeFile(onceFile, `${enrolment.token}\n`, { mode: 0o600 });
+  await writeFile(enrollmentFile, `${enrolment.token}\n`, { mode: 0o600 });
   await rename(identityFile, `${identityFile}.aside`);
-  assert.match(await keep(), /refused: .*401 \(unauthorized\)/u);
+  assert.match(await runKeepIdentity(), /refused: .*401 \(unauthorized\)/u);
   await rename(`${identityFile}.aside`, identityFile);
-  assert.equal(await keep(2 * DAY_S), 'recovered');
-  await rm(onceFile);
+  assert.equal(await runKeepIdentity(2 * DAY_S), 'recovered');
+  await rm(enrollmentFile);
 
   await world.admin.call('DELETE', `/masters/salt-east/tokens/${enrolment.id}`);
   for (const lateS of [2 * DAY_S + 500, 3 * DAY_S])
-    assert.match(await keep(lateS), /refused: .*401 \(unauthorized\).*colonnade master enrol/u);
-  const next = plain(await world.admin.call('POST', '/masters/salt-east/enrolments'));
-  await writeFile(onceFile, `${next.token}\n`, { mode: 0o600 });
-  assert.equal(await keep(3 * DAY_S), 'enrolled');
-  assert.equal(await keep(4 * DAY_S), 'recovered');
-  assert.equal((await whoIs()).sid, next.id);
+    assert.match(await runKeepIdentity(lateS), /refused: .*401 \(unauthorized\).*colonnade master enrol/u);
+  const nextEnrollment = plain(await world.admin.call('POST', '/masters/salt-east/enrolments'));
+  await writeFile(enrollmentFile, `${nextEnrollment.token}\n`, { mode: 0o600 });
+  assert.equal(await runKeepIdentity(3 * DAY_S), 'enrolled');
+  assert.equal(await runKeepIdentity(4 * DAY_S), 'recovered');
+  assert.equal((await fetchIdentity()).sid, nextEnrollment.id);
 });

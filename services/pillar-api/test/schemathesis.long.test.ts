@@ -23,8 +23,8 @@ const EXAMPLES = ['--phases', 'examples'];
  * The admin and the identities get more requests than other callers, because their requests pass the permission check.
  */
 const [DEEP, SHALLOW] = isSoakTest ? [THOROUGH, BRIEF] : [BRIEF, EXAMPLES];
-const FEWEST_ADMITTED = isSoakTest ? 3000 : 400;
-const LIMIT = { timeout: 900_000 };
+const MIN_ADMITTED = isSoakTest ? 3000 : 400;
+const TEST_OPTIONS = { timeout: 900_000 };
 
 /**
  * The checks applied to every response. These are omitted: `positive_data_acceptance` (a schema cannot say whether a
@@ -37,34 +37,34 @@ const CHECKS = [
   ...['unsupported_method', 'ignored_auth'],
 ];
 /** The default list lacks 413, which is also a rejection. */
-const REFUSALS = `[checks.negative_data_rejection]
+const REJECTION_CONFIG = `[checks.negative_data_rejection]
 expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429, "5xx"]
 `;
 /** Hooks that generate and parse bodies that are streams of records. */
 const HOOKS = path.join(import.meta.dirname, 'schemathesis_hooks.py');
 
-const authorize = (token: unknown) => `headers = { Authorization = "Bearer ${token}" }\n`;
+const formatAuthConfig = (token: unknown) => `headers = { Authorization = "Bearer ${token}" }\n`;
 
 describe('requests that schemathesis generates from the document', { timeout: 1_800_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let stack: TestStack;
   let python: string;
-  const at = (name: string) => path.join(stack.stack.dir, name);
+  const toStackPath = (name: string) => path.join(stack.stack.dir, name);
 
   async function create(
     url: string,
     body: Record<string, unknown>,
     token: unknown = stack.stack.secrets.adminToken,
   ) {
-    const answer = await sendPlain(stack.api, 'POST', url, body, { authorization: `Bearer ${token}` });
-    assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
-    return plain(answer);
+    const response = await sendPlain(stack.api, 'POST', url, body, { authorization: `Bearer ${token}` });
+    assert.ok(response.status < 300, JSON.stringify(plain(response)));
+    return plain(response);
   }
 
   before(async () => {
     python = await ensureVenv('schemathesis', [SCHEMATHESIS]);
     // WEBHOOK_ORIGINS must stay unset: then pillar-api refuses every made-up webhook, and calls no other host.
-    stack = owned.use(await stackForTests({ env: { DENIALS_PER_MINUTE: '1000000' }, exchangePort: 0 }));
+    stack = resources.use(await stackForTests({ env: { DENIALS_PER_MINUTE: '1000000' }, exchangePort: 0 }));
     await provisionSharedFiles(stack, 64);
     // Create the records that the document's examples refer to.
     await create('/collections', { id: 'web', name: 'Web' });
@@ -76,11 +76,11 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
     });
     await writeEstate(stack.api).minion('salt-west', 'web-1.example', ['web']);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  async function fuzz(credentials: string, more: readonly string[], tokenId = ''): Promise<void> {
+  async function fuzz(credentials: string, extraArgs: readonly string[], tokenId = ''): Promise<void> {
     // Pass credentials in a file with mode 0600, because everyone on the host can see arguments.
-    await writeFile(at('fuzz.toml'), credentials + REFUSALS, { mode: 0o600 });
+    await writeFile(toStackPath('fuzz.toml'), credentials + REJECTION_CONFIG, { mode: 0o600 });
     const args = [
       ...[
         '-m',
@@ -94,33 +94,38 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
       // Its threads share Python's parser, which is not thread-safe in 3.11.
       ...['--workers', '1', '--generation-database', ':memory:', '--suppress-health-check', 'all'],
     ];
-    const env = { ...process.env, SCHEMATHESIS_HOOKS: HOOKS, ANSWERS_FILE: at('answers'), TOKEN_ID: tokenId };
-    const options = { cwd: stack.stack.dir, env, timeout: LIMIT.timeout, maxBuffer: 64 * 1024 * 1024 };
+    const env = {
+      ...process.env,
+      SCHEMATHESIS_HOOKS: HOOKS,
+      ANSWERS_FILE: toStackPath('answers'),
+      TOKEN_ID: tokenId,
+    };
+    const options = { cwd: stack.stack.dir, env, timeout: TEST_OPTIONS.timeout, maxBuffer: 64 * 1024 * 1024 };
     // The test runner kills a file that prints nothing for minutes.
     using _progress = setInterval(() => console.error('schemathesis is still running'), 60_000);
-    await promisify(execFile)(python, [...args, ...more], options).catch(({ stdout, stderr }) =>
+    await promisify(execFile)(python, [...args, ...extraArgs], options).catch(({ stdout, stderr }) =>
       assert.fail(`${stdout}${stderr}`.slice(-20_000)),
     );
   }
 
-  test('masters and services get only documented responses', LIMIT, async () => {
-    const enrol = async () => (await create('/services/shop/enrolments', {})).token;
+  test('masters and services get only documented responses', TEST_OPTIONS, async () => {
+    const enroll = async () => (await create('/services/shop/enrolments', {})).token;
     const service = await create(
       '/identity/enrol',
       { secret: randomBytes(32).toString('base64url') },
-      await enrol(),
+      await enroll(),
     );
     const identity = await enrolMaster(stack, 'salt-west');
-    const others = {
+    const tokensByPath = {
       '^/identity/pillars': (await create('/identity/renew', { minion: 'web-1.example' }, identity)).token,
       '^/events': service.token,
       '^/identity/token': service.key,
-      '^/identity/enrol': await enrol(),
+      '^/identity/enrol': await enroll(),
     };
-    const credentials = Object.entries(others).map(
-      ([paths, token]) => `[[operations]]\ninclude-path-regex = "${paths}"\n${authorize(token)}`,
+    const credentials = Object.entries(tokensByPath).map(
+      ([paths, token]) => `[[operations]]\ninclude-path-regex = "${paths}"\n${formatAuthConfig(token)}`,
     );
-    await fuzz(authorize(identity) + credentials.join(''), [
+    await fuzz(formatAuthConfig(identity) + credentials.join(''), [
       ...DEEP,
       '--include-path-regex',
       '^/(identity|events|shared-files)',
@@ -128,27 +133,29 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
   });
 
   // The admin comes last, because it deletes tokens and bars keys.
-  for (const [who, rights, depth] of [
+  for (const [description, rights, depth] of [
     ['a reader of secrets', { roles: ['viewer', 'secret-reader'] }, SHALLOW],
     ['an editor of one collection', { scoped_roles: [{ role: 'editor', collections: ['web'] }] }, SHALLOW],
     ['an admin', { roles: ['admin'] }, DEEP],
   ] as const) {
-    test(`${who} gets only documented responses`, LIMIT, async () => {
+    test(`${description} gets only documented responses`, TEST_OPTIONS, async () => {
       const { token, id } = await create('/tokens', { sub: 'schema', ...rights });
-      await fuzz(authorize(token), depth, String(id));
+      await fuzz(formatAuthConfig(token), depth, String(id));
     });
   }
 
-  test(`${FEWEST_ADMITTED} requests passed the permission check, and they cover all operations`, async (t) => {
-    const answers = (await readFile(at('answers'), 'utf8')).trimEnd().split('\n');
-    const admitted = answers.filter((line) => !/^40[135] /u.test(line));
-    t.diagnostic(`${answers.length} requests, ${admitted.length} admitted, ${OPERATIONS.length} operations`);
+  test(`${MIN_ADMITTED} requests passed the permission check, and they cover all operations`, async (t) => {
+    const responses = (await readFile(toStackPath('answers'), 'utf8')).trimEnd().split('\n');
+    const admitted = responses.filter((line) => !/^40[135] /u.test(line));
+    t.diagnostic(
+      `${responses.length} requests, ${admitted.length} admitted, ${OPERATIONS.length} operations`,
+    );
     const reached = new Set(admitted.map((line) => line.slice(4).replaceAll(/\{(\w+)\}/gu, ':$1')));
     assert.deepEqual(
       OPERATIONS.map(({ name }) => name).filter((name) => !reached.has(name)),
       [],
     );
-    assert.ok(admitted.length >= FEWEST_ADMITTED, `only ${admitted.length}`);
+    assert.ok(admitted.length >= MIN_ADMITTED, `only ${admitted.length}`);
     assert.equal((await fetch(new URL('/readyz', stack.stack.api.url))).status, 200);
   });
 });

@@ -24,7 +24,7 @@ const BODIES: Readonly<Record<string, unknown>> = {
   'POST /inventories': { master: 'm1', minion_id: OUTSIDE },
 };
 
-const textOf = (answer: ApiAnswer) => JSON.stringify(plain(answer));
+const toJson = (response: ApiAnswer) => JSON.stringify(plain(response));
 
 describe('scoped roles', () => {
   let world: ApiWorld;
@@ -33,38 +33,44 @@ describe('scoped roles', () => {
   const pids = new Map<string, string>();
   let task: string;
 
-  const make = async (body: Record<string, unknown>) => {
-    const made = await sendPlain(world.admin, 'POST', '/pillars', body);
-    assert.equal(made.status, 201, textOf(made));
-    pids.set(String(body.name), String(plain(made).pid));
+  const createPillar = async (body: Record<string, unknown>) => {
+    const created = await sendPlain(world.admin, 'POST', '/pillars', body);
+    assert.equal(created.status, 201, toJson(created));
+    pids.set(String(body.name), String(plain(created).pid));
   };
   before(async () => {
     // Every route is denied here, several times.
     world = await startWorld({ env: { DENIALS_PER_MINUTE: '1000' } });
-    const admin = (method: string, url: string, body: unknown, headers?: Record<string, string>) =>
+    const sendAsAdmin = (method: string, url: string, body: unknown, headers?: Record<string, string>) =>
       sendPlain(world.admin, method, url, body, headers);
-    await admin('POST', '/collections', { id: 'out', name: OUTSIDE });
-    await admin('POST', '/collections', { id: 'in', parent_id: 'out', name: 'inside' });
-    await admin('POST', '/collections', { id: 'below', parent_id: 'in', name: 'inside' });
-    await admin('POST', '/masters', { id: 'm1' });
-    const fresh = { 'if-none-match': '*' };
-    await admin('PUT', `/masters/m1/minions/${OUTSIDE}`, { collections: [] }, fresh);
-    await admin('POST', '/inventories', { master: 'm1', minion_id: OUTSIDE });
-    await make({ tgt_type: 'root', name: `${OUTSIDE}_root`, value: 1 });
+    await sendAsAdmin('POST', '/collections', { id: 'out', name: OUTSIDE });
+    await sendAsAdmin('POST', '/collections', { id: 'in', parent_id: 'out', name: 'inside' });
+    await sendAsAdmin('POST', '/collections', { id: 'below', parent_id: 'in', name: 'inside' });
+    await sendAsAdmin('POST', '/masters', { id: 'm1' });
+    const ifNoneMatch = { 'if-none-match': '*' };
+    await sendAsAdmin('PUT', `/masters/m1/minions/${OUTSIDE}`, { collections: [] }, ifNoneMatch);
+    await sendAsAdmin('POST', '/inventories', { master: 'm1', minion_id: OUTSIDE });
+    await createPillar({ tgt_type: 'root', name: `${OUTSIDE}_root`, value: 1 });
     const minion = { tgt_type: 'minion', minion_id: OUTSIDE, master: 'm1' };
-    await make({ ...minion, name: `${OUTSIDE}_minion`, value: 1 });
-    await make({ tgt_type: 'collection', collection_id: 'out', name: OUTSIDE, value: 's', is_secret: true });
-    await make({ tgt_type: 'collection', collection_id: 'below', name: 'inside', value: 1 });
-    await admin('POST', '/tasks/templates', { id: 'tpl', name: OUTSIDE, schema: true });
+    await createPillar({ ...minion, name: `${OUTSIDE}_minion`, value: 1 });
+    await createPillar({
+      tgt_type: 'collection',
+      collection_id: 'out',
+      name: OUTSIDE,
+      value: 's',
+      is_secret: true,
+    });
+    await createPillar({ tgt_type: 'collection', collection_id: 'below', name: 'inside', value: 1 });
+    await sendAsAdmin('POST', '/tasks/templates', { id: 'tpl', name: OUTSIDE, schema: true });
     const targets = { tpl_id: 'tpl', minions: [{ master: 'm1', minion_id: OUTSIDE }] };
     task = String(
-      plain(await admin('POST', '/tasks', { ...targets, pillars: [{ name: OUTSIDE, value: 1 }] })).id,
+      plain(await sendAsAdmin('POST', '/tasks', { ...targets, pillars: [{ name: OUTSIDE, value: 1 }] })).id,
     );
     scoped = await world.scoped(ROLES.map((role) => ({ role, collections: ['in'] })));
   });
   after(() => world[Symbol.asyncDispose]());
 
-  const fill = (url: string) =>
+  const fillParams = (url: string) =>
     url
       .replace(':pid', pids.get(OUTSIDE) ?? '')
       .replace(':master', 'm1')
@@ -81,22 +87,22 @@ describe('scoped roles', () => {
     assert.ok(routes.some(({ scope }) => scope === 'target'));
     for (const { method, path: url, scope } of routes) {
       const route = `${method} ${url}`;
-      const answer = await sendPlain(scoped, method, fill(url), BODIES[route], { 'if-match': '*' });
-      if (scope === 'estate') assertProblem(answer, 403, 'forbidden');
+      const response = await sendPlain(scoped, method, fillParams(url), BODIES[route], { 'if-match': '*' });
+      if (scope === 'estate') assertProblem(response, 403, 'forbidden');
       if (scope !== 'target') continue;
-      if (route in BODIES && answer.status !== 200) assertProblem(answer, 403, 'forbidden');
-      assert.ok(answer.status === 200 || answer.status >= 400, `${route}: ${answer.status}`);
-      assert.ok(answer.status !== 500, `${route}: ${textOf(answer)}`);
-      const shown = answer.status === 200 ? textOf(answer) : '';
-      assert.ok(!shown.includes(OUTSIDE), `${route}: ${shown}`);
+      if (route in BODIES && response.status !== 200) assertProblem(response, 403, 'forbidden');
+      assert.ok(response.status === 200 || response.status >= 400, `${route}: ${response.status}`);
+      assert.ok(response.status !== 500, `${route}: ${toJson(response)}`);
+      const responseText = response.status === 200 ? toJson(response) : '';
+      assert.ok(!responseText.includes(OUTSIDE), `${route}: ${responseText}`);
     }
     const root = await world.admin.send('GET', `/pillars/${pids.get(OUTSIDE)}`);
     assert.equal(root.status, 200, 'nothing was deleted');
   });
 
   test('a refusal names the scope if the caller has the permission only there', async () => {
-    assert.match(textOf(await scoped.send('GET', '/health')), /metrics:read .*only within a scope/u);
-    assert.doesNotMatch(textOf(await scoped.send('GET', '/tokens')), /within a scope/u);
+    assert.match(toJson(await scoped.send('GET', '/health')), /metrics:read .*only within a scope/u);
+    assert.doesNotMatch(toJson(await scoped.send('GET', '/tokens')), /within a scope/u);
   });
 
   test('root, minion and collection pillars outside the scope are each refused', async () => {
@@ -124,9 +130,9 @@ describe('scoped roles', () => {
       value: 's',
       is_secret: true,
     };
-    const made = await sendPlain(scoped, 'POST', '/pillars', body);
-    assert.equal(made.status, 201, textOf(made));
-    const url = `/pillars/${plain(made).pid}`;
+    const created = await sendPlain(scoped, 'POST', '/pillars', body);
+    assert.equal(created.status, 201, toJson(created));
+    const url = `/pillars/${plain(created).pid}`;
     assert.equal(plain(await scoped.send('POST', `${url}/reveal`)).value, 's');
     assert.equal((await scoped.send('GET', `${url}/versions`)).status, 200);
     const detail = plain(await scoped.send('GET', '/collections/below'));
@@ -134,7 +140,7 @@ describe('scoped roles', () => {
       (detail.ancestors as { id: string }[]).map(({ id }) => id),
       ['in'],
     );
-    const removed = await scoped.send('DELETE', url, undefined, { 'if-match': etagOfAnswer(made) });
+    const removed = await scoped.send('DELETE', url, undefined, { 'if-match': etagOfAnswer(created) });
     assert.equal(removed.status, 204);
   });
 
@@ -156,11 +162,13 @@ describe('scoped roles', () => {
   });
 
   test('name prefixes also apply to lists', async () => {
-    await make({ tgt_type: 'root', name: 'app_one', value: 1 });
+    await createPillar({ tgt_type: 'root', name: 'app_one', value: 1 });
     const app = await world.scoped([{ role: 'editor', name_prefixes: ['app_'] }]);
-    const listed = plain(await sendPlain(app, 'POST', '/pillars/list', {})).items as { name: string }[];
+    const visiblePillars = plain(await sendPlain(app, 'POST', '/pillars/list', {})).items as {
+      name: string;
+    }[];
     assert.deepEqual(
-      listed.map(({ name }) => name),
+      visiblePillars.map(({ name }) => name),
       ['app_one'],
     );
     const create = (name: string) => sendPlain(app, 'POST', '/pillars', { tgt_type: 'root', name, value: 1 });
@@ -179,19 +187,22 @@ describe('scoped roles', () => {
 
   test('tokens show their scopes and last use, and an invalid scope is rejected', async () => {
     const scope = { role: 'viewer', collections: ['in'], name_prefixes: ['a'] };
-    const made = plain(
+    const created = plain(
       await sendPlain(world.admin, 'POST', '/tokens', { sub: 'eve', scoped_roles: [scope] }),
     );
-    assert.deepEqual([made.scoped_roles, made.last_used_at], [[scope], null]);
-    for (const bad of [
+    assert.deepEqual([created.scoped_roles, created.last_used_at], [[scope], null]);
+    for (const invalidScope of [
       { role: 'admin', collections: ['in'] },
       { role: 'viewer' },
       { role: 'viewer', collections: [] },
       { role: 'viewer', tgt_types: ['everything'] },
       { role: 'viewer', collections: ['a:b'] },
     ]) {
-      const answer = await sendPlain(world.admin, 'POST', '/tokens', { sub: 'eve', scoped_roles: [bad] });
-      assertProblem(answer, 422, 'unprocessable');
+      const response = await sendPlain(world.admin, 'POST', '/tokens', {
+        sub: 'eve',
+        scoped_roles: [invalidScope],
+      });
+      assertProblem(response, 422, 'unprocessable');
     }
     assertProblem(await sendPlain(world.admin, 'POST', '/tokens', { sub: 'eve' }), 422, 'unprocessable');
   });

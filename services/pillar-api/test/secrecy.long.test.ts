@@ -26,10 +26,15 @@ describe('converting between plain and secret', () => {
 
   const create = (name: string, value: unknown, isSecret = false) =>
     sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value, is_secret: isSecret });
-  const ask = (pid: unknown, act: string, etag?: string, client = world.admin) =>
-    client.send('POST', `/pillars/${pid}/${act}`, undefined, etag === undefined ? {} : { 'if-match': etag });
-  const pidOf = (answer: ApiAnswer) => plain(answer).pid;
-  const history = async (pid: unknown) => {
+  const postAction = (pid: unknown, action: string, etag?: string, client = world.admin) =>
+    client.send(
+      'POST',
+      `/pillars/${pid}/${action}`,
+      undefined,
+      etag === undefined ? {} : { 'if-match': etag },
+    );
+  const getPid = (response: ApiAnswer) => plain(response).pid;
+  const fetchHistory = async (pid: unknown) => {
     const { items } = plain(await world.admin.send('GET', `/pillars/${pid}/versions`));
     return (items as Record<string, unknown>[]).map(({ op, value, purged }) => [op, value, purged]);
   };
@@ -38,10 +43,10 @@ describe('converting between plain and secret', () => {
 
   test('sealing a plain pillar leaves no trace of its values in the store, logs, events or audit records', async () => {
     const exposed = ['exposed-at-first-0001', 'exposed-later-000002'];
-    const made = await create('was-plain', { password: exposed[0] });
-    const changed = await put(pidOf(made), exposed[1], etagOfAnswer(made));
+    const created = await create('was-plain', { password: exposed[0] });
+    const changed = await put(getPid(created), exposed[1], etagOfAnswer(created));
     const editor = await world.as(['editor']);
-    const sealed = await ask(pidOf(made), 'seal', etagOfAnswer(changed), editor);
+    const sealed = await postAction(getPid(created), 'seal', etagOfAnswer(changed), editor);
     assert.deepEqual(
       [sealed.status, plain(sealed).value, plain(sealed).is_secret],
       [200, '*******', true],
@@ -50,42 +55,53 @@ describe('converting between plain and secret', () => {
     const files = await searchFolder(world.dir, exposed);
     assert.ok(files.files >= 4);
     assert.deepEqual(files.traces, []);
-    assert.deepEqual(await history(pidOf(made)), [
+    assert.deepEqual(await fetchHistory(getPid(created)), [
       ['create', null, true],
       ['update', null, true],
       ['update', '*******', false],
     ]);
-    assert.equal(plain(await ask(pidOf(made), 'reveal')).value, exposed[1]);
-    const got = await world.admin.send('GET', `/pillars/${pidOf(made)}`);
-    assert.equal(etagOfAnswer(got), etagOfAnswer(sealed));
+    assert.equal(plain(await postAction(getPid(created), 'reveal')).value, exposed[1]);
+    const fetched = await world.admin.send('GET', `/pillars/${getPid(created)}`);
+    assert.equal(etagOfAnswer(fetched), etagOfAnswer(sealed));
     await waitFor('its event', async () => {
-      const events = (await readStream(world.bus, 'EVENTS')).map((m) => decode(zCloudEvent, m.data));
-      const last = events.filter((e) => e.subject === `/pillars/${pidOf(made)}`).at(-1);
+      const events = (await readStream(world.bus, 'EVENTS')).map((message) =>
+        decode(zCloudEvent, message.data),
+      );
+      const last = events.filter((event) => event.subject === `/pillars/${getPid(created)}`).at(-1);
       return (toPlain(last?.data ?? null) as { is_secret?: boolean }).is_secret === true;
     });
     for (const stream of ['EVENTS', 'AUDIT']) {
       const messages = await readStream(world.bus, stream);
       assert.deepEqual(
-        messages.flatMap((m) => findTraces(stream, m.data, exposed)),
+        messages.flatMap((message) => findTraces(stream, message.data, exposed)),
         [],
       );
     }
   });
 
   test('unsealing needs both reveal and write permission, and is audited before it happens', async () => {
-    const made = await create('was-secret', { a: [1, 'x'] }, true);
-    const pid = pidOf(made);
+    const created = await create('was-secret', { a: [1, 'x'] }, true);
+    const pid = getPid(created);
     for (const roles of [['editor'], ['secret-reader']]) {
-      assertProblem(await ask(pid, 'unseal', etagOfAnswer(made), await world.as(roles)), 403, 'forbidden');
+      assertProblem(
+        await postAction(pid, 'unseal', etagOfAnswer(created), await world.as(roles)),
+        403,
+        'forbidden',
+      );
     }
-    const both = await world.as(['editor', 'secret-reader'], 'bea');
-    const open = await ask(pid, 'unseal', etagOfAnswer(made), both);
-    assert.deepEqual([open.status, plain(open).value, plain(open).is_secret], [200, { a: [1, 'x'] }, false]);
-    assert.deepEqual(await history(pid), [
+    const revealingEditor = await world.as(['editor', 'secret-reader'], 'bea');
+    const unsealed = await postAction(pid, 'unseal', etagOfAnswer(created), revealingEditor);
+    assert.deepEqual(
+      [unsealed.status, plain(unsealed).value, plain(unsealed).is_secret],
+      [200, { a: [1, 'x'] }, false],
+    );
+    assert.deepEqual(await fetchHistory(pid), [
       ['create', '*******', false],
       ['update', { a: [1, 'x'] }, false],
     ]);
-    const records = (await auditRecords(world.bus)).filter((r) => r.auditID === open.headers.get('audit-id'));
+    const records = (await auditRecords(world.bus)).filter(
+      (record) => record.auditID === unsealed.headers.get('audit-id'),
+    );
     assert.deepEqual(
       records.map(({ stage, user, objectRef }) => [stage, user.username, objectRef?.subresource]),
       [
@@ -96,12 +112,12 @@ describe('converting between plain and secret', () => {
   });
 
   test('PUT on a secret suggests an alternative that works', async () => {
-    const made = await create('rotated', 'old', true);
-    const pid = pidOf(made);
-    const refused = await put(pid, 'new', etagOfAnswer(made));
+    const created = await create('rotated', 'old', true);
+    const pid = getPid(created);
+    const refused = await put(pid, 'new', etagOfAnswer(created));
     assertProblem(refused, 409, 'secret_immutable');
     assert.ok(String(plain(refused).detail).includes(`POST /pillars/${pid}/replace`));
-    const headers = { 'if-match': etagOfAnswer(made) };
+    const headers = { 'if-match': etagOfAnswer(created) };
     const replaced = await sendPlain(
       world.admin,
       'POST',
@@ -110,44 +126,48 @@ describe('converting between plain and secret', () => {
       headers,
     );
     assert.equal(replaced.status, 200);
-    assert.equal(plain(await ask(pid, 'reveal')).value, 'new');
+    assert.equal(plain(await postAction(pid, 'reveal')).value, 'new');
   });
 
   test('fails without If-Match, with a stale ETag, when repeated, or for a missing pillar', async () => {
-    const made = await create('steady', 1);
-    const pid = pidOf(made);
-    assertProblem(await ask(pid, 'seal'), 428, 'precondition_required');
-    assertProblem(await ask(pid, 'unseal'), 428, 'precondition_required');
-    assertProblem(await ask(pid, 'unseal', etagOfAnswer(made)), 409, 'conflict');
-    const sealed = await ask(pid, 'seal', etagOfAnswer(made));
-    assertProblem(await ask(pid, 'seal', etagOfAnswer(made)), 412, 'precondition_failed');
-    assertProblem(await ask(pid, 'seal', etagOfAnswer(sealed)), 409, 'conflict');
-    assertProblem(await ask('nothing', 'seal', '*'), 404, 'not_found');
-    const rivals = await Promise.all([1, 2, 3].map(() => ask(pid, 'unseal', etagOfAnswer(sealed))));
+    const created = await create('steady', 1);
+    const pid = getPid(created);
+    assertProblem(await postAction(pid, 'seal'), 428, 'precondition_required');
+    assertProblem(await postAction(pid, 'unseal'), 428, 'precondition_required');
+    assertProblem(await postAction(pid, 'unseal', etagOfAnswer(created)), 409, 'conflict');
+    const sealed = await postAction(pid, 'seal', etagOfAnswer(created));
+    assertProblem(await postAction(pid, 'seal', etagOfAnswer(created)), 412, 'precondition_failed');
+    assertProblem(await postAction(pid, 'seal', etagOfAnswer(sealed)), 409, 'conflict');
+    assertProblem(await postAction('nothing', 'seal', '*'), 404, 'not_found');
+    const rivals = await Promise.all([1, 2, 3].map(() => postAction(pid, 'unseal', etagOfAnswer(sealed))));
     assert.deepEqual(rivals.map(({ status }) => status).sort(), [200, 412, 412]);
     const control = await create('schedule', 1);
     const editor = await world.as(['editor']);
-    assertProblem(await ask(pidOf(control), 'seal', etagOfAnswer(control), editor), 403, 'forbidden');
+    assertProblem(await postAction(getPid(control), 'seal', etagOfAnswer(control), editor), 403, 'forbidden');
   });
 
   test('an admin can purge the history of a deleted pillar', async () => {
     const exposed = 'exposed-and-deleted-03';
-    const made = await create('mistake', exposed);
-    const pid = pidOf(made);
-    await world.admin.send('DELETE', `/pillars/${pid}`, undefined, { 'if-match': etagOfAnswer(made) });
+    const created = await create('mistake', exposed);
+    const pid = getPid(created);
+    await world.admin.send('DELETE', `/pillars/${pid}`, undefined, { 'if-match': etagOfAnswer(created) });
     assert.equal((await create('mistake', exposed, true)).status, 201);
     assert.ok((await searchFolder(world.dir, [exposed])).traces.length > 0);
-    assertProblem(await ask(pid, 'purge-history', undefined, await world.as(['editor'])), 403, 'forbidden');
-    const purged = await ask(pid, 'purge-history');
+    assertProblem(
+      await postAction(pid, 'purge-history', undefined, await world.as(['editor'])),
+      403,
+      'forbidden',
+    );
+    const purged = await postAction(pid, 'purge-history');
     assert.equal(purged.status, 204);
     assert.deepEqual((await searchFolder(world.dir, [exposed])).traces, []);
-    assert.deepEqual(await history(pid), [
+    assert.deepEqual(await fetchHistory(pid), [
       ['create', null, true],
       ['delete', null, true],
     ]);
-    assertProblem(await ask('nothing', 'purge-history'), 404, 'not_found');
+    assertProblem(await postAction('nothing', 'purge-history'), 404, 'not_found');
     const records = (await auditRecords(world.bus)).filter(
-      (r) => r.auditID === purged.headers.get('audit-id'),
+      (record) => record.auditID === purged.headers.get('audit-id'),
     );
     assert.deepEqual(
       records.map(({ objectRef, responseStatus }) => [objectRef?.name, responseStatus?.code]),

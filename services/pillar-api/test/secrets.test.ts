@@ -19,19 +19,19 @@ test('no plaintext secret, token or password is written anywhere', async () => {
   const create = (body: object, headers?: Record<string, string>) =>
     sendPlain(admin, 'POST', '/pillars', { tgt_type: 'root', is_secret: true, ...body }, headers);
 
-  const made = await create({ name: 'a', value: first }, { 'idempotency-key': 'k' });
-  assert.equal(made.status, 201);
+  const created = await create({ name: 'a', value: first }, { 'idempotency-key': 'k' });
+  assert.equal(created.status, 201);
   await create({ name: 'a', value: first }, { 'idempotency-key': 'k' });
   assert.equal((await create({ name: 'b', value: { deep: [nested] } })).status, 201);
   assert.equal((await create({ name: 'c', value: second })).status, 201);
-  for (const pid of [plain(made).pid]) {
+  for (const pid of [plain(created).pid]) {
     assert.equal(plain(await admin.send('POST', `/pillars/${pid}/reveal`)).value, first);
     await sendPlain(
       admin,
       'PUT',
       `/pillars/${pid}`,
       { value: refused },
-      { 'if-match': made.headers.get('etag') ?? '' },
+      { 'if-match': created.headers.get('etag') ?? '' },
     );
   }
   for (const body of [
@@ -51,10 +51,10 @@ test('no plaintext secret, token or password is written anywhere', async () => {
     bridge: { redis_password: string };
   };
   const viewer = await world.tokenOf(['viewer']);
-  const all = [...secrets, master.token.token, master.bridge.redis_password, viewer.token];
+  const allSecrets = [...secrets, master.token.token, master.bridge.redis_password, viewer.token];
 
   await world.api.kill('SIGTERM');
-  const files = await searchFolder(world.dir, all);
+  const files = await searchFolder(world.dir, allSecrets);
   assert.ok(files.files >= 4, 'the store and the logs were not there');
   assert.deepEqual(files.traces, []);
   // The first admin's token appears only in its own file.
@@ -64,7 +64,7 @@ test('no plaintext secret, token or password is written anywhere', async () => {
     const messages = await readStream(world.bus, stream);
     assert.ok(messages.length > 0);
     assert.deepEqual(
-      messages.flatMap((m) => findTraces(stream, m.data, [...all, world.adminToken])),
+      messages.flatMap((message) => findTraces(stream, message.data, [...allSecrets, world.adminToken])),
       [],
     );
   }

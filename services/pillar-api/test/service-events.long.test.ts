@@ -65,76 +65,83 @@ describe('outside services', () => {
     await (await dir)[Symbol.asyncDispose]();
   });
 
-  const as = (token: string, url = world.api.url) => createApiClient(url, token);
+  const clientWithToken = (token: string, url = world.api.url) => createApiClient(url, token);
   const register = async (id: string, types: object[]) => {
-    const made = await sendPlain(world.admin, 'POST', '/services', { id, types });
-    assert.equal(made.status, 201, JSON.stringify(plain(made)));
+    const created = await sendPlain(world.admin, 'POST', '/services', { id, types });
+    assert.equal(created.status, 201, JSON.stringify(plain(created)));
   };
-  const enrolment = async (service: string) =>
+  const createEnrollment = async (service: string) =>
     plain(await world.admin.call('POST', `/services/${service}/enrolments`)) as { id: string; token: string };
-  const enrol = (once: string) => as(once).send('POST', '/identity/enrol');
-  const identity = async (service = 'shop') => {
-    const { id, token: once } = await enrolment(service);
-    return { id, token: String(plain(await enrol(once)).token) };
+  const enroll = (enrollmentToken: string) =>
+    clientWithToken(enrollmentToken).send('POST', '/identity/enrol');
+  const createIdentity = async (service = 'shop') => {
+    const { id, token: enrollmentToken } = await createEnrollment(service);
+    return { id, token: String(plain(await enroll(enrollmentToken)).token) };
   };
   const publish = (token: string, event: object, url = world.api.url) =>
-    sendPlain(as(token, url), 'POST', '/events', event);
-  const published = async (only = '>') => {
-    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: only };
+    sendPlain(clientWithToken(token, url), 'POST', '/events', event);
+  const readPublished = async (subjectFilter = '>') => {
+    const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: subjectFilter };
     const stored = await (await world.bus.as('pillar-api')).readStream(SERVICE_EVENTS_STREAM, range);
     return stored.map(({ subject, payload }) => ({ subject, event: decode(zCloudEvent, payload) }));
   };
-  const copiesOf = async ({ id, type }: { id: string; type: string }) =>
-    (await published(serviceEventSubject('shop', type))).filter(({ event }) => event.id === id).length;
-  const letters = async (service: string) => {
+  const countCopies = async ({ id, type }: { id: string; type: string }) =>
+    (await readPublished(serviceEventSubject('shop', type))).filter(({ event }) => event.id === id).length;
+  const readDeadLetters = async (service: string) => {
     await using inspector = await connectInspector({
       servers: world.bus.nats.url,
       nkeySeed: world.bus.nkeySeedOf('operator'),
       name: 'test',
       logger: { info: () => {}, warn: () => {}, error: () => {} },
     });
-    const all = await Array.fromAsync(inspector.deadLetters(EVENTS_DEAD_STREAM));
-    return all.filter(({ of }) => of === service).map(({ letter }) => letter);
+    const deadLetters = await Array.fromAsync(inspector.deadLetters(EVENTS_DEAD_STREAM));
+    return deadLetters.filter(({ of }) => of === service).map(({ letter }) => letter);
   };
-  const textOf = ({ payload_b64 }: { payload_b64: string }) =>
+  const decodePayload = ({ payload_b64 }: { payload_b64: string }) =>
     Buffer.from(payload_b64, 'base64').toString('utf8');
 
   test('a host enrolls once, gets a service identity for at most 15 minutes, and renews it', async () => {
-    const { id, token: once } = await enrolment('shop');
-    const answers = await Promise.all([enrol(once), enrol(once)]);
-    assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 401]);
-    assertProblem(await enrol(once), 401, 'unauthorized');
-    const won = plain(answers.find(({ status }) => status === 201) ?? assert.fail());
-    assert.deepEqual(won.workload, { kind: 'service', service: 'shop' });
-    const claims = decodeJwt(String(won.token));
+    const { id, token: enrollmentToken } = await createEnrollment('shop');
+    const responses = await Promise.all([enroll(enrollmentToken), enroll(enrollmentToken)]);
+    assert.deepEqual(responses.map(({ status }) => status).sort(), [201, 401]);
+    assertProblem(await enroll(enrollmentToken), 401, 'unauthorized');
+    const winner = plain(responses.find(({ status }) => status === 201) ?? assert.fail());
+    assert.deepEqual(winner.workload, { kind: 'service', service: 'shop' });
+    const claims = decodeJwt(String(winner.token));
     assert.deepEqual([claims.sub, claims.sid], ['service:shop', id]);
     assert.ok(Number(claims.exp) - Number(claims.iat) <= WORKLOAD_LIFETIME_S);
-    const renewed = await as(String(won.token)).send('POST', '/identity/renew');
-    assert.equal(plain(await as(String(plain(renewed).token)).send('GET', '/identity')).sub, 'service:shop');
-    const shown = plain(await world.admin.send('GET', '/services/shop'));
-    assert.ok((shown.enrolment_ids as string[]).includes(id));
+    const renewed = await clientWithToken(String(winner.token)).send('POST', '/identity/renew');
+    assert.equal(
+      plain(await clientWithToken(String(plain(renewed).token)).send('GET', '/identity')).sub,
+      'service:shop',
+    );
+    const serviceView = plain(await world.admin.send('GET', '/services/shop'));
+    assert.ok((serviceView.enrolment_ids as string[]).includes(id));
   });
 
   test('a published event is stored once as a CloudEvent, no matter how often it is sent', async () => {
-    const { id: enrolled, token } = await identity();
+    const { id: enrollmentId, token } = await createIdentity();
     const event = { id: 'o-1', type: 'order.placed', subject: '/orders/1', data: { total: 42 } };
     const first = await publish(token, event);
     assert.deepEqual([first.status, plain(first)], [201, { id: 'o-1', duplicate: false }]);
-    const other = (await identity()).token;
-    const again = await Promise.all([publish(token, event), publish(other, event)]);
-    for (const answer of again)
-      assert.deepEqual([answer.status, plain(answer)], [200, { id: 'o-1', duplicate: true }]);
+    const otherToken = (await createIdentity()).token;
+    const retries = await Promise.all([publish(token, event), publish(otherToken, event)]);
+    for (const response of retries)
+      assert.deepEqual([response.status, plain(response)], [200, { id: 'o-1', duplicate: true }]);
     // The same ID from another service is a different event.
-    assert.equal((await publish((await identity('mill')).token, { id: 'o-1', type: 'flour' })).status, 201);
-    const found = (await published()).filter(({ event: { id } }) => id === 'o-1');
+    assert.equal(
+      (await publish((await createIdentity('mill')).token, { id: 'o-1', type: 'flour' })).status,
+      201,
+    );
+    const matches = (await readPublished()).filter(({ event: { id } }) => id === 'o-1');
     assert.deepEqual(
-      found.map(({ subject, event: { source } }) => [subject, source]),
+      matches.map(({ subject, event: { source } }) => [subject, source]),
       [
         ['colonnade.events-external.v1.shop.order.placed', 'urn:colonnade:service:shop'],
         ['colonnade.events-external.v1.mill.flour', 'urn:colonnade:service:mill'],
       ],
     );
-    const { time, ...stored } = found[0]?.event ?? assert.fail();
+    const { time, ...stored } = matches[0]?.event ?? assert.fail();
     assert.ok(Math.abs(Date.parse(time) - Date.now()) < 60_000);
     assert.deepEqual(
       { ...stored, data: { ...(stored.data as object) } },
@@ -146,14 +153,14 @@ describe('outside services', () => {
         subject: '/orders/1',
         datacontenttype: 'application/json',
         clock: '0',
-        incarnation: enrolled,
+        incarnation: enrollmentId,
         data: { total: 42n },
       },
     );
   });
 
   test('a consumer sees each event once', async () => {
-    const { token } = await identity();
+    const { token } = await createIdentity();
     for (let i = 0; i < 3; i += 1) await publish(token, { id: 'once', type: 'order.paid' });
     await publish(token, { id: 'last', type: 'order.paid' });
     const seen: string[] = [];
@@ -179,8 +186,8 @@ describe('outside services', () => {
   });
 
   test('an event with an unregistered type or a schema violation is rejected and becomes a dead letter', async () => {
-    const { token } = await identity();
-    const before = (await published()).length;
+    const { token } = await createIdentity();
+    const before = (await readPublished()).length;
     const cases = [
       [{ id: 'x', type: 'flour', data: 1 }, 403, 'forbidden', 'type', 'type_refused'],
       [{ id: 'x', type: 'order', data: 1 }, 403, 'forbidden', 'type', 'type_refused'],
@@ -202,38 +209,38 @@ describe('outside services', () => {
     ] as unknown as readonly (readonly [object, number, string, string, string])[];
     const ids: (string | null)[] = [];
     for (const [event, status, code, field] of cases) {
-      const answer = await publish(token, event);
-      assertProblem(answer, status, code, field);
-      assert.ok(!JSON.stringify(plain(answer)).includes(CANARY));
-      ids.push(answer.headers.get('audit-id'));
+      const response = await publish(token, event);
+      assertProblem(response, status, code, field);
+      assert.ok(!JSON.stringify(plain(response)).includes(CANARY));
+      ids.push(response.headers.get('audit-id'));
     }
-    assert.equal((await published()).length, before);
-    const found = await letters('shop');
+    assert.equal((await readPublished()).length, before);
+    const deadLetters = await readDeadLetters('shop');
     assert.deepEqual(
-      found.map(({ reason }) => reason),
+      deadLetters.map(({ reason }) => reason),
       cases.map(([, , , , reason]) => reason),
     );
     assert.deepEqual(
-      found.map(({ audit_id }) => audit_id),
+      deadLetters.map(({ audit_id }) => audit_id),
       ids,
     );
-    const [first, , , fourth] = found;
+    const [first, , , fourth] = deadLetters;
     assert.equal(first?.subject, 'colonnade.events-external.v1.shop.flour');
     assert.equal(fourth?.detail, 'data.total: must be integer');
-    assert.deepEqual(JSON.parse(textOf(fourth ?? assert.fail())), cases[3]?.[0]);
-    const { beginning, ...envelope } = JSON.parse(textOf(found.at(-1) ?? assert.fail()));
+    assert.deepEqual(JSON.parse(decodePayload(fourth ?? assert.fail())), cases[3]?.[0]);
+    const { beginning, ...envelope } = JSON.parse(decodePayload(deadLetters.at(-1) ?? assert.fail()));
     assert.deepEqual(envelope, { id: 'x', type: 'order.paid' }, 'a long event keeps its id');
     assert.match(beginning, /^\{"data":"x{3000,}…$/u);
-    for (const letter of found) assert.ok(textOf(letter).length <= LIMITS.serviceEventDeadBytes);
+    for (const letter of deadLetters) assert.ok(decodePayload(letter).length <= LIMITS.serviceEventDeadBytes);
     // An immediate retry creates no second dead letter.
     assertProblem(await publish(token, cases[0]?.[0] ?? {}), 403, 'forbidden');
-    assert.equal((await letters('shop')).length, cases.length);
+    assert.equal((await readDeadLetters('shop')).length, cases.length);
   });
 
   test("if a schema marks a secret, none of the service's dead letters contain data", async () => {
     const schema = { properties: { pin: { type: 'integer', writeOnly: true } } };
     await register('bank', [{ type: 'paid', schema }, { type: 'seen' }]);
-    const { token } = await identity('bank');
+    const { token } = await createIdentity('bank');
     for (const event of [
       { id: 'b1', type: 'paid', data: { pin: CANARY } },
       { id: 'b2', type: 'padi', data: { pin: CANARY } },
@@ -241,17 +248,17 @@ describe('outside services', () => {
       { id: { pin: CANARY }, type: 'seen' },
     ])
       assert.ok([403, 422].includes((await publish(token, event)).status));
-    const found = await letters('bank');
+    const deadLetters = await readDeadLetters('bank');
     assert.deepEqual(
-      found.map((letter) => JSON.parse(textOf(letter))),
+      deadLetters.map((letter) => JSON.parse(decodePayload(letter))),
       [{ id: 'b1', type: 'paid' }, { id: 'b2', type: 'padi' }, { id: 'b3', type: 'seen' }, { type: 'seen' }],
     );
-    assert.ok(!JSON.stringify(found).includes(CANARY));
+    assert.ok(!JSON.stringify(deadLetters).includes(CANARY));
   });
 
   test('a service can use only its own routes', async () => {
-    const { token } = await identity();
-    const own = new Set([
+    const { token } = await createIdentity();
+    const serviceRoutes = new Set([
       'GET /identity',
       'POST /identity/renew',
       'POST /events',
@@ -260,12 +267,13 @@ describe('outside services', () => {
     ]);
     for (const { method, path: url, permission } of OPERATIONS) {
       if (permission === 'anonymous') continue;
-      const answer = await as(token).send(method, url.replace(/:[a-z_]+/gu, 'nothing'));
+      const response = await clientWithToken(token).send(method, url.replace(/:[a-z_]+/gu, 'nothing'));
       const name = `${method} ${url}`;
-      if (own.has(name)) assert.ok([200, 201, 400, 404].includes(answer.status), `${name}: ${answer.status}`);
-      else assert.equal(answer.status, 403, name);
+      if (serviceRoutes.has(name))
+        assert.ok([200, 201, 400, 404].includes(response.status), `${name}: ${response.status}`);
+      else assert.equal(response.status, 403, name);
     }
-    const renew = (body: object) => sendPlain(as(token), 'POST', '/identity/renew', body);
+    const renew = (body: object) => sendPlain(clientWithToken(token), 'POST', '/identity/renew', body);
     assertProblem(await renew({ minion: 'web-1' }), 403, 'forbidden');
     const foreign = String(plain(await renew({ audience: 'kubernetes' })).token);
     assertProblem(await publish(foreign, { id: 'f', type: 'order.paid' }), 401, 'unauthorized');
@@ -273,13 +281,13 @@ describe('outside services', () => {
 
   test('revoking an enrolment, removing a type or deleting a service takes effect on the next request', async () => {
     await register('kiosk', [{ type: 'sold' }]);
-    const [lost, kept] = [await identity('kiosk'), await identity('kiosk')];
-    const waiting = await enrolment('kiosk');
-    const sold = (id: string) => ({ id, type: 'sold' });
-    for (const { id } of [lost, waiting])
+    const [lostIdentity, keptIdentity] = [await createIdentity('kiosk'), await createIdentity('kiosk')];
+    const pendingEnrollment = await createEnrollment('kiosk');
+    const buildSoldEvent = (id: string) => ({ id, type: 'sold' });
+    for (const { id } of [lostIdentity, pendingEnrollment])
       assert.equal((await world.admin.send('DELETE', `/services/kiosk/enrolments/${id}`)).status, 204);
     assertProblem(
-      await world.admin.send('DELETE', `/services/kiosk/enrolments/${lost.id}`),
+      await world.admin.send('DELETE', `/services/kiosk/enrolments/${lostIdentity.id}`),
       404,
       'not_found',
     );
@@ -288,31 +296,37 @@ describe('outside services', () => {
       ['GET', '/identity'],
       ['POST', '/identity/renew'],
     ] as const)
-      assertProblem(await as(lost.token).send(method, url), 401, 'unauthorized');
-    assertProblem(await enrol(waiting.token), 401, 'unauthorized');
-    assert.equal((await publish(kept.token, sold('1'))).status, 201);
-    const tag = async () => etagOfAnswer(await world.admin.send('GET', '/services/kiosk'));
+      assertProblem(await clientWithToken(lostIdentity.token).send(method, url), 401, 'unauthorized');
+    assertProblem(await enroll(pendingEnrollment.token), 401, 'unauthorized');
+    assert.equal((await publish(keptIdentity.token, buildSoldEvent('1'))).status, 201);
+    const fetchEtag = async () => etagOfAnswer(await world.admin.send('GET', '/services/kiosk'));
     const changed = await sendPlain(
       world.admin,
       'PUT',
       '/services/kiosk',
       { types: [] },
-      { 'if-match': await tag() },
+      { 'if-match': await fetchEtag() },
     );
     assert.equal(changed.status, 200, JSON.stringify(plain(changed)));
-    assertProblem(await publish(kept.token, sold('2')), 403, 'forbidden');
-    const gone = await world.admin.send('DELETE', '/services/kiosk', undefined, { 'if-match': await tag() });
-    assert.equal(gone.status, 204);
-    assertProblem(await publish(kept.token, sold('3')), 401, 'unauthorized');
-    assertProblem(await as(kept.token).send('POST', '/identity/renew'), 401, 'unauthorized');
+    assertProblem(await publish(keptIdentity.token, buildSoldEvent('2')), 403, 'forbidden');
+    const deleted = await world.admin.send('DELETE', '/services/kiosk', undefined, {
+      'if-match': await fetchEtag(),
+    });
+    assert.equal(deleted.status, 204);
+    assertProblem(await publish(keptIdentity.token, buildSoldEvent('3')), 401, 'unauthorized');
+    assertProblem(
+      await clientWithToken(keptIdentity.token).send('POST', '/identity/renew'),
+      401,
+      'unauthorized',
+    );
     // A new service with the same name is a different service.
     await register('kiosk', [{ type: 'sold' }]);
-    assertProblem(await publish(kept.token, sold('4')), 401, 'unauthorized');
+    assertProblem(await publish(keptIdentity.token, buildSoldEvent('4')), 401, 'unauthorized');
   });
 
   test('an invalid service is rejected and nothing is created', async () => {
-    const listed = async () => plain(await world.admin.send('GET', '/services'));
-    const before = await listed();
+    const listServices = async () => plain(await world.admin.send('GET', '/services'));
+    const before = await listServices();
     const type = { type: 'a' };
     for (const [body, status, field] of [
       [{ id: 'Shop', types: [] }, 422, 'id'],
@@ -325,9 +339,9 @@ describe('outside services', () => {
       [{ id: 'a', types: Array.from({ length: 65 }, (_, i) => ({ type: `t${i}` })) }, 422, 'types'],
       [{ id: 'shop', types: [] }, 409, undefined],
     ] as const) {
-      const answer = await sendPlain(world.admin, 'POST', '/services', body);
-      assert.equal(answer.status, status, JSON.stringify(plain(answer)));
-      if (field !== undefined) assert.equal(plain(answer).field, field);
+      const response = await sendPlain(world.admin, 'POST', '/services', body);
+      assert.equal(response.status, status, JSON.stringify(plain(response)));
+      if (field !== undefined) assert.equal(plain(response).field, field);
     }
     assertProblem(
       await sendPlain(world.admin, 'PUT', '/services/shop', { types: [] }),
@@ -336,73 +350,78 @@ describe('outside services', () => {
     );
     assertProblem(await world.admin.send('DELETE', '/services/shop'), 428, 'precondition_required');
     assertProblem(await world.admin.send('POST', '/services/none/enrolments'), 404, 'not_found');
-    assert.deepEqual(await listed(), before);
+    assert.deepEqual(await listServices(), before);
   });
 
   test("a service's enrolment limit holds under concurrent requests", async () => {
     await register('crowd', []);
-    const made = await Promise.all(
+    const created = await Promise.all(
       Array.from({ length: LIMITS.enrolmentsPerService + 2 }, () =>
         world.admin.send('POST', '/services/crowd/enrolments'),
       ),
     );
-    const shown = plain(await world.admin.send('GET', '/services/crowd')).enrolment_ids as string[];
-    assert.equal(shown.length, made.filter(({ status }) => status === 201).length);
+    const enrollmentIds = plain(await world.admin.send('GET', '/services/crowd')).enrolment_ids as string[];
+    assert.equal(enrollmentIds.length, created.filter(({ status }) => status === 201).length);
     while ((await world.admin.send('POST', '/services/crowd/enrolments')).status === 201);
     assertProblem(await world.admin.send('POST', '/services/crowd/enrolments'), 409, 'conflict');
   });
 
   test('a service over its rate limit is told to wait, leaves no dead letter or audit record, and does not affect others', async () => {
     const { url } = await world.startApi({ EVENTS_PER_MINUTE: '3' });
-    const [shop, mill] = [(await identity()).token, (await identity('mill')).token];
-    const [before, records] = [(await letters('shop')).length, (await auditRecords(world.bus)).length];
+    const [shop, mill] = [(await createIdentity()).token, (await createIdentity('mill')).token];
+    const [before, records] = [
+      (await readDeadLetters('shop')).length,
+      (await auditRecords(world.bus)).length,
+    ];
     const statuses: number[] = [];
     for (let i = 0; i < 5; i += 1) {
-      const answer = await publish(shop, { id: `r${i}`, type: 'flour' }, url);
-      statuses.push(answer.status);
-      if (answer.status === 429) assert.ok(Number(answer.headers.get('retry-after')) >= 1);
+      const response = await publish(shop, { id: `r${i}`, type: 'flour' }, url);
+      statuses.push(response.status);
+      if (response.status === 429) assert.ok(Number(response.headers.get('retry-after')) >= 1);
     }
     assert.deepEqual(statuses, [403, 403, 403, 429, 429]);
-    assert.equal((await letters('shop')).length, before + 3);
+    assert.equal((await readDeadLetters('shop')).length, before + 3);
     // Each admitted request has two records.
     assert.equal((await auditRecords(world.bus)).length, records + 6);
     assert.equal((await publish(mill, { id: 'r', type: 'flour' }, url)).status, 201);
-    assert.equal((await as(shop, url).send('GET', '/identity')).status, 200);
+    assert.equal((await clientWithToken(shop, url).send('GET', '/identity')).status, 200);
     const limits = plain(await createApiClient(url, world.adminToken).send('GET', '/limits'));
     assert.equal((limits.rates as Record<string, number>).events_per_minute, 3);
   });
 
   test('the audit log records who published what, but never the data', async () => {
-    const { token } = await identity();
-    const good = await publish(token, { id: 'rec', type: 'order.paid', data: CANARY });
-    assert.equal(good.status, 201);
-    const bad = await publish(token, { id: 'rec', type: 'flour', data: CANARY });
+    const { token } = await createIdentity();
+    const accepted = await publish(token, { id: 'rec', type: 'order.paid', data: CANARY });
+    assert.equal(accepted.status, 201);
+    const rejected = await publish(token, { id: 'rec', type: 'flour', data: CANARY });
     const records = await auditRecords(world.bus);
-    const recordOf = (answer: typeof good) =>
+    const findRecord = (response: typeof accepted) =>
       records.find(
-        ({ auditID, stage }) => auditID === answer.headers.get('audit-id') && stage === 'ResponseComplete',
+        ({ auditID, stage }) => auditID === response.headers.get('audit-id') && stage === 'ResponseComplete',
       );
-    const shown = [good, bad]
-      .map(recordOf)
+    const summaries = [accepted, rejected]
+      .map(findRecord)
       .map((record) => [
         ...[record?.user.username, record?.user.groups?.join(), record?.verb, record?.responseStatus?.code],
         ...[record?.objectRef?.resource, record?.objectRef?.namespace],
         ...[record?.objectRef?.name, record?.objectRef?.uid],
       ]);
-    const who = ['service:shop', 'colonnade:services', 'create'];
-    assert.deepEqual(shown, [
-      [...who, 201, 'events', 'shop', 'order.paid', 'rec'],
-      [...who, 403, 'events', 'shop', 'flour', 'rec'],
+    const expectedFields = ['service:shop', 'colonnade:services', 'create'];
+    assert.deepEqual(summaries, [
+      [...expectedFields, 201, 'events', 'shop', 'order.paid', 'rec'],
+      [...expectedFields, 403, 'events', 'shop', 'flour', 'rec'],
     ]);
     assert.deepEqual(
-      { ...(recordOf(good)?.requestObject as object) },
+      { ...(findRecord(accepted)?.requestObject as object) },
       { id: 'rec', type: 'order.paid', data: '*******' },
     );
-    const all = JSON.stringify(records, (_, value) => (typeof value === 'bigint' ? String(value) : value));
-    for (const secret of [CANARY, token]) assert.ok(!all.includes(secret));
+    const auditText = JSON.stringify(records, (_, value) =>
+      typeof value === 'bigint' ? String(value) : value,
+    );
+    for (const secret of [CANARY, token]) assert.ok(!auditText.includes(secret));
   });
 
-  const listed = async (url: string) =>
+  const fetchList = async (url: string) =>
     plain(await world.admin.call('GET', url)) as {
       items: { event: { id: string }; reason?: string }[];
       next_cursor?: string | null;
@@ -410,15 +429,17 @@ describe('outside services', () => {
 
   test("a service's events are listed newest first, past those of others and beyond the size of one read", async () => {
     await register('bursts', [{ type: 'tick' }]);
-    const [own, other] = [await identity('bursts'), await identity('mill')];
-    const ids = Array.from({ length: 45 }, (_, n) => `own-${n}`);
-    for (const [n, id] of ids.entries()) {
-      await publish(own.token, { id, type: 'tick', data: 'x'.repeat(n < 20 ? 60_000 : 1) });
-      if (n < 42) continue;
-      for (let k = 0; k < 25; k++) await publish(other.token, { id: `${n}-${k}`, type: 'flour' });
+    const [ownIdentity, otherIdentity] = [await createIdentity('bursts'), await createIdentity('mill')];
+    const ids = Array.from({ length: 45 }, (_, i) => `own-${i}`);
+    for (const [i, id] of ids.entries()) {
+      await publish(ownIdentity.token, { id, type: 'tick', data: 'x'.repeat(i < 20 ? 60_000 : 1) });
+      if (i < 42) continue;
+      for (let k = 0; k < 25; k++) await publish(otherIdentity.token, { id: `${i}-${k}`, type: 'flour' });
     }
     const find = async (search: string, cursor = ''): Promise<string[]> => {
-      const { items, next_cursor: next } = await listed(`/services/bursts/events?search=${search}${cursor}`);
+      const { items, next_cursor: next } = await fetchList(
+        `/services/bursts/events?search=${search}${cursor}`,
+      );
       return [...items.map(({ event }) => event.id), ...(next ? await find(search, `&cursor=${next}`) : [])];
     };
     assert.deepEqual(await find(''), ids.toReversed());
@@ -428,18 +449,18 @@ describe('outside services', () => {
 
   test('once a schema marks a secret, neither stored nor refused events show their data', async () => {
     await register('late', [{ type: 'paid' }]);
-    const { token } = await identity('late');
+    const { token } = await createIdentity('late');
     for (const type of ['paid', 'padi']) await publish(token, { id: type, type, data: { pin: CANARY } });
-    const shown = () =>
+    const checkCanaryVisible = () =>
       Promise.all(
         ['events', 'refusals'].map(async (list) =>
-          JSON.stringify(await listed(`/services/late/${list}`)).includes(CANARY),
+          JSON.stringify(await fetchList(`/services/late/${list}`)).includes(CANARY),
         ),
       );
-    assert.deepEqual(await shown(), [true, true]);
+    assert.deepEqual(await checkCanaryVisible(), [true, true]);
     const types = [{ type: 'paid', schema: { properties: { pin: { writeOnly: true } } } }];
     await sendPlain(world.admin, 'PUT', '/services/late', { types }, { 'if-match': '*' });
-    assert.deepEqual(await shown(), [false, false]);
+    assert.deepEqual(await checkCanaryVisible(), [false, false]);
   });
 
   test('a failed hook is listed with the refusals until it succeeds, even if its event is cut short', async () => {
@@ -452,15 +473,15 @@ describe('outside services', () => {
       subject: '',
       payload_b64: btoa('{"id'),
     });
-    const reasonsAfter = async (msgId: string, headers = {}) => {
+    const publishAndListReasons = async (msgId: string, headers = {}) => {
       await runner.publishDurable(
         { subject: eventsDeadSubject('hooked'), msgId, headers, payload },
         startCall(30_000),
       );
-      return (await listed('/services/hooked/refusals')).items.map(({ reason }) => reason);
+      return (await fetchList('/services/hooked/refusals')).items.map(({ reason }) => reason);
     };
-    assert.deepEqual(await reasonsAfter('failed'), ['hook_failed']);
-    assert.deepEqual(await reasonsAfter('retried', { [HEADER_HOOKS_SUCCEEDED]: 'true' }), []);
+    assert.deepEqual(await publishAndListReasons('failed'), ['hook_failed']);
+    assert.deepEqual(await publishAndListReasons('retried', { [HEADER_HOOKS_SUCCEEDED]: 'true' }), []);
   });
 
   test('without permission to read refusals, the error says how to get it', async () => {
@@ -469,41 +490,41 @@ describe('outside services', () => {
   });
 
   test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {
-    const [own, rightless] = [await world.bus.as('pillar-api'), await world.bus.as('operator')];
-    const { token } = await identity();
+    const [apiBus, unprivilegedBus] = [await world.bus.as('pillar-api'), await world.bus.as('operator')];
+    const { token } = await createIdentity();
     await publish(token, { id: 'room', type: 'order.paid' });
     let tries = 0;
-    const room = createRoom({
+    const capacity = createRoom({
       requestBudgetMs: 5000,
       bus: {
-        ...own,
+        ...apiBus,
         readStreamSpace: async (stream) => ({
-          ...(await own.readStreamSpace(stream)),
+          ...(await apiBus.readStreamSpace(stream)),
           bytes: 99,
           maxBytes: 100,
         }),
-        consumerState: async (consumer) => ({ ...(await own.consumerState(consumer)), ackedSeq: 1e9 }),
-        trimStream(...asked) {
+        consumerState: async (consumer) => ({ ...(await apiBus.consumerState(consumer)), ackedSeq: 1e9 }),
+        trimStream(...args) {
           tries += 1;
-          return rightless.trimStream(...asked);
+          return unprivilegedBus.trimStream(...args);
         },
       },
       readInboxes: async () => [],
       wake() {},
     });
-    await assert.rejects(room.make(), { code: 'forbidden', message: /load the configuration/u });
-    assert.equal(await room.make(), undefined);
+    await assert.rejects(capacity.make(), { code: 'forbidden', message: /load the configuration/u });
+    assert.equal(await capacity.make(), undefined);
     assert.equal(tries, 1);
     const message = {
       subject: serviceEventSubject('shop', 'order.paid'),
       msgId: 'm',
       payload: Buffer.from('{}'),
     };
-    assert.equal(await room.store(message, startCall(30_000), async () => 'stored'), 'stored');
+    assert.equal(await capacity.store(message, startCall(30_000), async () => 'stored'), 'stored');
   });
 
   test('a full stream returns 503, and a later retry stores the event once', async () => {
-    const { token } = await identity();
+    const { token } = await createIdentity();
     const provision = async (maxServiceEventsBytes: number) => {
       const sizes = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1 };
       await (await world.bus.as('provisioner')).provisionStreams({ ...sizes, maxServiceEventsBytes });
@@ -514,18 +535,18 @@ describe('outside services', () => {
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
     assert.match(String(plain(refused).detail), /is full for shop: .*provision\.cjs streams/u);
-    assert.equal(await copiesOf(event), 0);
+    assert.equal(await countCopies(event), 0);
     // The estate's own events and everything else keep working.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
     await provision(4 * MIB);
     assert.equal((await publish(token, event)).status, 201);
     assert.equal((await publish(token, event)).status, 200);
-    assert.equal(await copiesOf(event), 1);
+    assert.equal(await countCopies(event), 1);
   });
 
   test('without NATS nothing is accepted, and a later retry stores the event once', async () => {
-    const { token } = await identity();
+    const { token } = await createIdentity();
     const event = { id: 'away', type: 'order.paid' };
     await world.bus.nats.kill('SIGKILL');
     // A request that cannot be audited is not carried out.
@@ -536,6 +557,6 @@ describe('outside services', () => {
       [200, 201].includes((await publish(token, event)).status),
     );
     assert.equal((await publish(token, event)).status, 200);
-    assert.equal(await waitFor('the witness to be back', () => copiesOf(event)), 1);
+    assert.equal(await waitFor('the witness to be back', () => countCopies(event)), 1);
   });
 });

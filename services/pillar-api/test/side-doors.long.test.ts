@@ -17,7 +17,7 @@ const PROTECTION = { collection: null, approvers: ['lead'] };
  * The examples for these operations change nothing that a protection covers, so test/review/protections-suite.ts checks
  * that they are held instead.
  */
-const MET_ELSEWHERE = [
+const TESTED_ELSEWHERE = [
   ...['POST /scopes/restore', 'POST /import', 'POST /estate-files/apply', 'POST /authorities/:name/rotate'],
   ...['PATCH /collections/:id', 'PUT /masters/:id', 'PUT /protections/:id', 'DELETE /protections/:id'],
   ...['POST /repositories', 'PUT /repositories/:id', 'DELETE /repositories/:id'],
@@ -26,8 +26,8 @@ const MET_ELSEWHERE = [
 type Row = Record<string, unknown>;
 
 describe('under a protection, no operation changes what a minion gets without a second person', () => {
-  const owned = new AsyncDisposableStack();
-  const held = new Set<string>();
+  const resources = new AsyncDisposableStack();
+  const heldOperations = new Set<string>();
   let examples: ExampleRunner;
   let admin: string;
   let tokens: Record<'editor' | 'approver', string>;
@@ -38,45 +38,45 @@ describe('under a protection, no operation changes what a minion gets without a 
     body?: unknown,
     headers?: Record<string, string>,
   ): Promise<Row> {
-    const answer = await sendPlain(examples.stack.api, method, url, body, headers);
-    assert.ok(answer.status < 300, `${method} ${url}: ${JSON.stringify(plain(answer))}`);
-    return plain(answer);
+    const response = await sendPlain(examples.stack.api, method, url, body, headers);
+    assert.ok(response.status < 300, `${method} ${url}: ${JSON.stringify(plain(response))}`);
+    return plain(response);
   }
-  const itemsOf = async (method: string, url: string, body?: unknown) =>
+  const fetchItems = async (method: string, url: string, body?: unknown) =>
     (await call(method, url, body)).items as Row[];
 
   before(async () => {
-    const mongo = isSoakTest ? owned.use(await mongoForTests()) : undefined;
-    examples = owned.use(await startExampleRunner(mongo && storeEnv(mongo, mongo.freshDatabase())));
+    const mongo = isSoakTest ? resources.use(await mongoForTests()) : undefined;
+    examples = resources.use(await startExampleRunner(mongo && storeEnv(mongo, mongo.freshDatabase())));
     admin = String((await call('GET', '/whoami')).sub);
-    const tokenOf = async (sub: string, role: string) =>
+    const createToken = async (sub: string, role: string) =>
       String((await call('POST', '/tokens', { sub, roles: [role] })).token);
     // The editor has the admin's name, because some examples build on what their user saved earlier.
-    tokens = { editor: await tokenOf(admin, 'editor'), approver: await tokenOf('lead', 'admin') };
+    tokens = { editor: await createToken(admin, 'editor'), approver: await createToken('lead', 'admin') };
     await call('PUT', '/review', { enabled: true });
     await call('PUT', '/protections/all', PROTECTION, { 'if-none-match': '*' });
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   /** Reads everything that determines minions' pillars, except generated values, which can appear at any time. */
   async function readEstate() {
-    const pillars = await itemsOf('POST', '/pillars/search', { limit: 500 });
-    const minions = await itemsOf('GET', '/minions');
-    const masters = (await itemsOf('GET', '/masters')).filter(({ id }) =>
+    const pillars = await fetchItems('POST', '/pillars/search', { limit: 500 });
+    const minions = await fetchItems('GET', '/minions');
+    const masters = (await fetchItems('GET', '/masters')).filter(({ id }) =>
       minions.some(({ master }) => master === id),
     );
-    const tasks = (await itemsOf('GET', '/tasks')).filter(
+    const tasks = (await fetchItems('GET', '/tasks')).filter(
       ({ state }) => state === 'created' || state === 'running',
     );
-    const reaches = ({ tgt_type, tgt_id, name }: Row) =>
+    const reachesMinion = ({ tgt_type, tgt_id, name }: Row) =>
       tgt_type === 'task'
         ? tasks.some(({ id }) => id === tgt_id)
         : tgt_type !== 'task_tpl' && !String(name).startsWith('generated/');
     return {
-      pillars: pillars.filter(reaches).map(({ pid, clock }) => [pid, clock]),
+      pillars: pillars.filter(reachesMinion).map(({ pid, clock }) => [pid, clock]),
       minions: minions.map(({ master, id, collections }) => [master, id, collections]),
       masters: masters.map(({ id, envs, serve }) => [id, envs, serve]),
-      collections: (await itemsOf('GET', '/collections')).map(({ id, parent_id, rule }) => [
+      collections: (await fetchItems('GET', '/collections')).map(({ id, parent_id, rule }) => [
         id,
         parent_id,
         rule,
@@ -85,12 +85,12 @@ describe('under a protection, no operation changes what a minion gets without a 
     };
   }
 
-  const isHeld = (answer: ApiAnswer) => answer.status === 409 && plain(answer).field === 'protection';
+  const isHeld = (response: ApiAnswer) => response.status === 409 && plain(response).field === 'protection';
 
   /**
    * Gets a held write past the protection. Returns undefined if that produces no response from the operation itself.
    */
-  async function pass(step: Step): Promise<ApiAnswer | undefined> {
+  async function passProtection(step: Step): Promise<ApiAnswer | undefined> {
     const trust = (trusted: string[]) =>
       call(
         'PUT',
@@ -118,7 +118,7 @@ describe('under a protection, no operation changes what a minion gets without a 
 
   async function acknowledgeAll(): Promise<void> {
     const headers = { authorization: `Bearer ${tokens.approver}` };
-    for (const { id, waiting } of await itemsOf('GET', '/proposals?state=overridden'))
+    for (const { id, waiting } of await fetchItems('GET', '/proposals?state=overridden'))
       if (waiting) await call('POST', `/proposals/${id}/acknowledge`, undefined, headers);
   }
 
@@ -128,21 +128,23 @@ describe('under a protection, no operation changes what a minion gets without a 
     test(name, async () => {
       if (name.includes('/purge')) await acknowledgeAll();
       const estate = await readEstate();
-      let answer: ApiAnswer | undefined = await examples.send(step, { token: tokens.editor });
-      if (answer.status >= 400) answer = await examples.send(step);
+      let response: ApiAnswer | undefined = await examples.send(step, { token: tokens.editor });
+      if (response.status >= 400) response = await examples.send(step);
       assert.deepEqual(await readEstate(), estate);
-      if (isHeld(answer)) {
-        held.add(name);
-        answer = await pass(step);
+      if (isHeld(response)) {
+        heldOperations.add(name);
+        response = await passProtection(step);
       }
-      if (answer !== undefined) await examples.finish(step, answer);
+      if (response !== undefined) await examples.finish(step, response);
     });
   }
 
   test('the example of every reviewable operation was held by the protection', () => {
-    const all: readonly Operation[] = OPERATIONS;
-    const unmet = all.filter(({ name, reviewable }) => reviewable && !held.has(name)).map(({ name }) => name);
-    assert.deepEqual(unmet.sort(), MET_ELSEWHERE.toSorted());
-    assert.ok(held.has('POST /tasks'));
+    const operations: readonly Operation[] = OPERATIONS;
+    const untested = operations
+      .filter(({ name, reviewable }) => reviewable && !heldOperations.has(name))
+      .map(({ name }) => name);
+    assert.deepEqual(untested.sort(), TESTED_ELSEWHERE.toSorted());
+    assert.ok(heldOperations.has('POST /tasks'));
   });
 });

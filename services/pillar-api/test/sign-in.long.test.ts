@@ -31,11 +31,11 @@ const NONCE = hash('sha256', VERIFIER, 'base64url');
 const GITLAB = { project_id: '42', ref: 'main', ref_protected: 'true' };
 const GITHUB = { repository_id: '7', ref: 'refs/heads/main' };
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const dir = owned.use(await tempDir('sign-in')).path;
-const issuer = owned.use(await startOidcIssuer('colonnade'));
-const platform = owned.use(await startOidcIssuer(PUBLIC_URL));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const dir = resources.use(await tempDir('sign-in')).path;
+const issuer = resources.use(await startOidcIssuer('colonnade'));
+const platform = resources.use(await startOidcIssuer(PUBLIC_URL));
 const SIGN_IN_FILE = path.join(dir, 'sign-in.json');
 const AUDIT_POLICY_FILE = path.join(dir, 'policy.yaml');
 const people = {
@@ -58,17 +58,17 @@ await writeFile(
   'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
 );
 const env = { SIGN_IN_FILE, AUDIT_POLICY_FILE };
-const world = owned.use(await startWorld({ env: { ...env, DENIALS_PER_MINUTE: '1000' }, kmsEnv: env }));
-const asApi = await world.bus.as('pillar-api');
+const world = resources.use(await startWorld({ env: { ...env, DENIALS_PER_MINUTE: '1000' }, kmsEnv: env }));
+const apiBus = await world.bus.as('pillar-api');
 
 type Token = { id: string; token: string; sub: string; created_at: string; expires_at: string };
-const as = (token: string) => createApiClient(world.api.url, token);
-const post = (url: string, body: object, token = '') => sendPlain(as(token), 'POST', url, body);
-const created = (answer: ApiAnswer) => {
-  assert.equal(answer.status, 201, JSON.stringify(plain(answer)));
-  return plain(answer) as Token;
+const clientWithToken = (token: string) => createApiClient(world.api.url, token);
+const post = (url: string, body: object, token = '') => sendPlain(clientWithToken(token), 'POST', url, body);
+const expectCreated = (response: ApiAnswer) => {
+  assert.equal(response.status, 201, JSON.stringify(plain(response)));
+  return plain(response) as Token;
 };
-const idTokenOf = (name: string, groups: string[], claims: JWTPayload = {}) =>
+const signIdToken = (name: string, groups: string[], claims: JWTPayload = {}) =>
   issuer.sign({
     sub: `id-of-${name}`,
     email: name,
@@ -80,27 +80,30 @@ const idTokenOf = (name: string, groups: string[], claims: JWTPayload = {}) =>
   });
 const redeem = (idToken: string, redirect = `${PUBLIC_URL}/console/`) =>
   post('/sign-in', { callback_url: `${redirect}?code=${idToken}`, verifier: VERIFIER });
-const person = async (name: string, group: string) => created(await redeem(await idTokenOf(name, [group])));
-const job = async (rule: string, claims: JWTPayload) =>
+const signInPerson = async (name: string, group: string) =>
+  expectCreated(await redeem(await signIdToken(name, [group])));
+const signInJob = async (rule: string, claims: JWTPayload) =>
   post('/sign-in', { ci: rule, token: await platform.sign({ sub: 'pipeline', ...claims }) });
-const statusOf = async (token: string) => (await as(token).send('GET', '/whoami')).status;
-const lifeS = ({ created_at, expires_at }: Token) => (Date.parse(expires_at) - Date.parse(created_at)) / 1000;
-const secret = async (name: string) =>
+const fetchStatus = async (token: string) => (await clientWithToken(token).send('GET', '/whoami')).status;
+const getLifetimeS = ({ created_at, expires_at }: Token) =>
+  (Date.parse(expires_at) - Date.parse(created_at)) / 1000;
+const createSecret = async (name: string) =>
   plain(
     await post('/pillars', { tgt_type: 'root', name, value: 'hidden', is_secret: true }, world.adminToken),
   ).pid;
-const [APP_SECRET, DB_SECRET] = [await secret('app_key'), await secret('db_key')];
-const reveal = (token: string, pid = DB_SECRET) => as(token).send('POST', `/pillars/${pid}/reveal`);
+const [APP_SECRET, DB_SECRET] = [await createSecret('app_key'), await createSecret('db_key')];
+const reveal = (token: string, pid = DB_SECRET) =>
+  clientWithToken(token).send('POST', `/pillars/${pid}/reveal`);
 const newKey = () => ({ token_id: randomBytes(16).toString('hex'), grant_key_hex: '0'.repeat(64) });
-const grantsOf = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
+const createTokenGranter = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
   granter({ token, tokenId: id, sub });
 
 describe('a person', () => {
   test('can reveal what their roles allow, and every audit record identifies them', async () => {
-    const ann = await person('ann@example.com', 'app');
-    assert.deepEqual([ann.sub, lifeS(ann)], ['ann@example.com', 8 * 3600]);
+    const ann = await signInPerson('ann@example.com', 'app');
+    assert.deepEqual([ann.sub, getLifetimeS(ann)], ['ann@example.com', 8 * 3600]);
     const identity = { kind: 'person', issuer: issuer.url, subject: 'id-of-ann@example.com' };
-    assert.deepEqual(plain(await as(ann.token).send('GET', '/whoami')).identity, identity);
+    assert.deepEqual(plain(await clientWithToken(ann.token).send('GET', '/whoami')).identity, identity);
     const revealed = await reveal(ann.token, APP_SECRET);
     assert.equal(plain(revealed).value, 'hidden');
     assertProblem(await reveal(ann.token), 403, 'forbidden');
@@ -123,13 +126,13 @@ describe('a person', () => {
       [{ email: 'token/ann' }, /reserved/u],
       [{ email: 'ci/gitlab' }, /reserved/u],
     ];
-    for (const [claims, why] of cases) {
-      const answer = await redeem(await idTokenOf('eve', ['admins'], claims));
-      assertProblem(answer, 401, 'unauthorized');
-      assert.match(String(plain(answer).detail), why);
+    for (const [claims, pattern] of cases) {
+      const response = await redeem(await signIdToken('eve', ['admins'], claims));
+      assertProblem(response, 401, 'unauthorized');
+      assert.match(String(plain(response).detail), pattern);
     }
-    const [header, payload] = (await idTokenOf('eve', ['admins'])).split('.');
-    const [, , signature] = (await idTokenOf('eve', ['staff'])).split('.');
+    const [header, payload] = (await signIdToken('eve', ['admins'])).split('.');
+    const [, , signature] = (await signIdToken('eve', ['staff'])).split('.');
     assert.match(
       String(plain(await redeem(`${header}.${payload}.${signature}`)).detail),
       /signature is invalid/u,
@@ -138,15 +141,17 @@ describe('a person', () => {
 
   test('without a role sees the groups that were sent, and the log has them with the subject', async () => {
     const groups = Array.from({ length: 30 }, (_, i) => `/guests-${i}`);
-    const answer = await redeem(await idTokenOf('eve', groups));
-    assertProblem(answer, 403, 'forbidden');
-    assert.match(String(plain(answer).detail), /sent \["\/guests-0",.*\] and 10 more$/u);
+    const response = await redeem(await signIdToken('eve', groups));
+    assertProblem(response, 403, 'forbidden');
+    assert.match(String(plain(response).detail), /sent \["\/guests-0",.*\] and 10 more$/u);
     const readLog = () => readFile(path.join(world.dir, 'pillar-api-1.log'), 'utf8');
     await waitFor('the log line', async () => /guests-0.*\n/u.test(await readLog()));
-    const line = JSON.parse((await readLog()).split('\n').find((one) => one.includes('guests-0')) ?? '');
+    const line = JSON.parse(
+      (await readLog()).split('\n').find((candidate) => candidate.includes('guests-0')) ?? '',
+    );
     assert.deepEqual(
       [line.requestId, line.subject, line.groups, line.groupCount],
-      [answer.headers.get('audit-id'), 'id-of-eve', groups.slice(0, 20), 30],
+      [response.headers.get('audit-id'), 'id-of-eve', groups.slice(0, 20), 30],
     );
     assert.match(line.why, /has a role/u);
     assert.doesNotMatch(await readLog(), /eyJ/u);
@@ -154,46 +159,46 @@ describe('a person', () => {
 
   test('can have a token with several audiences, if it was issued to this client', async () => {
     const aud = ['colonnade', 'project'];
-    created(await redeem(await idTokenOf('fay', ['staff'], { aud, azp: 'colonnade' })));
-    const proof = await idTokenOf('fay', ['staff'], { aud, azp: 'project' });
-    const asked = asApi.request(kmsSignIn, { proof, rule: null, ...newKey() }, startCall(5000));
-    await assert.rejects(asked, /other audiences/u);
+    expectCreated(await redeem(await signIdToken('fay', ['staff'], { aud, azp: 'colonnade' })));
+    const proof = await signIdToken('fay', ['staff'], { aud, azp: 'project' });
+    const pendingReply = apiBus.request(kmsSignIn, { proof, rule: null, ...newKey() }, startCall(5000));
+    await assert.rejects(pendingReply, /other audiences/u);
   });
 
   test('gets missing claims from UserInfo, but only their own', async () => {
-    const own = { sub: 'id-of-gil', email: 'gil', email_verified: true, groups: ['admins'] };
-    const withUserInfo = async (userInfo: object, claims: JWTPayload) => {
+    const gilInfo = { sub: 'id-of-gil', email: 'gil', email_verified: true, groups: ['admins'] };
+    const signInWithUserInfo = async (userInfo: object, claims: JWTPayload) => {
       issuer.userInfo = userInfo;
-      return await redeem(await idTokenOf('gil', ['staff'], claims));
+      return await redeem(await signIdToken('gil', ['staff'], claims));
     };
     assert.equal(issuer.asked.get('/userinfo'), undefined, 'complete ID tokens needed no request');
-    const admin = created(await withUserInfo(own, { groups: undefined }));
+    const admin = expectCreated(await signInWithUserInfo(gilInfo, { groups: undefined }));
     assert.equal(plain(await reveal(admin.token)).value, 'hidden');
-    const viewer = plain(await withUserInfo(own, { email: 'boss', email_verified: undefined }));
+    const viewer = plain(await signInWithUserInfo(gilInfo, { email: 'boss', email_verified: undefined }));
     assert.deepEqual([viewer.sub, viewer.roles], ['gil', ['viewer']]);
 
-    const refused: [object, JWTPayload, number, RegExp][] = [
+    const refusedCases: [object, JWTPayload, number, RegExp][] = [
       [
-        { ...own, sub: 'id-of-boss' },
+        { ...gilInfo, sub: 'id-of-boss' },
         { groups: undefined },
         401,
         /"sub" from the UserInfo endpoint differs/u,
       ],
-      [own, { groups: undefined, email_verified: false }, 401, /not verified/u],
-      [{ ...own, email_verified: undefined }, { email: undefined }, 401, /not verified/u],
-      [{ sub: own.sub }, { groups: undefined }, 403, /sent no claim "groups"/u],
-      [{ sub: own.sub }, { email: undefined }, 401, /sent no claim "email": check "scopes"/u],
+      [gilInfo, { groups: undefined, email_verified: false }, 401, /not verified/u],
+      [{ ...gilInfo, email_verified: undefined }, { email: undefined }, 401, /not verified/u],
+      [{ sub: gilInfo.sub }, { groups: undefined }, 403, /sent no claim "groups"/u],
+      [{ sub: gilInfo.sub }, { email: undefined }, 401, /sent no claim "email": check "scopes"/u],
       [{}, { groups: undefined }, 503, /UserInfo endpoint failed/u],
     ];
-    for (const [userInfo, claims, status, why] of refused) {
-      const answer = await withUserInfo(userInfo, claims);
-      assert.match(String(plain(answer).detail), why);
-      assert.equal(answer.status, status);
+    for (const [userInfo, claims, status, pattern] of refusedCases) {
+      const response = await signInWithUserInfo(userInfo, claims);
+      assert.match(String(plain(response).detail), pattern);
+      assert.equal(response.status, status);
     }
-    issuer.userInfo = { ...own, sub: 'id-of-boss' };
-    const proof = await idTokenOf('gil', [], { groups: undefined });
+    issuer.userInfo = { ...gilInfo, sub: 'id-of-boss' };
+    const proof = await signIdToken('gil', [], { groups: undefined });
     const message = { proof, rule: null, ...newKey(), access_token: 'of-boss' };
-    await assert.rejects(asApi.request(kmsSignIn, message, startCall(5000)), /differs/u);
+    await assert.rejects(apiBus.request(kmsSignIn, message, startCall(5000)), /differs/u);
   });
 
   test("sees the issuer's explanation on one line, and so does the log", async () => {
@@ -201,18 +206,18 @@ describe('a person', () => {
       error: 'invalid_client',
       error_description: 'No such\r\nscope\u001b',
     });
-    const answer = await post('/sign-in', {
+    const response = await post('/sign-in', {
       callback_url: `${PUBLIC_URL}/console/?${query}`,
       verifier: VERIFIER,
     });
-    assertProblem(answer, 401, 'unauthorized');
-    assert.match(String(plain(answer).detail), /check "scopes".*The issuer says: No such scope\?$/u);
+    assertProblem(response, 401, 'unauthorized');
+    assert.match(String(plain(response).detail), /check "scopes".*The issuer says: No such scope\?$/u);
     const log = path.join(world.dir, 'pillar-api-1.log');
     await waitFor('the log line', async () => (await readFile(log, 'utf8')).includes('No such scope?'));
   });
 
   test('is redirected only to the console or the CLI, and has no device flow unless it is configured', async () => {
-    const idToken = await idTokenOf('eve', ['staff']);
+    const idToken = await signIdToken('eve', ['staff']);
     for (const redirect of [
       'https://other.example/console/',
       `${PUBLIC_URL}/docs`,
@@ -220,21 +225,28 @@ describe('a person', () => {
     ]) {
       assertProblem(await redeem(idToken, redirect), 422, 'unprocessable', 'callback_url');
       const query = new URLSearchParams({ redirect_uri: redirect, state: 's', code_challenge: NONCE });
-      assertProblem(await as('').send('GET', `/sign-in?${query}`), 422, 'unprocessable', 'redirect_uri');
+      assertProblem(
+        await clientWithToken('').send('GET', `/sign-in?${query}`),
+        422,
+        'unprocessable',
+        'redirect_uri',
+      );
     }
     assertProblem(await post('/sign-in/device', { code_challenge: NONCE }), 409, 'conflict');
-    assert.deepEqual(plain(await as('').send('GET', '/sign-in')).methods, ['browser', 'ci']);
+    assert.deepEqual(plain(await clientWithToken('').send('GET', '/sign-in')).methods, ['browser', 'ci']);
   });
 
   test('can sign out without any permission, and the ID token never works again', async () => {
-    const idToken = await idTokenOf('bob', ['staff']);
-    const bob = created(await redeem(idToken));
+    const idToken = await signIdToken('bob', ['staff']);
+    const bob = expectCreated(await redeem(idToken));
     assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
-    const other = await person('bob', 'staff');
-    const foreignEnd = await grantsOf(bob)(kmsDeleteReader, { token_id: other.id });
-    await assert.rejects(asApi.request(kmsDeleteReader, foreignEnd, startCall(5000)), { code: 'forbidden' });
-    assert.equal((await as(bob.token).send('DELETE', '/sign-in')).status, 204);
-    assert.deepEqual([await statusOf(bob.token), await statusOf(other.token)], [401, 200]);
+    const other = await signInPerson('bob', 'staff');
+    const foreignSignOut = await createTokenGranter(bob)(kmsDeleteReader, { token_id: other.id });
+    await assert.rejects(apiBus.request(kmsDeleteReader, foreignSignOut, startCall(5000)), {
+      code: 'forbidden',
+    });
+    assert.equal((await clientWithToken(bob.token).send('DELETE', '/sign-in')).status, 204);
+    assert.deepEqual([await fetchStatus(bob.token), await fetchStatus(other.token)], [401, 200]);
     await using store = await openSqliteStore({ path: world.storePath });
     await sweepSignIns(store, { trustedNowMs: Date.now });
     assert.equal(await store.getToken(bob.id), undefined);
@@ -243,44 +255,48 @@ describe('a person', () => {
 
   test('loses all sign-ins when revoked, including in crypto-kms', async () => {
     const [first, second, other] = [
-      await person('cy', 'admins'),
-      await person('cy', 'admins'),
-      await person('di', 'staff'),
+      await signInPerson('cy', 'admins'),
+      await signInPerson('cy', 'admins'),
+      await signInPerson('di', 'staff'),
     ];
-    created(await post('/revocations', { sub: 'cy' }, first.token));
+    expectCreated(await post('/revocations', { sub: 'cy' }, first.token));
     assert.deepEqual(
-      await Promise.all([first, second, other].map(({ token }) => statusOf(token))),
+      await Promise.all([first, second, other].map(({ token }) => fetchStatus(token))),
       [401, 401, 200],
     );
-    const late = await grantsOf(second)(kmsDeleteReader, { token_id: other.id });
-    await assert.rejects(asApi.request(kmsDeleteReader, late, startCall(5000)), { code: 'unauthorized' });
+    const lateRequest = await createTokenGranter(second)(kmsDeleteReader, { token_id: other.id });
+    await assert.rejects(apiBus.request(kmsDeleteReader, lateRequest, startCall(5000)), {
+      code: 'unauthorized',
+    });
   });
 
   test('cannot delete the last admin API token, and is recorded as the creator of every token derived from theirs', async () => {
-    const admin = await person('ed', 'admins');
+    const admin = await signInPerson('ed', 'admins');
     assertProblem(
-      await as(admin.token).send('DELETE', `/tokens/${world.adminToken.split('_')[1]}`),
+      await clientWithToken(admin.token).send('DELETE', `/tokens/${world.adminToken.split('_')[1]}`),
       409,
       'conflict',
     );
-    const child = created(await post('/tokens', { sub: 'token/child', roles: ['admin'] }, admin.token));
-    const grandchild = created(await post('/tokens', { sub: 'token/next', roles: ['viewer'] }, child.token));
-    const { identity, made_by } = plain(await as(grandchild.token).send('GET', '/whoami'));
+    const child = expectCreated(await post('/tokens', { sub: 'token/child', roles: ['admin'] }, admin.token));
+    const grandchild = expectCreated(
+      await post('/tokens', { sub: 'token/next', roles: ['viewer'] }, child.token),
+    );
+    const { identity, made_by } = plain(await clientWithToken(grandchild.token).send('GET', '/whoami'));
     assert.deepEqual(
       [identity, made_by],
       [undefined, { kind: 'person', issuer: issuer.url, subject: 'id-of-ed' }],
     );
-    assert.equal((await as(admin.token).send('DELETE', `/tokens/${child.id}`)).status, 204);
+    assert.equal((await clientWithToken(admin.token).send('DELETE', `/tokens/${child.id}`)).status, 204);
   });
 });
 
 describe('a job', () => {
   test('signs in under its rule and can reuse the token, but not from another branch or project', async () => {
     const token = await platform.sign({ sub: 'pipeline', ...GITLAB, ref_protected: true });
-    created(await post('/sign-in', { ci: 'gitlab', token }));
-    const again = created(await post('/sign-in', { ci: 'gitlab', token }));
+    expectCreated(await post('/sign-in', { ci: 'gitlab', token }));
+    const secondSignIn = expectCreated(await post('/sign-in', { ci: 'gitlab', token }));
     assert.deepEqual(
-      [again.sub, lifeS(again), plain(await reveal(again.token)).value],
+      [secondSignIn.sub, getLifetimeS(secondSignIn), plain(await reveal(secondSignIn.token)).value],
       ['ci/gitlab', 900, 'hidden'],
     );
     for (const change of [
@@ -290,14 +306,14 @@ describe('a job', () => {
       { aud: 'colonnade' },
       { exp: 1 },
     ])
-      assertProblem(await job('gitlab', { ...GITLAB, ...change }), 401, 'unauthorized');
+      assertProblem(await signInJob('gitlab', { ...GITLAB, ...change }), 401, 'unauthorized');
     for (const change of [{ ref: 'refs/pull/1/merge' }, { repository_id: '8' }])
-      assertProblem(await job('github', { ...GITHUB, ...change }), 401, 'unauthorized');
-    assertProblem(await job('unknown', GITLAB), 409, 'conflict');
+      assertProblem(await signInJob('github', { ...GITHUB, ...change }), 401, 'unauthorized');
+    assertProblem(await signInJob('unknown', GITLAB), 409, 'conflict');
   });
 
   test('without a role can only call whoami and sign out', async () => {
-    const client = as(created(await job('github', GITHUB)).token);
+    const client = clientWithToken(expectCreated(await signInJob('github', GITHUB)).token);
     const { identity, permissions } = plain(await client.send('GET', '/whoami'));
     assert.deepEqual(
       [identity, permissions],
@@ -311,10 +327,10 @@ describe('a job', () => {
 test('both services enforce the prefix and maximum lifetime of new API tokens', async () => {
   const create = (body: object) =>
     post('/tokens', { sub: 'token/bot', roles: ['secret-reader'], ...body }, world.adminToken);
-  assert.equal(lifeS(created(await create({}))), 90 * 86_400);
+  assert.equal(getLifetimeS(expectCreated(await create({}))), 90 * 86_400);
   assertProblem(await create({ expires_in_s: 90 * 86_400 + 1 }), 422, 'unprocessable', 'expires_in_s');
   assertProblem(await create({ sub: 'ann@example.com' }), 422, 'unprocessable', 'sub');
-  const granted = grantsOf({
+  const granted = createTokenGranter({
     token: world.adminToken,
     id: world.adminToken.split('_')[1] ?? '',
     sub: BOOTSTRAP_SUB,
@@ -331,7 +347,7 @@ test('both services enforce the prefix and maximum lifetime of new API tokens', 
     { expires_at_ms: Date.now() + 91 * 86_400_000 },
   ]) {
     const request = await granted(kmsPutReader, { ...reader, ...change });
-    await assert.rejects(asApi.request(kmsPutReader, request, startCall(5000)), { code: 'unprocessable' });
+    await assert.rejects(apiBus.request(kmsPutReader, request, startCall(5000)), { code: 'unprocessable' });
   }
 });
 
@@ -348,11 +364,11 @@ test('pillar-api cannot register a sign-in with only its nkey', async () => {
       rule: null,
     },
     // A valid ID token, under an id that would let it work twice.
-    { proof: await idTokenOf('eve', ['admins']), rule: null },
+    { proof: await signIdToken('eve', ['admins']), rule: null },
     { proof: await platform.sign({ sub: 'pipeline', ...GITHUB }), rule: 'gitlab' },
   ];
   for (const proof of proofs)
-    await assert.rejects(asApi.request(kmsSignIn, { ...proof, ...newKey() }, startCall(5000)), {
+    await assert.rejects(apiBus.request(kmsSignIn, { ...proof, ...newKey() }, startCall(5000)), {
       code: 'unauthorized',
     });
   assert.deepEqual(await list(), before);
@@ -362,16 +378,16 @@ describe("the console's cookie", () => {
   const page = { 'colonnade-console': world.api.url, origin: world.api.url };
   const send = (method: string, url: string, headers: Record<string, string>) =>
     fetch(world.api.url + url, { method, headers });
-  const trade = (token: string, from = page) =>
-    send('POST', '/console/cookie', { ...from, authorization: `Bearer ${token}` });
-  const cookieOf = async (token: string) =>
+  const trade = (token: string, originHeaders = page) =>
+    send('POST', '/console/cookie', { ...originHeaders, authorization: `Bearer ${token}` });
+  const fetchCookie = async (token: string) =>
     (await trade(token)).headers.get('set-cookie')?.split(';')[0] ?? '';
   const revealWith = async (headers: Record<string, string>) =>
     (await send('POST', `/pillars/${DB_SECRET}/reveal`, headers)).status;
 
   test('holds a short sign-in that is not in the store and ends with its token in both services', async () => {
     const pasted = await world.tokenOf(['secret-reader'], 'token/pasted');
-    const cookie = await cookieOf(pasted.token);
+    const cookie = await fetchCookie(pasted.token);
     const token = cookie.split('=')[1] ?? '';
     const traded = { token, id: token.split('_')[1] ?? '', sub: 'token/pasted' };
     assert.notEqual(traded.id, pasted.id);
@@ -380,7 +396,11 @@ describe("the console's cookie", () => {
     for (const file of [world.storePath, `${world.storePath}-wal`])
       assert.ok(!(await readFile(file)).includes(token));
     const prolong = async () =>
-      asApi.request(kmsTradeToken, await grantsOf(traded)(kmsTradeToken, newKey()), startCall(5000));
+      apiBus.request(
+        kmsTradeToken,
+        await createTokenGranter(traded)(kmsTradeToken, newKey()),
+        startCall(5000),
+      );
     await assert.rejects(prolong(), { code: 'forbidden' });
     await world.admin.call('DELETE', `/tokens/${pasted.id}`);
     assert.equal(await revealWith({ ...page, cookie }), 401);
@@ -388,25 +408,33 @@ describe("the console's cookie", () => {
   });
 
   test('is accepted only with our header and a matching origin, and never if it holds an API token', async () => {
-    const cookie = await cookieOf(world.adminToken);
-    const other = 'https://other.example';
-    const refused = [
+    const cookie = await fetchCookie(world.adminToken);
+    const otherOrigin = 'https://other.example';
+    const refusedHeaders = [
       { origin: page.origin, cookie },
       { 'colonnade-console': page.origin, cookie },
-      { ...page, origin: other, cookie },
-      { 'colonnade-console': other, origin: other, cookie: cookie.replace(/^[^=]+/u, '__Host-colonnade') },
+      { ...page, origin: otherOrigin, cookie },
+      {
+        'colonnade-console': otherOrigin,
+        origin: otherOrigin,
+        cookie: cookie.replace(/^[^=]+/u, '__Host-colonnade'),
+      },
       { ...page, cookie: cookie.replace(/=.*/u, `=${world.adminToken}`) },
     ];
-    for (const headers of refused) assert.equal(await revealWith(headers as Record<string, string>), 401);
+    for (const headers of refusedHeaders)
+      assert.equal(await revealWith(headers as Record<string, string>), 401);
     assert.equal((await send('DELETE', '/sign-in', { ...page, cookie })).status, 204);
-    assert.deepEqual([await revealWith({ ...page, cookie }), await statusOf(world.adminToken)], [401, 200]);
+    assert.deepEqual(
+      [await revealWith({ ...page, cookie }), await fetchStatus(world.adminToken)],
+      [401, 200],
+    );
   });
 
   test('is hidden from scripts and other sites, and is secure over https', async () => {
-    const answer = await trade(world.adminToken, { 'colonnade-console': PUBLIC_URL, origin: PUBLIC_URL });
+    const response = await trade(world.adminToken, { 'colonnade-console': PUBLIC_URL, origin: PUBLIC_URL });
     const attributes =
       /^__Host-colonnade=col_[\w-]+; Max-Age=2\d{4}; Path=\/; HttpOnly; SameSite=Strict; Secure$/u;
-    assert.match(answer.headers.get('set-cookie') ?? '', attributes);
+    assert.match(response.headers.get('set-cookie') ?? '', attributes);
   });
 
   test('is issued a limited number of times per token', async () => {
@@ -423,15 +451,15 @@ test('a forged response from crypto-kms grants no role', async () => {
   const forger = await world.bus.as('crypto-kms');
   const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' } as const;
   await using _serving = await forger.serve(service, [route(kmsSignIn, async () => ({}))]);
-  assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
-  assertProblem(await job('gitlab', GITHUB), 401, 'unauthorized');
-  const eve = await person('eve', 'staff');
-  assert.deepEqual(plain(await as(eve.token).send('GET', '/whoami')).roles, ['viewer']);
+  assertProblem(await redeem(await signIdToken('eve', ['guests'])), 403, 'forbidden');
+  assertProblem(await signInJob('gitlab', GITHUB), 401, 'unauthorized');
+  const eve = await signInPerson('eve', 'staff');
+  assert.deepEqual(plain(await clientWithToken(eve.token).send('GET', '/whoami')).roles, ['viewer']);
 });
 
 test('sign-in requests are rate-limited per address', async () => {
-  const answers = await Promise.all(
-    Array.from({ length: 2 * LIMITS.signInsPerMinute }, () => as('').send('GET', '/sign-in')),
+  const responses = await Promise.all(
+    Array.from({ length: 2 * LIMITS.signInsPerMinute }, () => clientWithToken('').send('GET', '/sign-in')),
   );
-  assert.ok(answers.some(({ status }) => status === 429));
+  assert.ok(responses.some(({ status }) => status === 429));
 });

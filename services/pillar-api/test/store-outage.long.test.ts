@@ -7,7 +7,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './support.ts';
 
-const ENDS = ['', '-wal', '-shm'];
+const FILE_SUFFIXES = ['', '-wal', '-shm'];
 
 describe('when the store is unavailable, requests return 503, nothing is lost, and recovery is automatic', () => {
   let world: ApiWorld;
@@ -33,11 +33,11 @@ describe('when the store is unavailable, requests return 503, nothing is lost, a
   });
 
   const create = async (name: string, value: string) => {
-    const answer = await sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value });
-    if (answer.status === 201) acked.set(String(plain(answer).pid), value);
-    return answer;
+    const response = await sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value });
+    if (response.status === 201) acked.set(String(plain(response).pid), value);
+    return response;
   };
-  const ready = async () => (await fetch(new URL('/readyz', world.api.url))).status;
+  const fetchReadyStatus = async () => (await fetch(new URL('/readyz', world.api.url))).status;
   const assertNothingLost = async () => {
     for (const [pid, value] of acked)
       assert.equal(plain(await world.admin.send('GET', `/pillars/${pid}`)).value, value);
@@ -45,15 +45,18 @@ describe('when the store is unavailable, requests return 503, nothing is lost, a
 
   test('the file disappears and comes back', async () => {
     assert.equal((await create('before', 'x')).status, 201);
-    const [here, aside] = [path.join(folder, 'estate.sqlite'), path.join(folder, 'aside.sqlite')];
-    for (const end of ENDS) await rename(here + end, aside + end);
+    const [originalPath, movedPath] = [path.join(folder, 'estate.sqlite'), path.join(folder, 'aside.sqlite')];
+    for (const suffix of FILE_SUFFIXES) await rename(originalPath + suffix, movedPath + suffix);
     assertProblem(await create('meanwhile', 'x'), 503, 'unavailable');
-    const read = await world.admin.send('GET', '/masters');
-    assertProblem(read, 503, 'unavailable');
-    assert.ok(read.headers.get('retry-after'));
-    assert.deepEqual([await ready(), (await fetch(new URL('/healthz', world.api.url))).status], [503, 200]);
-    for (const end of ENDS) await rename(aside + end, here + end);
-    await waitFor('readiness', async () => (await ready()) === 200);
+    const readResponse = await world.admin.send('GET', '/masters');
+    assertProblem(readResponse, 503, 'unavailable');
+    assert.ok(readResponse.headers.get('retry-after'));
+    assert.deepEqual(
+      [await fetchReadyStatus(), (await fetch(new URL('/healthz', world.api.url))).status],
+      [503, 200],
+    );
+    for (const suffix of FILE_SUFFIXES) await rename(movedPath + suffix, originalPath + suffix);
+    await waitFor('readiness', async () => (await fetchReadyStatus()) === 200);
     assert.equal((await create('after', 'x')).status, 201);
     await assertNothingLost();
   });
@@ -70,7 +73,7 @@ describe('when the store is unavailable, requests return 503, nothing is lost, a
     await assertNothingLost();
     await rm(ballast);
     await waitFor('a write', async () => (await create('room-again', 'z')).status === 201);
-    await waitFor('readiness', async () => (await ready()) === 200);
+    await waitFor('readiness', async () => (await fetchReadyStatus()) === 200);
     await assertNothingLost();
     await world.api.kill('SIGKILL');
     await world.api.restart();

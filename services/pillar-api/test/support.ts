@@ -74,15 +74,15 @@ export async function startWorld(
       },
     }),
   );
-  let started = 0;
-  const later = stack.use(new AsyncDisposableStack());
+  let apiCount = 0;
+  const apiProcesses = stack.use(new AsyncDisposableStack());
   const startApi = async (env: Readonly<Record<string, string>> = {}, main = programOf('pillar-api')) => {
-    started += 1;
+    apiCount += 1;
     const process = await start({
       name: 'pillar-api',
       main,
       portVariable: 'HTTP_PORT',
-      logFile: path.join(dir, `pillar-api-${started}.log`),
+      logFile: path.join(dir, `pillar-api-${apiCount}.log`),
       env: {
         STORE_PATH: storePath,
         BOOTSTRAP_TOKEN_FILE: tokenFile,
@@ -96,15 +96,15 @@ export async function startWorld(
         ...env,
       },
     });
-    return later.use(process);
+    return apiProcesses.use(process);
   };
   const api = await startApi();
   const admin = createApiClient(api.url, adminToken);
-  const tokenOf: ApiWorld['tokenOf'] = async (roles, sub = roles.join('-')) => {
-    const answer = await admin.call('POST', '/tokens', fromPlain({ sub, roles: [...roles] }));
-    return plain(answer) as { id: string; token: string };
+  const createToken: ApiWorld['tokenOf'] = async (roles, sub = roles.join('-')) => {
+    const response = await admin.call('POST', '/tokens', fromPlain({ sub, roles: [...roles] }));
+    return plain(response) as { id: string; token: string };
   };
-  const owned = stack.move();
+  const resources = stack.move();
   return {
     bus,
     dir,
@@ -114,19 +114,19 @@ export async function startWorld(
     adminToken,
     admin,
     startApi,
-    tokenOf,
+    tokenOf: createToken,
     scoped: async (scopedRoles, sub = 'scoped') => {
       const body = fromPlain({ sub, scoped_roles: [...scopedRoles] });
       const { token } = plain(await admin.call('POST', '/tokens', body)) as { token: string };
       return createApiClient(api.url, token);
     },
-    as: async (roles, sub) => createApiClient(api.url, (await tokenOf(roles, sub)).token),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    as: async (roles, sub) => createApiClient(api.url, (await createToken(roles, sub)).token),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
-export function plain(answer: ApiAnswer): Record<string, unknown> {
-  return toPlain(answer.value ?? null) as Record<string, unknown>;
+export function plain(response: ApiAnswer): Record<string, unknown> {
+  return toPlain(response.value ?? null) as Record<string, unknown>;
 }
 
 export function sendPlain(
@@ -140,10 +140,10 @@ export function sendPlain(
 }
 
 /** Asserts an RFC 9457 problem response with this status and code. */
-export function assertProblem(answer: ApiAnswer, status: number, code: string, field?: string): void {
-  const problem = plain(answer);
-  assert.deepEqual([answer.status, problem.code], [status, code], JSON.stringify(problem));
-  assert.match(answer.headers.get('content-type') ?? '', /^application\/problem\+json/u);
+export function assertProblem(response: ApiAnswer, status: number, code: string, field?: string): void {
+  const problem = plain(response);
+  assert.deepEqual([response.status, problem.code], [status, code], JSON.stringify(problem));
+  assert.match(response.headers.get('content-type') ?? '', /^application\/problem\+json/u);
   assert.equal(problem.status, status);
   assert.equal(problem.type, `urn:colonnade:error:${code}`);
   for (const text of [problem.title, problem.detail]) assert.equal(typeof text, 'string');
@@ -151,40 +151,45 @@ export function assertProblem(answer: ApiAnswer, status: number, code: string, f
   if (field !== undefined) assert.equal(problem.field, field, JSON.stringify(problem));
 }
 
-export function etagOfAnswer(answer: ApiAnswer): string {
-  const etag = answer.headers.get('etag');
-  assert.ok(etag !== null, `no ETag in an answer with status ${answer.status}`);
+export function etagOfAnswer(response: ApiAnswer): string {
+  const etag = response.headers.get('etag');
+  assert.ok(etag !== null, `no ETag in an answer with status ${response.status}`);
   return etag;
 }
 
-type Stored = { subject: string; data: Buffer };
+type StreamMessage = { subject: string; data: Buffer };
 /** Caches the messages read so far. Streams only grow, so each message is read once. */
-const seenOf = new WeakMap<RealBus, { witness: Promise<NatsConnection>; streams: Map<string, Stored[]> }>();
+const cacheByBus = new WeakMap<
+  RealBus,
+  { witness: Promise<NatsConnection>; streams: Map<string, StreamMessage[]> }
+>();
 
 /** Returns all messages currently in a stream, oldest first. */
-export async function readStream(bus: RealBus, stream: string): Promise<readonly Stored[]> {
-  const seen = seenOf.get(bus) ?? { witness: bus.witness(), streams: new Map() };
-  seenOf.set(bus, seen);
-  const witness = await seen.witness;
-  const found = seen.streams.get(stream) ?? [];
-  seen.streams.set(stream, found);
-  const info = await witness.request(`$JS.API.STREAM.INFO.${stream}`);
+export async function readStream(bus: RealBus, stream: string): Promise<readonly StreamMessage[]> {
+  const cache = cacheByBus.get(bus) ?? { witness: bus.witness(), streams: new Map() };
+  cacheByBus.set(bus, cache);
+  const observer = await cache.witness;
+  const cachedMessages = cache.streams.get(stream) ?? [];
+  cache.streams.set(stream, cachedMessages);
+  const info = await observer.request(`$JS.API.STREAM.INFO.${stream}`);
   const { messages } = info.json<{ state: { messages: number } }>().state;
-  const read = async (seq: number): Promise<Stored> => {
-    const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${stream}`, JSON.stringify({ seq }));
-    const { subject, data } = answer.json<{ message: { subject: string; data: string } }>().message;
+  const read = async (seq: number): Promise<StreamMessage> => {
+    const reply = await observer.request(`$JS.API.STREAM.MSG.GET.${stream}`, JSON.stringify({ seq }));
+    const { subject, data } = reply.json<{ message: { subject: string; data: string } }>().message;
     return { subject, data: Buffer.from(data, 'base64') };
   };
-  const from = found.length;
-  const added = await Promise.all(Array.from({ length: messages - from }, (_, i) => read(from + i + 1)));
-  if (found.length === from) found.push(...added);
-  return [...found];
+  const cachedCount = cachedMessages.length;
+  const added = await Promise.all(
+    Array.from({ length: messages - cachedCount }, (_, i) => read(cachedCount + i + 1)),
+  );
+  if (cachedMessages.length === cachedCount) cachedMessages.push(...added);
+  return [...cachedMessages];
 }
 
 /** Returns the audit records that pillar-api has stored so far. */
 export async function auditRecords(bus: RealBus): Promise<AuditEvent[]> {
   const messages = await readStream(bus, AUDIT_STREAM);
   return messages
-    .filter((m) => m.subject === auditSubject('pillar-api'))
-    .flatMap((m) => [...decodeAuditMessage(m.data)]);
+    .filter((message) => message.subject === auditSubject('pillar-api'))
+    .flatMap((message) => [...decodeAuditMessage(message.data)]);
 }

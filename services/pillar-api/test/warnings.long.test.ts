@@ -7,13 +7,13 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { ANY, createToken, NEW, ok, type Row, type User } from './reviewers.ts';
 import { startWorld } from './support.ts';
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const SIGN_IN_FILE = path.join(owned.use(await tempDir('warnings')).path, 'sign-in.json');
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const SIGN_IN_FILE = path.join(resources.use(await tempDir('warnings')).path, 'sign-in.json');
 const roles = [{ role: 'secret-reader', collections: ['lab-old'] }];
 const ci = [{ name: 'deploy', issuer: 'https://ci.example', claims: { sub: 'deploy' }, roles }];
 await writeFile(SIGN_IN_FILE, JSON.stringify({ url: 'https://colonnade.example', ci }));
-const world = owned.use(await startWorld({ env: { SIGN_IN_FILE, REQUEST_BUDGET_MS: '30000' } }));
+const world = resources.use(await startWorld({ env: { SIGN_IN_FILE, REQUEST_BUDGET_MS: '30000' } }));
 const admin: User = { url: world.api.url, token: world.adminToken };
 const editor = await createToken(admin, 'editor', 'editor');
 
@@ -30,13 +30,15 @@ const inCollection = (collection_id: string) => ({ tgt_type: 'collection', colle
 const DB_1 = { tgt_type: 'minion', master: 'east', minion_id: 'db-1' };
 const SSHD = { port: 22, root: false };
 
-function detailsOf(warnings: unknown = []): string[] {
-  return (warnings as (string | Row)[]).map((one) => (typeof one === 'string' ? one : String(one.detail)));
+function listDetails(warnings: unknown = []): string[] {
+  return (warnings as (string | Row)[]).map((warning) =>
+    typeof warning === 'string' ? warning : String(warning.detail),
+  );
 }
 
 async function upload({ url, token }: User, route: string, records?: readonly object[]): Promise<Row[]> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' };
-  const body = records?.map((one) => JSON.stringify(one)).join('\n');
+  const body = records?.map((record) => JSON.stringify(record)).join('\n');
   const response = await fetch(new URL(route, url), { headers, ...(body && { method: 'POST', body }) });
   const text = await response.text();
   assert.equal(response.status, 200, text);
@@ -46,48 +48,52 @@ async function upload({ url, token }: User, route: string, records?: readonly ob
     .map((line) => JSON.parse(line));
 }
 
-async function importWarnings(...records: object[]): Promise<string[]> {
+async function fetchImportWarnings(...records: object[]): Promise<string[]> {
   const [report] = await upload(editor, '/import?format=json&dry_run=true', records);
   assert.equal(report?.acceptable, true, JSON.stringify(report));
-  return detailsOf(report?.warnings);
+  return listDetails(report?.warnings);
 }
 
-async function planWarnings(user: User, edit: (records: Row[]) => Row[], more = {}): Promise<string[]> {
+async function fetchPlanWarnings(
+  user: User,
+  edit: (records: Row[]) => Row[],
+  overrides = {},
+): Promise<string[]> {
   const [pulled, ...stored] = await upload(user, '/estate-files');
   const records = edit(stored);
-  const head = { kind: 'head', records: records.length, seen: pulled?.seen, ...more };
+  const head = { kind: 'head', records: records.length, seen: pulled?.seen, ...overrides };
   const [plan] = await upload(user, '/estate-files/plan', [head, ...records]);
   assert.deepEqual(plan?.problems, []);
-  return detailsOf((plan?.outcome as Row | undefined)?.warnings);
+  return listDetails((plan?.outcome as Row | undefined)?.warnings);
 }
 
-async function proposalWarnings(request: string, body: object, headers = {}): Promise<string[]> {
+async function fetchProposalWarnings(request: string, body: object, headers = {}): Promise<string[]> {
   const { id } = await ok(editor, `${request}?propose=true`, body, headers);
-  return detailsOf(((await ok(editor, `GET /proposals/${id}/effects`)).outcome as Row).warnings);
+  return listDetails(((await ok(editor, `GET /proposals/${id}/effects`)).outcome as Row).warnings);
 }
 
 async function write(request: string, body: object, { prefer = 'outcome', user = editor } = {}) {
-  const answer = await ok(user, request, body, { prefer, ...(request.startsWith('PUT') && ANY) });
-  const outcome = answer.outcome as Row;
-  return { pid: answer.pid, affected: outcome.affected, warnings: detailsOf(outcome.warnings) };
+  const response = await ok(user, request, body, { prefer, ...(request.startsWith('PUT') && ANY) });
+  const outcome = response.outcome as Row;
+  return { pid: response.pid, affected: outcome.affected, warnings: listDetails(outcome.warnings) };
 }
 
 const create = (target: object, name: string, value: unknown) =>
   write('POST /pillars', { ...target, name, value });
 
 describe('a mapping that hides another', () => {
-  const hides = (name: string, verb: string, above = 'in collection db') =>
+  const formatHidesWarning = (name: string, verb: string, above = 'in collection db') =>
     `${name} is not deep-merged, so the mapping ${above} ${verb} ${name}:root from collection linux. To merge them, add "${name}: deep" to colonnade_merge`;
 
   test('gets the same warning in an import, a plan, a proposal and a write', async () => {
     assert.deepEqual((await create(inCollection('linux'), 'sshd', SSHD)).warnings, []);
     const pillar = { ...inCollection('db'), name: 'sshd', value: { port: 2222 } };
     const scope = { kind: 'collection', id: 'db' };
-    const filed = { kind: 'pillar', scope, name: 'sshd', form: pillar.value, hidden: false };
-    const expected = [hides('sshd', 'hides')];
-    assert.deepEqual(await importWarnings({ kind: 'pillar', ...pillar }), expected);
-    assert.deepEqual(await planWarnings(editor, (records) => [...records, filed]), expected);
-    assert.deepEqual(await proposalWarnings('POST /pillars', pillar), expected);
+    const fileRecord = { kind: 'pillar', scope, name: 'sshd', form: pillar.value, hidden: false };
+    const expected = [formatHidesWarning('sshd', 'hides')];
+    assert.deepEqual(await fetchImportWarnings({ kind: 'pillar', ...pillar }), expected);
+    assert.deepEqual(await fetchPlanWarnings(editor, (records) => [...records, fileRecord]), expected);
+    assert.deepEqual(await fetchProposalWarnings('POST /pillars', pillar), expected);
     const { pid, warnings } = await write('POST /pillars', pillar);
     assert.deepEqual(warnings, expected);
     assert.deepEqual((await write(`PUT /pillars/${pid}`, { value: { port: 23 } })).warnings, []);
@@ -98,13 +104,13 @@ describe('a mapping that hides another', () => {
     const pillar = { ...inCollection('db'), name: 'agent', outline: { port: { '!remove': null } } };
     const { affected, warnings } = await write('POST /pillars', pillar, { prefer: 'outcome; affected=omit' });
     assert.equal(affected, undefined);
-    assert.deepEqual(warnings, [hides('agent', 'also drops', 'with !remove in collection db')]);
+    assert.deepEqual(warnings, [formatHidesWarning('agent', 'also drops', 'with !remove in collection db')]);
   });
 
   test("is found when a shared key is new, and a minion's own mapping is not", async () => {
     await create(DB_1, 'nginx', { port: 81 });
     const { pid, warnings } = await create(inCollection('linux'), 'nginx', SSHD);
-    assert.deepEqual(warnings, [hides('nginx', 'hides', 'in minion db-1')]);
+    assert.deepEqual(warnings, [formatHidesWarning('nginx', 'hides', 'in minion db-1')]);
     assert.deepEqual((await write(`PUT /pillars/${pid}`, { value: { ...SSHD, port: 80 } })).warnings, []);
   });
 
@@ -129,7 +135,7 @@ describe('a mapping that hides another', () => {
 
 describe('a doubtful rule', () => {
   const preview = async (rule: object) =>
-    detailsOf((await ok(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
+    listDetails((await ok(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
 
   test('compares text with a number, or tests a field that no inventory has', async () => {
     const [cpus, rack] = ['properties.grains.cpus', 'properties.grains.rack'];
@@ -140,21 +146,24 @@ describe('a doubtful rule', () => {
     );
     assert.match(await preview({ field: cpus, op: 'eq', value: '2' }), /cpus, which is a number, with text/u);
     assert.match(await preview({ field: 'hostname', op: 'absent' }), /no inventory has this field/u);
-    const sound = [
+    const validRules = [
       { field: 'os.version', op: 'ge', value: 12 },
       { field: 'os.version', op: 'in', values: [12, '12'] },
       { field: cpus, op: 'eq', value: 8 },
       { field: 'minion_id', op: 'glob', pattern: 'none' },
     ];
-    assert.equal(await preview({ all: sound }), '');
+    assert.equal(await preview({ all: validRules }), '');
   });
 
   test('has a subnet for a pattern, which its reviewer is told too', async () => {
     const rule = { field: 'minion_id', op: 'glob', pattern: '10.1.0.0/22' };
-    const warnings = await proposalWarnings('PUT /collections/ruled/rule', rule, ANY);
+    const warnings = await fetchProposalWarnings('PUT /collections/ruled/rule', rule, ANY);
     assert.match(String(warnings), /^in the rule of ruled, the pattern for minion_id looks like a subnet/u);
     assert.deepEqual(warnings, [await preview(rule)]);
-    assert.equal((await importWarnings({ kind: 'collection', id: 'ruled', name: 'ruled', rule })).length, 1);
+    assert.equal(
+      (await fetchImportWarnings({ kind: 'collection', id: 'ruled', name: 'ruled', rule })).length,
+      1,
+    );
   });
 
   test('gets the same warning at every entry point, but only while its condition is new', async () => {
@@ -164,11 +173,11 @@ describe('a doubtful rule', () => {
     const collection = { kind: 'collection', id: 'ruled', name: 'ruled', rule };
     const inventory = { kind: 'inventory', master: 'east', minion_id: 'new' };
     const facts = { properties: { grains: { num_cpus: 4 } } };
-    assert.deepEqual(await importWarnings(collection), [warning]);
-    assert.deepEqual(await importWarnings(collection, { ...inventory, facts }), []);
-    const edit = (records: Row[]) => records.map((one) => (one.id === 'ruled' ? collection : one));
-    assert.deepEqual(await planWarnings(editor, edit), [warning]);
-    assert.deepEqual(await proposalWarnings('PUT /collections/ruled/rule', rule, ANY), [warning]);
+    assert.deepEqual(await fetchImportWarnings(collection), [warning]);
+    assert.deepEqual(await fetchImportWarnings(collection, { ...inventory, facts }), []);
+    const edit = (records: Row[]) => records.map((record) => (record.id === 'ruled' ? collection : record));
+    assert.deepEqual(await fetchPlanWarnings(editor, edit), [warning]);
+    assert.deepEqual(await fetchProposalWarnings('PUT /collections/ruled/rule', rule, ANY), [warning]);
     assert.deepEqual((await ok(editor, 'PUT /collections/ruled/rule', rule, ANY)).warnings, [warning]);
     const longer = { all: [rule, { field: 'os.version', op: 'exists' }] };
     assert.equal((await ok(editor, 'PUT /collections/ruled/rule', longer, ANY)).warnings, undefined);
@@ -177,9 +186,13 @@ describe('a doubtful rule', () => {
 
 test("a collection's rename names the scopes that it changes, but only to those who may list tokens", async () => {
   const rename = (user: User, from: string, to: string) =>
-    planWarnings(user, (records) => JSON.parse(JSON.stringify(records).replaceAll(`"${from}"`, `"${to}"`)), {
-      moved: [{ from: `collection ${from}`, to: `collection ${to}` }],
-    });
+    fetchPlanWarnings(
+      user,
+      (records) => JSON.parse(JSON.stringify(records).replaceAll(`"${from}"`, `"${to}"`)),
+      {
+        moved: [{ from: `collection ${from}`, to: `collection ${to}` }],
+      },
+    );
   const { id } = await createToken(admin, 'lab-reader', { role: 'secret-reader', collections: ['lab'] });
   const [lost, gained, ...rest] = await rename(admin, 'lab', 'lab-old');
   assert.match(
@@ -200,7 +213,9 @@ test('a plan names a moved entry whose destination is mistyped', async () => {
   const secret = { '!secret': 'from the vendor' };
   await ok(admin, 'POST /pillars', { ...inCollection('db'), name: 'old_key', outline: secret });
   const [pulled, ...stored] = await upload(admin, '/estate-files');
-  const records = stored.map((one) => (one.name === 'old_key' ? { ...one, name: 'vendor' } : one));
+  const records = stored.map((record) =>
+    record.name === 'old_key' ? { ...record, name: 'vendor' } : record,
+  );
   const planMove = async (name: string) => {
     const moved = [{ from: 'collection db old_key', to: `collection db ${name}` }];
     const head = { kind: 'head', records: records.length, seen: pulled?.seen, moved };

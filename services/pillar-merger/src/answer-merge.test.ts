@@ -8,7 +8,7 @@ import { answerMerge, type MergeDeps } from './answer-merge.ts';
 import type { CachedView } from './estate-view.ts';
 
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
-const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
+const stamps = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
 const secret: PillarRecord = {
   pid: 'p',
   tgtType: 'minion',
@@ -17,11 +17,11 @@ const secret: PillarRecord = {
   name: 'password',
   value: { $enc: { ct_b64: 'x' } },
   isSecret: true,
-  ...by,
+  ...stamps,
 };
 const view: CachedView = {
-  master: () => ({ id: 'm1', envs: [], tokenIds: ['jti'], onUnknownMinion: 'refuse', ...by }),
-  minion: () => ({ master: 'm1', id: 'web-1', collections: [], registeredBy: 'api', ...by }),
+  master: () => ({ id: 'm1', envs: [], tokenIds: ['jti'], onUnknownMinion: 'refuse', ...stamps }),
+  minion: () => ({ master: 'm1', id: 'web-1', collections: [], registeredBy: 'api', ...stamps }),
   task: () => undefined,
   inventory: () => undefined,
   lacksInventory: () => true,
@@ -30,16 +30,16 @@ const view: CachedView = {
 };
 
 /** Starts a merge in which the test decides when the KMS responds and when the audit record is stored. */
-function start(changes: Partial<MergeDeps> = {}, inventory?: string) {
+function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
   const opened = Promise.withResolvers<void>();
   const stored = Promise.withResolvers<void>();
-  const begun = { kms: Promise.withResolvers<void>(), record: Promise.withResolvers<object>() };
+  const started = { kms: Promise.withResolvers<void>(), record: Promise.withResolvers<object>() };
   const deps: MergeDeps = {
     estate: { read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(view) }) },
     verifyToken: async () => ({ tokenId: 'jti' }),
     openFromBundles: async () => undefined,
     async askKms() {
-      begun.kms.resolve();
+      started.kms.resolve();
       await opened.promise;
       return { items: [{ ok: true, result: 'opened' }] };
     },
@@ -48,8 +48,8 @@ function start(changes: Partial<MergeDeps> = {}, inventory?: string) {
     registerMinion: async () => ({}),
     policy: 'entitled',
     beginRecord: () => ({
-      store(given) {
-        begun.record.resolve(given);
+      store(outcome) {
+        started.record.resolve(outcome);
         return stored.promise;
       },
     }),
@@ -57,24 +57,24 @@ function start(changes: Partial<MergeDeps> = {}, inventory?: string) {
   // The test may reject this promise before anything awaits it.
   stored.promise.catch(() => {});
   let isAnswered = false;
-  const answer = answerMerge({ ...request, inventory }, { ...deps, ...changes }, startCall(60_000));
+  const answer = answerMerge({ ...request, inventory }, { ...deps, ...overrides }, startCall(60_000));
   answer.then(
     () => (isAnswered = true),
     () => (isAnswered = true),
   );
-  return { opened, stored, begun, answer, isAnswered: () => isAnswered };
+  return { opened, stored, begun: started, answer, isAnswered: () => isAnswered };
 }
 
-const turn = () => new Promise((resolve) => setImmediate(resolve));
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 test("the answer lists a minion's collections and their ancestors", async () => {
   const parents = { web: 'linux', linux: undefined, db: 'linux', other: undefined };
   const tree = createCollectionTree(
-    Object.entries(parents).map(([id, parentId]) => ({ id, name: id, parentId, owner: 'ann', ...by })),
+    Object.entries(parents).map(([id, parentId]) => ({ id, name: id, parentId, owner: 'ann', ...stamps })),
   );
-  const minion = { master: 'm1', id: 'web-1', collections: ['web', 'db'], registeredBy: 'api', ...by };
+  const minion = { master: 'm1', id: 'web-1', collections: ['web', 'db'], registeredBy: 'api', ...stamps };
   const member = { ...view, tree: () => tree, minion: () => minion };
-  const merge = start({
+  const merge = startMerge({
     estate: {
       read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(member) }),
     },
@@ -85,16 +85,16 @@ test("the answer lists a minion's collections and their ancestors", async () => 
 });
 
 test('a stale inventory is refused before anything is decrypted, but a revoked token is not told so', async () => {
-  await assert.rejects(start({ askKms: () => assert.fail('asked') }, 'digest').answer, {
+  await assert.rejects(startMerge({ askKms: () => assert.fail('asked') }, 'digest').answer, {
     code: 'precondition_failed',
   });
   const verifyToken = async () => ({ tokenId: 'revoked' });
-  await assert.rejects(start({ verifyToken }, 'digest').answer, { code: 'unauthorized' });
+  await assert.rejects(startMerge({ verifyToken }, 'digest').answer, { code: 'unauthorized' });
 });
 
 describe('the audit record of a merge', () => {
   test('is stored while the KMS decrypts, and describes the response', async () => {
-    const merge = start();
+    const merge = startMerge();
     await merge.begun.kms.promise;
     assert.deepEqual(await merge.begun.record.promise, { clock: 7, secrets: 1 });
     merge.stored.resolve();
@@ -103,24 +103,24 @@ describe('the audit record of a merge', () => {
   });
 
   test('is stored before the response, however fast the KMS is', async () => {
-    const merge = start();
+    const merge = startMerge();
     merge.opened.resolve();
-    await turn();
+    await nextTurn();
     assert.equal(merge.isAnswered(), false);
     merge.stored.resolve();
     await merge.answer;
   });
 
   test('blocks the response if it cannot be stored', async () => {
-    const merge = start();
+    const merge = startMerge();
     merge.stored.reject(new ColonnadeError('bus_unavailable', 'not stored'));
-    await turn();
+    await nextTurn();
     merge.opened.resolve();
     await assert.rejects(merge.answer, { code: 'bus_unavailable' });
   });
 
   test('does not hide why the KMS refused', async () => {
-    const merge = start();
+    const merge = startMerge();
     merge.opened.reject(new ColonnadeError('unavailable', 'no service answers there'));
     merge.stored.reject(new ColonnadeError('bus_unavailable', 'not stored'));
     await assert.rejects(merge.answer, { code: 'kms_unavailable' });
@@ -130,10 +130,16 @@ describe('the audit record of a merge', () => {
 test("a master is told why pillar-api did not generate a minion's own values", async () => {
   const value = markerOf('!generate', { type: 'password', per: 'minion', state: { id: 'a'.repeat(12) } });
   const recipe = { ...secret, value: { $enc: {}, $outline: JSON.stringify({ hidden: false, value }) } };
-  const lacking: CachedView = { ...view, scope: (env) => (env === recipe.pillarenv ? [recipe] : []) };
-  const { answer } = start({
+  const viewWithoutValue: CachedView = {
+    ...view,
+    scope: (env) => (env === recipe.pillarenv ? [recipe] : []),
+  };
+  const { answer } = startMerge({
     estate: {
-      read: async (_, compute) => ({ clock: { incarnation: 'i', tick: 7 }, result: compute(lacking) }),
+      read: async (_, compute) => ({
+        clock: { incarnation: 'i', tick: 7 },
+        result: compute(viewWithoutValue),
+      }),
     },
     askGenerate: () => Promise.reject(new ColonnadeError('kms_unavailable', 'crypto-kms is down')),
   });

@@ -59,7 +59,7 @@ export type MergeDeps = {
   askAccepted: AskAccepted;
   askGenerate: AskGenerate;
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
-  registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
+  registerMinion: (request: NewMinion, call: Call) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
   beginRecord: (request: MergeRequest) => MergeRecord;
   /** Waits until there is room for a merge of about this size. */
@@ -67,7 +67,7 @@ export type MergeDeps = {
 };
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
-type Registered = z.output<typeof estateRegisterMinion.response>;
+type RegistrationReply = z.output<typeof estateRegisterMinion.response>;
 type MergedPlan = Extract<Plan, { kind: 'merged' }> & {
   fromGeneration: boolean;
   grains: ValueObject | undefined;
@@ -93,24 +93,29 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   } = plan.fromGeneration
     ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
     : { keys: layeredKeys(plan.merged), grains: plan.grains, collections: undefined };
-  const needed = neededKeys(keys);
-  const secrets = secretsOf(needed);
+  const requiredKeys = neededKeys(keys);
+  const secrets = secretsOf(requiredKeys);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
   // audit record must name it.
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
-  let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
-  if (opened === undefined) {
-    const opening = openSecrets(secrets, request, deps.askKms, call);
+  let plaintexts = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
+  if (plaintexts === undefined) {
+    const decrypting = openSecrets(secrets, request, deps.askKms, call);
     const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
-    // Avoid an unhandled rejection if `opening` fails first.
+    // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});
-    opened = await opening;
+    plaintexts = await decrypting;
     await recorded;
   }
-  const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened, grains);
-  const answer = { clock, pillar, collections, ...(marked.length > 0 && { marked }) };
-  if (plan.fromGeneration) return { ...answer, ...served };
-  return { ...answer, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
+  const { pillar, marked } = buildPillar(
+    requiredKeys,
+    factsOf(request.master, request.minionId),
+    plaintexts,
+    grains,
+  );
+  const result = { clock, pillar, collections, ...(marked.length > 0 && { marked }) };
+  if (plan.fromGeneration) return { ...result, ...served };
+  return { ...result, pillar: withPolicies(pillar, plan.merged, plan.envs.includes('base')) };
 }
 
 async function planOrRegister(
@@ -119,10 +124,14 @@ async function planOrRegister(
   deps: MergeDeps,
   call: Call,
 ): Promise<{ clock: number; plan: MergedPlan }> {
-  const read = (supposed?: readonly string[]) =>
+  const read = (assumedCollections?: readonly string[]) =>
     deps.estate.read(call, (view) => {
       requireInventory(view, request, tokenId);
-      const plan = planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy);
+      const plan = planMerge(
+        withAssumedMinion(view, request, assumedCollections),
+        { ...request, tokenId },
+        deps.policy,
+      );
       if (plan.kind !== 'merged') return plan;
       const fromGeneration = servesGeneration(view, request, plan.scopes);
       const grains = fromGeneration ? undefined : readGrains(view, request, plan.merged);
@@ -153,19 +162,21 @@ function requireInventory(
 }
 
 /** Returns a view in which an unregistered minion appears as a member of the given collections. */
-function supposeMinion(
+function withAssumedMinion(
   view: EstateView,
   { master, minionId }: MergeRequest,
-  supposed: readonly string[] | undefined,
+  assumedCollections: readonly string[] | undefined,
 ): EstateView {
-  if (supposed === undefined) return view;
+  if (assumedCollections === undefined) return view;
   return {
     ...view,
-    minion(ofMaster, id) {
-      const found = view.minion(ofMaster, id);
-      if (found !== undefined || ofMaster !== master || id !== minionId) return found;
+    minion(masterId, id) {
+      const storedMinion = view.minion(masterId, id);
+      if (storedMinion !== undefined || masterId !== master || id !== minionId) return storedMinion;
       // A collection may have been deleted in the meantime.
-      const collections = supposed.filter((one) => view.tree().get(one) !== undefined);
+      const collections = assumedCollections.filter(
+        (collectionId) => view.tree().get(collectionId) !== undefined,
+      );
       return { master, id, collections, registeredBy: '', tick: 0 };
     },
   };
@@ -182,25 +193,26 @@ export async function answerRewrapped(
 ): Promise<MergeAnswer> {
   try {
     return await answerMerge(request, deps, call);
-  } catch (thrown) {
-    if (!isKeyUnknown(thrown)) throw thrown;
-    const read: MergeDeps['estate']['read'] = (c, compute) => deps.estate.read(c, compute, { fresh: true });
+  } catch (error) {
+    if (!isKeyUnknown(error)) throw error;
+    const read: MergeDeps['estate']['read'] = (readCall, compute) =>
+      deps.estate.read(readCall, compute, { fresh: true });
     return await answerMerge(request, { ...deps, estate: { read } }, call);
   }
 }
 
-function isKeyUnknown(thrown: unknown): boolean {
+function isKeyUnknown(error: unknown): boolean {
   return (
-    thrown instanceof ColonnadeError &&
-    thrown.cause instanceof ColonnadeError &&
-    thrown.cause.code === 'kid_unknown'
+    error instanceof ColonnadeError &&
+    error.cause instanceof ColonnadeError &&
+    error.cause.code === 'kid_unknown'
   );
 }
 
-type Request = z.output<typeof estateRegisterMinion.request>;
+type RegistrationRequest = z.output<typeof estateRegisterMinion.request>;
 
 /** Errors from pillar-api that are passed on to the master unchanged. */
-const SAID: ReadonlySet<ErrorCode> = new Set([
+const PASSTHROUGH_CODES: ReadonlySet<ErrorCode> = new Set([
   'unauthorized',
   'forbidden',
   'unknown_master',
@@ -214,19 +226,19 @@ const SAID: ReadonlySet<ErrorCode> = new Set([
  */
 export async function registerMinion(
   { token, master, minionId, register }: NewMinion,
-  ask: (request: Request, call: Call) => Promise<Registered>,
+  sendRequest: (request: RegistrationRequest, call: Call) => Promise<RegistrationReply>,
   call: Call,
-): Promise<Registered> {
+): Promise<RegistrationReply> {
   try {
-    return await ask(
+    return await sendRequest(
       { token, master, minion_id: minionId, ...(register === false ? { register } : {}) },
       call,
     );
-  } catch (thrown) {
-    const error = toColonnadeError(thrown);
-    if (SAID.has(error.code)) throw error;
+  } catch (cause) {
+    const error = toColonnadeError(cause);
+    if (PASSTHROUGH_CODES.has(error.code)) throw error;
     throw new ColonnadeError('unavailable', `the minion could not be registered: ${error.message}`, {
-      cause: thrown,
+      cause,
     });
   }
 }

@@ -29,18 +29,18 @@ export function outOfTime(): ColonnadeError {
  */
 export async function onRecord(
   error: ColonnadeError,
-  refused: Omit<Refusal, 'code' | 'reason'>,
+  context: Omit<Refusal, 'code' | 'reason'>,
   deps: Pick<Answering, 'recordRefusal'>,
 ): Promise<ColonnadeError> {
   const { code, message: reason } = toBridgeError(error);
-  const recorded = deps.recordRefusal({ code, reason, ...refused });
+  const recorded = deps.recordRefusal({ code, reason, ...context });
   try {
     if (isDenial(code)) await recorded;
     else recorded.catch(() => undefined);
     return error;
-  } catch (thrown) {
+  } catch (error) {
     return new ColonnadeError('unavailable', 'a refusal could not be recorded in the audit log', {
-      cause: thrown,
+      cause: error,
     });
   }
 }

@@ -8,7 +8,7 @@ import { askingTwice } from './ask-twice.ts';
 mock.method(performance, 'now', () => 10_000);
 mock.timers.enable({ apis: ['setTimeout'] });
 
-function ask() {
+function startRequest() {
   const sent: PromiseWithResolvers<unknown>[] = [];
   const request = () => {
     sent.push(Promise.withResolvers());
@@ -21,7 +21,7 @@ function ask() {
 }
 
 test('a request that is unanswered after half of its budget is sent once more', async () => {
-  const { sent, answer } = ask();
+  const { sent, answer } = startRequest();
   mock.timers.tick(999);
   assert.equal(sent.length, 1);
   mock.timers.tick(1000);
@@ -31,7 +31,7 @@ test('a request that is unanswered after half of its budget is sent once more', 
 });
 
 test('a slow first answer still counts, even if the second request was refused', async () => {
-  const { sent, answer } = ask();
+  const { sent, answer } = startRequest();
   mock.timers.tick(1000);
   sent[1]?.reject(new Error('overloaded'));
   await nextTurn();
@@ -40,7 +40,7 @@ test('a slow first answer still counts, even if the second request was refused',
 });
 
 test('a refused request is not repeated', async () => {
-  const { sent, answer } = ask();
+  const { sent, answer } = startRequest();
   sent[0]?.reject(new Error('forbidden'));
   await assert.rejects(answer, /forbidden/u);
   await nextTurn();

@@ -10,10 +10,10 @@ export function askingTwice(bus: Pick<Bus, 'request'>): Pick<Bus, 'request'> {
   return {
     request(endpoint, message, call) {
       return new Promise((resolve, reject) => {
-        const ask = () => bus.request(endpoint, message, call);
+        const send = () => bus.request(endpoint, message, call);
         // Ignore a failure of the second request, because the first may still succeed.
-        const timer = setTimeout(() => ask().then(resolve, () => {}), remainingMs(call) / 2);
-        ask()
+        const timer = setTimeout(() => send().then(resolve, () => {}), remainingMs(call) / 2);
+        send()
           .then(resolve, reject)
           .finally(() => clearTimeout(timer));
       });

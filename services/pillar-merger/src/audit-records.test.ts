@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { AuditOutcome, AuditRequest } from '@colonnade/audit';
 import { createRefusals, type Refusal } from './audit-records.ts';
 
-const refusal = (master = 'm1'): Refusal => ({
+const buildRefusal = (master = 'm1'): Refusal => ({
   code: 'forbidden',
   reason: 'the pillarenv is not meant for this minion',
   master,
@@ -26,49 +26,50 @@ function createRecorder() {
   return { records, state, auditor: { begin } };
 }
 
-const suppressed = (record: AuditOutcome | undefined) => record?.annotations?.['colonnade/not-recorded'];
+const getSuppressedCount = (record: AuditOutcome | undefined) =>
+  record?.annotations?.['colonnade/not-recorded'];
 
 test('refusals are recorded at a limited rate per master, and the rest are counted in a later record', async () => {
   const { records, auditor } = createRecorder();
   const refusals = createRefusals({ auditor, burst: 3, perSecond: 0, onFault: () => assert.fail() });
-  for (let i = 0; i < 10; i++) await refusals.record(refusal());
-  await refusals.record(refusal('m2'));
+  for (let i = 0; i < 10; i++) await refusals.record(buildRefusal());
+  await refusals.record(buildRefusal('m2'));
   assert.deepEqual(
     records.map(({ user }) => user.username),
     ['master:m1', 'master:m1', 'master:m1', 'master:m2'],
   );
   await refusals[Symbol.asyncDispose]();
   assert.equal(records.length, 5);
-  assert.equal(suppressed(records[4]), '7');
+  assert.equal(getSuppressedCount(records[4]), '7');
 });
 
 test('a later record lists a limited number of the skipped minions and pillarenvs, without duplicates', async () => {
   const { records, auditor } = createRecorder();
   const refusals = createRefusals({ auditor, burst: 1, perSecond: 0, onFault: () => assert.fail() });
-  await refusals.record(refusal());
-  for (const minionId of ['a', 'b', 'a', 'b']) await refusals.record({ ...refusal(), minionId });
-  for (let i = 0; i < 100; i++) await refusals.record({ ...refusal(), pillarenv: `task:${i}` });
+  await refusals.record(buildRefusal());
+  for (const minionId of ['a', 'b', 'a', 'b']) await refusals.record({ ...buildRefusal(), minionId });
+  for (let i = 0; i < 100; i++) await refusals.record({ ...buildRefusal(), pillarenv: `task:${i}` });
   await refusals[Symbol.asyncDispose]();
-  assert.equal(suppressed(records[1]), '104');
-  const told = records[1]?.annotations?.['colonnade/not-recorded-first']?.split('\n');
-  assert.deepEqual(told?.slice(0, 3), ['a task:1', 'b task:1', 'web-1 task:0']);
-  assert.equal(told?.length, 32);
+  assert.equal(getSuppressedCount(records[1]), '104');
+  const samples = records[1]?.annotations?.['colonnade/not-recorded-first']?.split('\n');
+  assert.deepEqual(samples?.slice(0, 3), ['a task:1', 'b task:1', 'web-1 task:0']);
+  assert.equal(samples?.length, 32);
 });
 
 test('a failure to record a refusal throws, and loses no counts', async () => {
   const { records, state, auditor } = createRecorder();
-  const faults: unknown[] = [];
+  const errors: unknown[] = [];
   const refusals = createRefusals({
     auditor,
     burst: 2,
     perSecond: 0,
-    onFault: (thrown) => faults.push(thrown),
+    onFault: (error) => errors.push(error),
   });
   state.away = true;
-  await assert.rejects(refusals.record(refusal()), /away/u);
-  await assert.rejects(refusals.record(refusal()), /away/u);
-  await refusals.record(refusal());
+  await assert.rejects(refusals.record(buildRefusal()), /away/u);
+  await assert.rejects(refusals.record(buildRefusal()), /away/u);
+  await refusals.record(buildRefusal());
   await refusals[Symbol.asyncDispose]();
-  assert.equal(faults.length, 1);
+  assert.equal(errors.length, 1);
   assert.equal(records.length, 0);
 });

@@ -34,28 +34,28 @@ export type Refusals = AsyncDisposable & {
   flush(): Promise<void>;
 };
 
-type RefusalsOptions = {
+type RefusalRecorderOptions = {
   auditor: Auditor;
   /** The rate limit: the number of records allowed in a burst, and the refill rate. */
   burst?: number;
   perSecond?: number;
   /** Called if the final flush fails during disposal. */
-  onFault: (thrown: unknown) => void;
+  onFault: (error: unknown) => void;
 };
 
 /** The number of refusals that were only counted, and the first few distinct ones. */
-type Missed = { count: number; what: ReadonlySet<string> };
-type Budget = { missed: Missed; last: Refusal };
+type SuppressedRefusals = { count: number; what: ReadonlySet<string> };
+type Budget = { missed: SuppressedRefusals; last: Refusal };
 
-const NONE: Missed = { count: 0, what: new Set() };
+const NONE_SUPPRESSED: SuppressedRefusals = { count: 0, what: new Set() };
 /** The maximum number of distinct minion and pillarenv pairs listed in a summary record. */
-const MAX_TOLD = 32;
-const MAX_TOLD_CHARS = 256;
+const MAX_SAMPLES = 32;
+const MAX_SAMPLE_CHARS = 256;
 
 /** Masters come from the estate, so this limit should never be reached. */
 const MAX_BUDGETS = 20_000;
 
-export function createRefusals(options: RefusalsOptions): Refusals {
+export function createRefusals(options: RefusalRecorderOptions): Refusals {
   const { auditor, burst = 20, perSecond = 1, onFault } = options;
   const budgets = new Map<string, Budget>();
   const limiter = createRateLimiter({ perSecond, burst });
@@ -63,12 +63,12 @@ export function createRefusals(options: RefusalsOptions): Refusals {
   const flush = async (): Promise<void> => {
     const failures: unknown[] = [];
     for (const budget of budgets.values()) {
-      const { missed, last } = budget;
-      if (missed.count === 0) continue;
-      budget.missed = NONE;
-      await write(auditor, last, missed).catch((thrown) => {
-        budget.missed = sum(missed, budget.missed);
-        failures.push(thrown);
+      const { missed: suppressed, last } = budget;
+      if (suppressed.count === 0) continue;
+      budget.missed = NONE_SUPPRESSED;
+      await writeRecord(auditor, last, suppressed).catch((error) => {
+        budget.missed = mergeSuppressed(suppressed, budget.missed);
+        failures.push(error);
       });
     }
     if (failures.length > 0) throw failures.at(-1);
@@ -77,22 +77,25 @@ export function createRefusals(options: RefusalsOptions): Refusals {
   return {
     flush,
     async record(refusal) {
-      const key = budgetKey(refusal);
-      const budget = budgets.get(key) ?? { missed: NONE, last: refusal };
+      const key = getBudgetKey(refusal);
+      const budget = budgets.get(key) ?? { missed: NONE_SUPPRESSED, last: refusal };
       budget.last = refusal;
       if (budgets.size >= MAX_BUDGETS) budgets.clear();
       budgets.set(key, budget);
       if (!limiter.take(key).allowed) {
-        budget.missed = sum(budget.missed, { count: 1, what: new Set([tellOf(refusal)]) });
+        budget.missed = mergeSuppressed(budget.missed, {
+          count: 1,
+          what: new Set([describeRequest(refusal)]),
+        });
         return;
       }
-      const { missed } = budget;
-      budget.missed = NONE;
+      const { missed: suppressed } = budget;
+      budget.missed = NONE_SUPPRESSED;
       try {
-        await write(auditor, refusal, missed);
-      } catch (thrown) {
-        budget.missed = sum(missed, budget.missed);
-        throw thrown;
+        await writeRecord(auditor, refusal, suppressed);
+      } catch (error) {
+        budget.missed = mergeSuppressed(suppressed, budget.missed);
+        throw error;
       }
     },
     [Symbol.asyncDispose]: () => flush().catch(onFault),
@@ -100,49 +103,56 @@ export function createRefusals(options: RefusalsOptions): Refusals {
 }
 
 /** Outages have their own rate limit, so that they cannot crowd a master's denials out of the audit log. */
-function budgetKey({ master, code }: Refusal): string {
+function getBudgetKey({ master, code }: Refusal): string {
   return isDenial(code) ? `denied ${master}` : `failed ${master}`;
 }
 
-function sum(a: Missed, b: Missed): Missed {
-  return { count: a.count + b.count, what: new Set([...a.what, ...b.what].slice(0, MAX_TOLD)) };
+function mergeSuppressed(a: SuppressedRefusals, b: SuppressedRefusals): SuppressedRefusals {
+  return { count: a.count + b.count, what: new Set([...a.what, ...b.what].slice(0, MAX_SAMPLES)) };
 }
 
 /** Describes a request in one line. Minion ids and pillarenvs cannot contain control characters. */
-function tellOf({ minionId, pillarenv }: Refusal): string {
-  return `${minionId ?? '-'} ${pillarenv ?? '-'}`.slice(0, MAX_TOLD_CHARS).toWellFormed();
+function describeRequest({ minionId, pillarenv }: Refusal): string {
+  return `${minionId ?? '-'} ${pillarenv ?? '-'}`.slice(0, MAX_SAMPLE_CHARS).toWellFormed();
 }
 
-async function write(auditor: Auditor, refusal: Refusal, missed: Missed): Promise<void> {
+async function writeRecord(
+  auditor: Auditor,
+  refusal: Refusal,
+  suppressed: SuppressedRefusals,
+): Promise<void> {
   await auditor.begin(mergeRequest(refusal)).complete({
-    code: statusOf(refusal.code),
+    code: toHttpStatus(refusal.code),
     reason: refusal.code,
-    annotations: annotationsOf(refusal, missed),
+    annotations: buildAnnotations(refusal, suppressed),
   });
 }
 
 /** Includes the requested pillarenv, which is not a secret and is what an auditor looks for. */
-function annotationsOf({ reason, pillarenv }: Refusal, missed: Missed): Record<string, string> {
+function buildAnnotations(
+  { reason, pillarenv }: Refusal,
+  suppressed: SuppressedRefusals,
+): Record<string, string> {
   return {
     'colonnade/reason': reason,
     ...(pillarenv === undefined
       ? {}
       : { 'colonnade/pillarenv': pillarenv.slice(0, MAX_PILLARENV_CHARS).toWellFormed() }),
-    ...(missed.count === 0
+    ...(suppressed.count === 0
       ? {}
       : {
-          'colonnade/not-recorded': String(missed.count),
-          'colonnade/not-recorded-first': [...missed.what].join('\n'),
+          'colonnade/not-recorded': String(suppressed.count),
+          'colonnade/not-recorded-first': [...suppressed.what].join('\n'),
         }),
   };
 }
 
 /** Maps a bridge error code to the equivalent HTTP status. */
-function statusOf(code: BridgeErrorCode): number {
-  return STATUS[code];
+function toHttpStatus(code: BridgeErrorCode): number {
+  return HTTP_STATUS_BY_CODE[code];
 }
 
-const STATUS: Readonly<Record<BridgeErrorCode, number>> = {
+const HTTP_STATUS_BY_CODE: Readonly<Record<BridgeErrorCode, number>> = {
   bad_request: 400,
   unauthorized: 401,
   forbidden: 403,

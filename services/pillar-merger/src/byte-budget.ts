@@ -26,23 +26,23 @@ export type ByteBudget = {
 
 type Waiter = { bytes: number; sinceMs: number; admit(): void; cancel(): void };
 
-const noRoom = () =>
+const createMemoryTimeoutError = () =>
   new ColonnadeError('unavailable', 'the merger timed out waiting for memory to build the pillar');
 
 export function createByteBudget(maxBytes: number): ByteBudget {
-  const waiting = new Set<Waiter>();
+  const waiters = new Set<Waiter>();
   const waits = createBacklog();
-  let reserved = 0;
+  let totalBytes = 0;
   let emptied: PromiseWithResolvers<void> | undefined;
 
-  const fits = (bytes: number) => reserved === 0 || reserved + bytes <= maxBytes;
-  const leave = (waiter: Waiter): void => {
-    if (waiting.delete(waiter)) waits.noteAge(performance.now() - waiter.sinceMs);
+  const hasCapacity = (bytes: number) => totalBytes === 0 || totalBytes + bytes <= maxBytes;
+  const dequeue = (waiter: Waiter): void => {
+    if (waiters.delete(waiter)) waits.noteAge(performance.now() - waiter.sinceMs);
   };
   const admitWaiting = (): void => {
-    for (const waiter of waiting) {
-      if (!fits(waiter.bytes)) return;
-      leave(waiter);
+    for (const waiter of waiters) {
+      if (!hasCapacity(waiter.bytes)) return;
+      dequeue(waiter);
       waiter.admit();
     }
     emptied?.resolve();
@@ -50,22 +50,27 @@ export function createByteBudget(maxBytes: number): ByteBudget {
   };
 
   function open(): Reservation {
-    let held = 0;
+    let heldBytes = 0;
     let waiter: Waiter | undefined;
     let isDisposed = false;
     const hold = (bytes: number): void => {
-      reserved += bytes - held;
-      held = bytes;
+      totalBytes += bytes - heldBytes;
+      heldBytes = bytes;
     };
     return {
       async reserve(bytes) {
-        if (isDisposed) throw noRoom();
+        if (isDisposed) throw createMemoryTimeoutError();
         // A merge that is being retried already holds memory, so it doesn't wait in line again.
-        if (held > 0 || (waiting.size === 0 && fits(bytes))) return hold(bytes);
+        if (heldBytes > 0 || (waiters.size === 0 && hasCapacity(bytes))) return hold(bytes);
         const { promise, resolve, reject } = Promise.withResolvers<void>();
         const admit = () => resolve(hold(bytes));
-        waiter = { bytes, sinceMs: performance.now(), admit, cancel: () => reject(noRoom()) };
-        waiting.add(waiter);
+        waiter = {
+          bytes,
+          sinceMs: performance.now(),
+          admit,
+          cancel: () => reject(createMemoryTimeoutError()),
+        };
+        waiters.add(waiter);
         await promise;
         waiter = undefined;
       },
@@ -75,7 +80,7 @@ export function createByteBudget(maxBytes: number): ByteBudget {
       },
       [Symbol.dispose]() {
         isDisposed = true;
-        if (waiter !== undefined) leave(waiter);
+        if (waiter !== undefined) dequeue(waiter);
         waiter?.cancel();
         hold(0);
         admitWaiting();
@@ -85,13 +90,16 @@ export function createByteBudget(maxBytes: number): ByteBudget {
 
   return {
     open,
-    reservedBytes: () => reserved,
+    reservedBytes: () => totalBytes,
     longestWaitMs() {
-      const [first] = waiting;
-      return Math.max(waits.oldestMs(), first === undefined ? 0 : performance.now() - first.sinceMs);
+      const [oldestWaiter] = waiters;
+      return Math.max(
+        waits.oldestMs(),
+        oldestWaiter === undefined ? 0 : performance.now() - oldestWaiter.sinceMs,
+      );
     },
     async whenNobodyWaits() {
-      if (waiting.size === 0) return;
+      if (waiters.size === 0) return;
       emptied ??= Promise.withResolvers();
       await emptied.promise;
     },

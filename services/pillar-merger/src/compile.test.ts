@@ -6,35 +6,35 @@ import { compilePillars } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
 
 test('only a request with fresh bypasses the cache', async () => {
-  const read: unknown[] = [];
+  const readOptions: unknown[] = [];
   const estate = {
     async read(_call: unknown, _compute: unknown, options: unknown) {
-      read.push(options);
+      readOptions.push(options);
       return { clock: { incarnation: 'i', tick: 1 }, result: [] };
     },
   } as unknown as Pick<EstateCache, 'read'>;
   const minions = [{ master: 'east', minion_id: 'web-1' }];
-  for (const more of [{ fresh: true }, { fresh: false }, {}]) {
-    await compilePillars({ minions, ...more }, { estate, policy: undefined as never }, startCall(1000));
+  for (const overrides of [{ fresh: true }, { fresh: false }, {}]) {
+    await compilePillars({ minions, ...overrides }, { estate, policy: undefined as never }, startCall(1000));
   }
-  assert.deepEqual(read, [{ fresh: true }, { fresh: false }, { fresh: false }]);
+  assert.deepEqual(readOptions, [{ fresh: true }, { fresh: false }, { fresh: false }]);
 });
 
 test('hooks get merged values, and the parts of a merged value with a secret', async () => {
   const sealed = { $enc: { ct_b64: 'c' } };
   const root = { colonnade_merge: { plain: 'deep', mixed: 'deep' }, plain: { a: 1n }, mixed: { a: 1n } };
-  const own = { plain: { b: 2n }, mixed: sealed };
+  const minionValues = { plain: { b: 2n }, mixed: sealed };
   const view = {
     master: () => ({ envs: [] }),
     minion: () => ({ master: 'east', id: 'web-1', collections: [] }),
     inventory: () => undefined,
     tree: () => createCollectionTree([]),
     scope: (env: string) =>
-      Object.entries(env === 'base' ? root : own).map(([name, value]) => {
+      Object.entries(env === 'base' ? root : minionValues).map(([name, value]) => {
         return { pid: env + name, name, value, isSecret: value === sealed };
       }),
   };
-  const read = async (_: unknown, compute: (given: object) => unknown) => ({
+  const read = async (_: unknown, compute: (view: object) => unknown) => ({
     clock: {},
     result: compute(view),
   });

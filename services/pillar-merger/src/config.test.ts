@@ -15,10 +15,10 @@ test('all invalid settings are reported at once', () => {
   };
   assert.throws(
     () => readMergerConfig(env),
-    (thrown) => {
-      assert.ok(thrown instanceof ColonnadeError && thrown.code === 'misconfigured');
+    (error) => {
+      assert.ok(error instanceof ColonnadeError && error.code === 'misconfigured');
       for (const name of ['STORE_PATH', 'NATS_NKEY_SEED', ...Object.keys(env)]) {
-        assert.ok(thrown.message.includes(name), name);
+        assert.ok(error.message.includes(name), name);
       }
       return true;
     },
@@ -32,12 +32,12 @@ test("by default, a request is taken over within a third of a master's usual tim
 });
 
 test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", () => {
-  const read = (url: string, more: Record<string, string> = {}) =>
+  const read = (url: string, overrides: Record<string, string> = {}) =>
     readMergerConfig({
       ...REQUIRED,
       SALT_BOX_REDIS_URL: url,
       SALT_BOX_TOKENS_DIR: '/tokens',
-      ...more,
+      ...overrides,
     });
   assert.throws(() => read('redis://box', { SALT_BOX_TOKENS_DIR: '' }), /SALT_BOX_TOKENS_DIR: is missing/u);
   assert.throws(() => read('rediss://LOCALHOST/1'), /is the bridge's Redis/u);
@@ -60,8 +60,8 @@ test("requiring sealed requests needs a key, and excludes Salt.Box's plain chann
 });
 
 test("Redis's client certificate needs its key, and TLS", () => {
-  const read = (more: Record<string, string>) => () =>
-    readMergerConfig({ STORE_PATH: '/estate', NATS_NKEY_SEED: 'seed', ...more });
+  const read = (overrides: Record<string, string>) => () =>
+    readMergerConfig({ STORE_PATH: '/estate', NATS_NKEY_SEED: 'seed', ...overrides });
   assert.throws(read({ REDIS_CERT_FILE: '/crt' }), /REDIS_KEY_FILE: is missing/u);
   assert.throws(read({ REDIS_KEY_FILE: '/key' }), /REDIS_CERT_FILE: is missing/u);
   assert.throws(read({ REDIS_CERT_FILE: '/crt', REDIS_KEY_FILE: '/key' }), /does not use TLS/u);

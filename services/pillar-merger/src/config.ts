@@ -111,8 +111,9 @@ export function readMergerConfig(env: Readonly<Record<string, string | undefined
   const config = readConfig(mergerSettings, withStoreUrl(env));
   // With Sentinels, the default REDIS_URL doesn't refer to a real server.
   const bridgeUrl = config.redisSentinels ? env.REDIS_URL : config.redisUrl;
-  const fault = findCertificateFault(config) ?? findSealFault(config) ?? findSaltBoxFault(config, bridgeUrl);
-  if (fault !== undefined) throw new ColonnadeError('misconfigured', fault);
+  const problem =
+    findCertificateProblem(config) ?? findSealProblem(config) ?? findSaltBoxProblem(config, bridgeUrl);
+  if (problem !== undefined) throw new ColonnadeError('misconfigured', problem);
   return config;
 }
 
@@ -127,7 +128,7 @@ export function listConfigWarnings({ redisUrl }: MergerConfig): string[] {
   ].filter((warning) => warning !== false);
 }
 
-function findCertificateFault({ redisUrl, redisCertFile, redisKeyFile }: MergerConfig): string | undefined {
+function findCertificateProblem({ redisUrl, redisCertFile, redisKeyFile }: MergerConfig): string | undefined {
   if (redisCertFile === undefined)
     return redisKeyFile && 'REDIS_CERT_FILE: is missing; REDIS_KEY_FILE requires it';
   if (redisKeyFile === undefined) return 'REDIS_KEY_FILE: is missing; REDIS_CERT_FILE requires it';
@@ -136,7 +137,11 @@ function findCertificateFault({ redisUrl, redisCertFile, redisKeyFile }: MergerC
   return undefined;
 }
 
-function findSealFault({ requireSealed, bridgeKeyFiles, saltBoxRedisUrl }: MergerConfig): string | undefined {
+function findSealProblem({
+  requireSealed,
+  bridgeKeyFiles,
+  saltBoxRedisUrl,
+}: MergerConfig): string | undefined {
   if (!requireSealed) return undefined;
   if (bridgeKeyFiles === undefined)
     return 'BRIDGE_KEY_FILES: is missing; BRIDGE_REQUIRE_SEALED needs a key. Create one with "colonnade bridge-key FILE"';
@@ -145,12 +150,12 @@ function findSealFault({ requireSealed, bridgeKeyFiles, saltBoxRedisUrl }: Merge
   return undefined;
 }
 
-function findSaltBoxFault(config: MergerConfig, bridgeUrl: string | undefined): string | undefined {
+function findSaltBoxProblem(config: MergerConfig, bridgeUrl: string | undefined): string | undefined {
   const { saltBoxRedisUrl: url, saltBoxTokensDir, saltBoxRedisCaFile, saltBoxRedisServerName } = config;
   if (url === undefined) return undefined;
   if (saltBoxTokensDir === undefined)
     return "SALT_BOX_TOKENS_DIR: is missing; SALT_BOX_REDIS_URL requires it. Set it to the folder that holds the masters' tokens";
-  if (bridgeUrl && serverOf(bridgeUrl) === serverOf(url))
+  if (bridgeUrl && normalizeServerAddress(bridgeUrl) === normalizeServerAddress(url))
     return "SALT_BOX_REDIS_URL: is the bridge's Redis, where Salt.Box's user could read every master's token; give the bridge a Redis of its own";
   const { protocol, username, password } = new URL(url);
   if (username !== '' || password !== '')
@@ -165,7 +170,7 @@ function findSaltBoxFault(config: MergerConfig, bridgeUrl: string | undefined): 
   return undefined;
 }
 
-function serverOf(url: string): string {
+function normalizeServerAddress(url: string): string {
   const { hostname, port } = new URL(url);
   return `${hostname.toLowerCase().replace(/^(?:localhost|\[::1\])$/u, '127.0.0.1')}:${port || 6379}`;
 }

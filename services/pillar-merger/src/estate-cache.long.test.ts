@@ -32,12 +32,12 @@ const COLLECTIONS = ['c1', 'c2', 'c3', 'c4', 'c5'];
 const call = (ms = 5000) => startCall(ms);
 const write = async (...mutations: Mutation[]) =>
   (await store.write({ mutations, events: [], by: 'test', atMs: Date.now() })).clock.tick;
-const collection = (id: string, parentId?: string): Mutation => ({
+const putCollection = (id: string, parentId?: string): Mutation => ({
   kind: 'collection.put',
   expect: undefined,
   record: { id, name: id, parentId, owner: 'ann' },
 });
-const minion = (id: string, collections: string[]): Mutation => ({
+const putMinion = (id: string, collections: string[]): Mutation => ({
   kind: 'minion.put',
   expect: undefined,
   record: { master: 'm1', id, collections, registeredBy: 't' },
@@ -51,8 +51,8 @@ before(async () => {
     expect: 'absent',
     record: { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
   });
-  for (const id of COLLECTIONS) await write({ ...collection(id), expect: 'absent' } as Mutation);
-  for (const id of MINIONS) await write({ ...minion(id, []), expect: 'absent' } as Mutation);
+  for (const id of COLLECTIONS) await write({ ...putCollection(id), expect: 'absent' } as Mutation);
+  for (const id of MINIONS) await write({ ...putMinion(id, []), expect: 'absent' } as Mutation);
 });
 after(async () => {
   for (const reader of readers) await reader[Symbol.asyncDispose]();
@@ -61,7 +61,7 @@ after(async () => {
 });
 
 /** Opens a cache on its own connection, and records its queries. */
-async function openCache(more: Partial<Parameters<typeof createEstateCache>[0]> = {}) {
+async function openCache(overrides: Partial<Parameters<typeof createEstateCache>[0]> = {}) {
   const reader = await openSqliteReader({ path: `${dir.path}/estate.sqlite` });
   readers.push(reader);
   const queries: EstateQuery[] = [];
@@ -74,12 +74,12 @@ async function openCache(more: Partial<Parameters<typeof createEstateCache>[0]> 
     mode: 'on',
     maxBytes: 1e6,
     readTimeoutMs: 1000,
-    ...more,
+    ...overrides,
   });
   return { cache, queries };
 }
 
-async function mergedOf(cache: EstateCache, minionId: string): Promise<Map<string, unknown>> {
+async function readMergedPillar(cache: EstateCache, minionId: string): Promise<Map<string, unknown>> {
   const request = { master: 'm1', minionId, pillarenv: 'auto', tokenId: undefined };
   const { result } = await cache.read(call(), (view) => planMerge(view, request, 'entitled'));
   assert.equal(result.kind, 'merged');
@@ -88,13 +88,13 @@ async function mergedOf(cache: EstateCache, minionId: string): Promise<Map<strin
 }
 
 /** Computes the expected pillar directly from the store, without a cache. */
-async function truthOf(minionId: string): Promise<Map<string, unknown>> {
+async function computeExpectedPillar(minionId: string): Promise<Map<string, unknown>> {
   const record = await store.getMinion('m1', minionId);
   const branches = await Promise.all((record?.collections ?? []).map((id) => store.getBranch(id)));
   // List each scope once, general ones first, so that a parent never overrides a child in another branch.
   const scopes = new Set([
     'base',
-    ...branches.flat().map((c) => `collection:${c.id};user:${c.owner}`),
+    ...branches.flat().map((collection) => `collection:${collection.id};user:${collection.owner}`),
     `minion_id:${minionId};master:m1`,
   ]);
   const result = new Map<string, unknown>();
@@ -109,7 +109,7 @@ async function truthOf(minionId: string): Promise<Map<string, unknown>> {
 }
 
 /** A seeded random number generator, so that failures are reproducible. */
-function createDice(seed: number) {
+function createSeededRandom(seed: number) {
   let state = seed;
   const roll = (sides: number): number => {
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
@@ -120,7 +120,7 @@ function createDice(seed: number) {
 }
 
 test('no merge is stale after any of 1,000 writes, on either of two caches', async () => {
-  const { roll, pick } = createDice(7);
+  const { roll, pick } = createSeededRandom(7);
   const caches = [await openCache(), await openCache()];
   const pids: string[] = [];
   const targets = [
@@ -128,46 +128,46 @@ test('no merge is stale after any of 1,000 writes, on either of two caches', asy
     ...COLLECTIONS.map((id) => collectionTarget(id, 'ann')),
     ...MINIONS.map((id) => minionTarget(id, 'm1')),
   ];
-  const writeSomething = async (value: bigint): Promise<void> => {
+  const writeRandomChange = async (value: bigint): Promise<void> => {
     const kind = roll(10);
     if (kind < 4 && pids.length > 0) {
       await write({ kind: 'pillar.update', pid: pick(pids), expectTick: undefined, value, isSecret: false });
     } else if (kind < 6) {
       const pid = randomUUID();
       const name = `k${roll(4)}`;
-      const made = await write({
+      const createdTick = await write({
         kind: 'pillar.create',
         record: { pid, ...pick(targets), name, value, isSecret: false },
       }).catch(() => 0);
-      if (made > 0) pids.push(pid);
+      if (createdTick > 0) pids.push(pid);
     } else if (kind < 7 && pids.length > 5) {
       const [pid] = pids.splice(roll(pids.length), 1);
       await write({ kind: 'pillar.delete', pid: pid as string, expectTick: undefined });
     } else if (kind < 9) {
       // Moving a collection below itself is refused, which leaves the estate unchanged.
-      await write(collection(pick(COLLECTIONS), roll(4) === 0 ? undefined : pick(COLLECTIONS))).catch(
+      await write(putCollection(pick(COLLECTIONS), roll(4) === 0 ? undefined : pick(COLLECTIONS))).catch(
         () => 0,
       );
     } else {
       const first = pick(COLLECTIONS);
-      await write(minion(pick(MINIONS), [...new Set([first, pick(COLLECTIONS)])]));
+      await write(putMinion(pick(MINIONS), [...new Set([first, pick(COLLECTIONS)])]));
     }
   };
   for (let i = 0; i < 1000; i++) {
-    await writeSomething(BigInt(i));
+    await writeRandomChange(BigInt(i));
     const minionId = pick(MINIONS);
-    const truth = await truthOf(minionId);
+    const expected = await computeExpectedPillar(minionId);
     for (const { cache } of roll(2) === 0 ? caches : caches.toReversed()) {
-      assert.deepEqual(await mergedOf(cache, minionId), truth, `after write ${i}`);
+      assert.deepEqual(await readMergedPillar(cache, minionId), expected, `after write ${i}`);
     }
   }
 });
 
 test('without changes a merge costs one read that fetches nothing', async () => {
   const { cache, queries } = await openCache();
-  await mergedOf(cache, 'web-1');
+  await readMergedPillar(cache, 'web-1');
   queries.length = 0;
-  await mergedOf(cache, 'web-1');
+  await readMergedPillar(cache, 'web-1');
   assert.equal(queries.length, 1);
   const [{ scopes, masters, minions, collections } = assert.fail()] = queries;
   assert.deepEqual(
@@ -177,19 +177,19 @@ test('without changes a merge costs one read that fetches nothing', async () => 
 });
 
 test("a minion's first merge needs one read, if its collections are cached", async () => {
-  await write(minion('web-1', []), minion('web-2', []));
+  await write(putMinion('web-1', []), putMinion('web-2', []));
   const { cache, queries } = await openCache();
-  await mergedOf(cache, 'web-1');
+  await readMergedPillar(cache, 'web-1');
   queries.length = 0;
-  await mergedOf(cache, 'web-2');
+  await readMergedPillar(cache, 'web-2');
   assert.equal(queries.length, 1);
 });
 
 test('concurrent merges share a read, and a merge that arrives during a read waits for the next', async () => {
   const { cache, queries } = await openCache();
-  await Promise.all(MINIONS.map((id) => mergedOf(cache, id)));
+  await Promise.all(MINIONS.map((id) => readMergedPillar(cache, id)));
   queries.length = 0;
-  await Promise.all(Array.from({ length: 50 }, (_, i) => mergedOf(cache, MINIONS[i % 3] as string)));
+  await Promise.all(Array.from({ length: 50 }, (_, i) => readMergedPillar(cache, MINIONS[i % 3] as string)));
   assert.equal(queries.length, 1);
 });
 
@@ -201,15 +201,15 @@ test('a read that began before a write is not used for a merge that began after 
   // The first read returns data from before the write, but finishes after it.
   const snapshot = async (query: EstateQuery) => {
     const first = reads++ === 0;
-    const answer = await reader.snapshot(query);
+    const result = await reader.snapshot(query);
     if (first) await gate.promise;
-    return answer;
+    return result;
   };
   const cache = createEstateCache({ reader: { snapshot }, mode: 'on', maxBytes: 1e6, readTimeoutMs: 5000 });
   const early = cache.refresh(call());
   await new Promise(setImmediate);
   await new Promise(setImmediate);
-  const tick = await write(minion('web-1', []));
+  const tick = await write(putMinion('web-1', []));
   const late = cache.read(call(), (view) => view.minion('m1', 'web-1')?.tick);
   gate.resolve();
   assert.ok((await early).tick < tick);
@@ -223,15 +223,15 @@ test('memory is bounded, and a merge larger than the bound still works', async (
     assert.ok(cache.bytes < 2600, String(cache.bytes));
   }
   const { cache: tiny } = await openCache({ maxBytes: 0 });
-  assert.deepEqual(await mergedOf(tiny, 'web-1'), await truthOf('web-1'));
+  assert.deepEqual(await readMergedPillar(tiny, 'web-1'), await computeExpectedPillar('web-1'));
 });
 
 test('with the cache off, everything is read each time', async () => {
   const { cache, queries } = await openCache({ mode: 'off' });
-  await mergedOf(cache, 'web-1');
+  await readMergedPillar(cache, 'web-1');
   for (let i = 0; i < 3; i++) {
     queries.length = 0;
-    await mergedOf(cache, 'web-1');
+    await readMergedPillar(cache, 'web-1');
     const last = queries.at(-1);
     assert.equal(last?.since, undefined);
     assert.ok(last?.collections && last.masters.length === 1 && last.minions.length === 1);
@@ -249,13 +249,12 @@ test('reads fail with unavailable while the store is down or too slow, and recov
     return reader.snapshot(query);
   };
   const cache = createEstateCache({ reader: { snapshot }, mode: 'on', maxBytes: 1e6, readTimeoutMs: 50 });
-  const isUnavailable = (thrown: unknown) =>
-    thrown instanceof ColonnadeError && thrown.code === 'unavailable';
-  await assert.rejects(mergedOf(cache, 'web-1'), isUnavailable);
+  const isUnavailable = (error: unknown) => error instanceof ColonnadeError && error.code === 'unavailable';
+  await assert.rejects(readMergedPillar(cache, 'web-1'), isUnavailable);
   mode = 'slow';
-  await assert.rejects(mergedOf(cache, 'web-1'), isUnavailable);
+  await assert.rejects(readMergedPillar(cache, 'web-1'), isUnavailable);
   mode = 'here';
-  assert.deepEqual(await mergedOf(cache, 'web-1'), await truthOf('web-1'));
+  assert.deepEqual(await readMergedPillar(cache, 'web-1'), await computeExpectedPillar('web-1'));
 });
 
 test('after a restore nothing cached is used', async () => {
@@ -271,30 +270,30 @@ test('after a restore nothing cached is used', async () => {
 test("an inventory's digest outlasts other writes, but follows each change to the inventory", async () => {
   const { cache, queries } = await openCache();
   const name = { master: 'm1', id: 'new-1' };
-  const tell = (hostname: string, expect?: 'absent') =>
+  const writeInventory = (hostname: string, expect?: 'absent') =>
     write({ kind: 'inventory.put', expect, record: { ...name, facts: { hostname } } });
-  const has = async (hostname: string) => {
+  const hasInventory = async (hostname: string) => {
     const digest = digestInventory({ facts: { hostname } });
     return !(await cache.read(call(), (view) => view.lacksInventory('m1', name.id, digest))).result;
   };
-  assert.equal(await has('a'), false);
-  await tell('a', 'absent');
-  assert.equal(await has('a'), true);
-  await tell('b');
-  assert.equal(await has('a'), false);
-  await write({ ...minion(name.id, []), expect: 'absent' } as Mutation);
-  assert.equal(await has('b'), true);
+  assert.equal(await hasInventory('a'), false);
+  await writeInventory('a', 'absent');
+  assert.equal(await hasInventory('a'), true);
+  await writeInventory('b');
+  assert.equal(await hasInventory('a'), false);
+  await write({ ...putMinion(name.id, []), expect: 'absent' } as Mutation);
+  assert.equal(await hasInventory('b'), true);
   queries.length = 0;
-  await write(minion('web-1', []));
-  assert.equal(await has('b'), true);
+  await write(putMinion('web-1', []));
+  assert.equal(await hasInventory('b'), true);
   assert.deepEqual(
     queries.map(({ inventories }) => inventories),
     [undefined],
   );
-  await tell('c');
-  assert.deepEqual([await has('b'), await has('c')], [false, true]);
+  await writeInventory('c');
+  assert.deepEqual([await hasInventory('b'), await hasInventory('c')], [false, true]);
   await write({ kind: 'minion.delete', ...name, expect: undefined });
-  assert.equal(await has('c'), false);
+  assert.equal(await hasInventory('c'), false);
 });
 
 test('a role that cannot read inventories skips digests, but still fails a reference to a grain', async () => {
@@ -317,24 +316,27 @@ test('a role that cannot read inventories skips digests, but still fails a refer
 test('an inventory is read only for a pillar that refers to a grain, and again after any write', async () => {
   const { cache, queries } = await openCache();
   const request = { master: 'm1', minionId: 'db-1', pillarenv: 'auto', tokenId: undefined };
-  const grains = async () => {
+  const readMinionGrains = async () => {
     const { result } = await cache.read(call(), (view) => {
       const plan = planMerge(view, request, 'entitled');
       return plan.kind === 'merged' ? readGrains(view, request, plan.merged) : undefined;
     });
     return result && { ...result };
   };
-  const tell = (site: string, expect?: 'absent') => {
+  const writeInventory = (site: string, expect?: 'absent') => {
     const facts = { properties: { grains: { site, unused: 1n } } };
     return write({ kind: 'inventory.put', expect, record: { master: 'm1', id: 'db-1', facts } });
   };
-  const reads = () => queries.filter(({ inventories }) => inventories !== undefined).length;
-  await tell('fra', 'absent');
-  assert.deepEqual([await grains(), reads()], [undefined, 0]);
+  const countInventoryReads = () => queries.filter(({ inventories }) => inventories !== undefined).length;
+  await writeInventory('fra', 'absent');
+  assert.deepEqual([await readMinionGrains(), countInventoryReads()], [undefined, 0]);
   const value = joinOutline({ $enc: null }, { value: { '!ref': 'colonnade:grains:site' }, hidden: false });
   const record = { pid: randomUUID(), ...minionTarget('db-1', 'm1'), name: 'site', value, isSecret: true };
   await write({ kind: 'pillar.create', record });
-  assert.deepEqual([await grains(), await grains(), reads()], [{ site: 'fra' }, { site: 'fra' }, 1]);
-  await tell('ams');
-  assert.deepEqual(await grains(), { site: 'ams' });
+  assert.deepEqual(
+    [await readMinionGrains(), await readMinionGrains(), countInventoryReads()],
+    [{ site: 'fra' }, { site: 'fra' }, 1],
+  );
+  await writeInventory('ams');
+  assert.deepEqual(await readMinionGrains(), { site: 'ams' });
 });

@@ -53,41 +53,42 @@ const MAX_ROUNDS = 10;
  * the missing ones.
  */
 export function createEstateCache(options: EstateCacheOptions): EstateCache {
-  const held = createHeldPieces(options);
-  const queue = createReadQueue(held.readWave);
+  const pieceCache = createPieceCache(options);
+  const queue = createReadQueue(pieceCache.readWave);
   return {
     async read(call, compute, { fresh } = { fresh: false }) {
       // The first attempt discovers which pieces are needed. Its result is used if the read shows that none has
       // changed.
-      let last = attempt(held.get, compute);
+      let lastAttempt = attempt(pieceCache.get, compute);
       for (let round = 1; round <= MAX_ROUNDS; round++) {
         const force = fresh || round > CACHED_ROUNDS;
         await inSpan('store read', { kind: 'client' }, () =>
-          within(queue.join(last.used.keys(), force), remainingMs(call), storeTimeout),
+          within(queue.join(lastAttempt.used.keys(), force), remainingMs(call), createStoreTimeoutError),
         );
-        if (last.missing || !isStillTrue(last, held.get)) last = attempt(held.get, compute);
-        if (!last.missing) return { clock: held.clock(), result: last.outcome() };
+        if (lastAttempt.missing || !isAttemptCurrent(lastAttempt, pieceCache.get))
+          lastAttempt = attempt(pieceCache.get, compute);
+        if (!lastAttempt.missing) return { clock: pieceCache.clock(), result: lastAttempt.outcome() };
       }
       throw new ColonnadeError('unavailable', 'the estate is changing faster than it can be read');
     },
     async refresh(call) {
-      await within(queue.join([], false), remainingMs(call), storeTimeout);
-      return held.clock();
+      await within(queue.join([], false), remainingMs(call), createStoreTimeoutError);
+      return pieceCache.clock();
     },
     get bytes() {
-      return held.bytes();
+      return pieceCache.bytes();
     },
   };
 }
 
 /** Holds the cached pieces and the clock at which they are all valid. */
-function createHeldPieces(options: EstateCacheOptions) {
+function createPieceCache(options: EstateCacheOptions) {
   const pieces = createByteLru<PieceKey, Piece>(options.maxBytes);
   const inventories = new Set<PieceKey>();
   let clock: Clock | undefined;
 
   const apply = (snapshot: EstateSnapshot): boolean => {
-    const cleared = isOtherTime(clock, snapshot) || snapshot.changed === 'all';
+    const cleared = isClockReset(clock, snapshot) || snapshot.changed === 'all';
     if (cleared) pieces.clear();
     else
       for (const key of (snapshot.changed as readonly ChangeKey[]).flatMap(piecesChangedBy))
@@ -106,24 +107,28 @@ function createHeldPieces(options: EstateCacheOptions) {
       if (clock === undefined) throw new ColonnadeError('internal', 'the estate was not read');
       return clock;
     },
-    async readWave(keys: ReadonlySet<PieceKey>, forced: ReadonlySet<PieceKey>): Promise<void> {
+    async readWave(keys: ReadonlySet<PieceKey>, forcedKeys: ReadonlySet<PieceKey>): Promise<void> {
       if (options.mode === 'off') {
         pieces.clear();
         clock = undefined;
       }
       pieces.evict(keys);
-      const wanted = [...keys].filter((key) => forced.has(key) || !pieces.has(key));
-      const query = queryFor(clock, wanted);
+      const keysToRead = [...keys].filter((key) => forcedKeys.has(key) || !pieces.has(key));
+      const query = queryFor(clock, keysToRead);
       const startedMs = performance.now();
-      const snapshot = await within(readPieces(options, query, wanted), options.readTimeoutMs, storeTimeout);
+      const snapshot = await within(
+        readPieces(options, query, keysToRead),
+        options.readTimeoutMs,
+        createStoreTimeoutError,
+      );
       const cleared = apply(snapshot);
-      const loaded = piecesOf(wanted, query, snapshot);
-      for (const { key, piece, bytes } of loaded) {
+      const loadedPieces = piecesOf(keysToRead, query, snapshot);
+      for (const { key, piece, bytes } of loadedPieces) {
         pieces.set(key, piece, bytes);
         if (endsWithTick(piece)) inventories.add(key);
       }
-      options.onRead?.({ keys: loaded.length, durationMs: performance.now() - startedMs, cleared });
-      if (cleared || touchesMasters(snapshot)) options.onMastersChanged?.();
+      options.onRead?.({ keys: loadedPieces.length, durationMs: performance.now() - startedMs, cleared });
+      if (cleared || hasMasterChanges(snapshot)) options.onMastersChanged?.();
     },
   };
 }
@@ -136,30 +141,34 @@ async function readPieces(
 ): Promise<EstateSnapshot> {
   try {
     return await reader.snapshot(query);
-  } catch (thrown) {
-    const needed = keys.filter((key) => !key.startsWith('digest:'));
-    const isRefused = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
-    if (!isRefused || needed.length === keys.length) throw thrown;
-    return await reader.snapshot(queryFor(query.since, needed));
+  } catch (error) {
+    const requiredKeys = keys.filter((key) => !key.startsWith('digest:'));
+    const isRefused = error instanceof ColonnadeError && error.code === 'misconfigured';
+    if (!isRefused || requiredKeys.length === keys.length) throw error;
+    return await reader.snapshot(queryFor(query.since, requiredKeys));
   }
 }
 
 /** Pieces are immutable, so identical objects mean that the estate is unchanged. */
-function isStillTrue<T>(last: Attempt<T>, lookup: (key: PieceKey) => Piece | undefined): boolean {
-  for (const [key, piece] of last.used) if (lookup(key) !== piece) return false;
+function isAttemptCurrent<T>(lastAttempt: Attempt<T>, lookup: (key: PieceKey) => Piece | undefined): boolean {
+  for (const [key, piece] of lastAttempt.used) if (lookup(key) !== piece) return false;
   return true;
 }
 
 /** A new incarnation or a clock that went backward means that the estate was restored, which invalidates the cache. */
-function isOtherTime(known: Clock | undefined, { clock }: EstateSnapshot): boolean {
-  return known === undefined || clock.incarnation !== known.incarnation || clock.tick < known.tick;
+function isClockReset(previousClock: Clock | undefined, { clock }: EstateSnapshot): boolean {
+  return (
+    previousClock === undefined ||
+    clock.incarnation !== previousClock.incarnation ||
+    clock.tick < previousClock.tick
+  );
 }
 
-function touchesMasters({ changed }: EstateSnapshot): boolean {
+function hasMasterChanges({ changed }: EstateSnapshot): boolean {
   return changed !== 'all' && changed.some((key) => key.startsWith('master:'));
 }
 
-function storeTimeout(): ColonnadeError {
+function createStoreTimeoutError(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the store does not answer in time');
 }
 
@@ -172,43 +181,44 @@ type ReadQueue<K> = {
   join(keys: Iterable<K>, force: boolean): Promise<void>;
 };
 
-type Wave<K> = { keys: Set<K>; forced: Set<K>; done: PromiseWithResolvers<void> };
+type ReadBatch<K> = { keys: Set<K>; forced: Set<K>; done: PromiseWithResolvers<void> };
 
 function createReadQueue<K>(
-  readWave: (keys: ReadonlySet<K>, forced: ReadonlySet<K>) => Promise<void>,
+  readBatch: (keys: ReadonlySet<K>, forced: ReadonlySet<K>) => Promise<void>,
 ): ReadQueue<K> {
-  let next: Wave<K> | undefined;
+  let nextBatch: ReadBatch<K> | undefined;
   let busy = false;
 
   // Start in the next turn of the event loop, so that all requests from one batch share a read.
   const schedule = (): void => {
-    if (busy || next === undefined) return;
+    if (busy || nextBatch === undefined) return;
     busy = true;
     setImmediate(() => void run());
   };
   const run = async (): Promise<void> => {
-    const wave = next;
-    next = undefined;
-    if (wave !== undefined) await readWave(wave.keys, wave.forced).then(wave.done.resolve, wave.done.reject);
+    const batch = nextBatch;
+    nextBatch = undefined;
+    if (batch !== undefined)
+      await readBatch(batch.keys, batch.forced).then(batch.done.resolve, batch.done.reject);
     busy = false;
     schedule();
   };
 
   return {
     join(keys, force) {
-      next ??= newWave();
+      nextBatch ??= createReadBatch();
       for (const key of keys) {
-        next.keys.add(key);
-        if (force) next.forced.add(key);
+        nextBatch.keys.add(key);
+        if (force) nextBatch.forced.add(key);
       }
-      const { promise } = next.done;
+      const { promise } = nextBatch.done;
       schedule();
       return promise;
     },
   };
 }
 
-function newWave<K>(): Wave<K> {
+function createReadBatch<K>(): ReadBatch<K> {
   const done = Promise.withResolvers<void>();
   // If every caller has timed out, nothing else handles this rejection.
   done.promise.catch(() => {});
@@ -260,7 +270,7 @@ export function createByteLru<K extends string, V extends NonNullable<unknown>>(
   };
 }
 
-const WATCH_BUDGET_MS = 1000;
+const WATCH_TIMEOUT_MS = 1000;
 
 export type MasterWatch = {
   /** Call this when the estate's masters may have changed. */
@@ -276,12 +286,12 @@ export function createMasterWatch(): MasterWatch {
       hasChanged = true;
     },
     async look(estate, bridge) {
-      await estate.refresh(startCall(WATCH_BUDGET_MS));
+      await estate.refresh(startCall(WATCH_TIMEOUT_MS));
       if (!hasChanged) return;
       hasChanged = false;
-      await bridge.refreshMasters().catch((thrown) => {
+      await bridge.refreshMasters().catch((error) => {
         hasChanged = true;
-        throw thrown;
+        throw error;
       });
     },
   };

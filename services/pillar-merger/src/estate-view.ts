@@ -41,7 +41,7 @@ export type Attempt<T> = {
 };
 
 const COLLECTIONS_KEY = 'collections' satisfies ChangeKey;
-const NOTHING: readonly PillarRecord[] = [];
+const NO_RECORDS: readonly PillarRecord[] = [];
 const EMPTY_TREE = createCollectionTree([]);
 
 function scopeKey(pillarenv: string): ChangeKey {
@@ -70,8 +70,8 @@ export function endsWithTick(piece: Piece): boolean {
 
 /** Returns the pieces that a change invalidates. Deleting a minion also deletes its inventory. */
 export function piecesChangedBy(key: ChangeKey): readonly PieceKey[] {
-  const isOfMinion = key.startsWith('minion:') || key.startsWith('inventory:');
-  return isOfMinion ? [key, `digest:${key.slice(key.indexOf(':') + 1)}`] : [key];
+  const isMinionKey = key.startsWith('minion:') || key.startsWith('inventory:');
+  return isMinionKey ? [key, `digest:${key.slice(key.indexOf(':') + 1)}`] : [key];
 }
 
 /**
@@ -84,59 +84,59 @@ export function attempt<T>(
 ): Attempt<T> {
   const used = new Map<PieceKey, Piece | undefined>();
   let missing = false;
-  const take = (key: PieceKey): Piece | undefined => {
+  const getPiece = (key: PieceKey): Piece | undefined => {
     const piece = used.get(key) ?? lookup(key);
     used.set(key, piece);
     missing ||= piece === undefined;
     return piece;
   };
-  const outcome = settle(() => compute(viewOf(take)));
+  const outcome = captureOutcome(() => compute(createCachedView(getPiece)));
   return { used, missing, outcome };
 }
 
-function viewOf(take: (key: PieceKey) => Piece | undefined): CachedView {
+function createCachedView(getPiece: (key: PieceKey) => Piece | undefined): CachedView {
   return {
     master: (id) => {
-      const piece = take(masterKey(id));
+      const piece = getPiece(masterKey(id));
       return piece?.kind === 'master' ? piece.record : undefined;
     },
     minion: (master, id) => {
-      const piece = take(minionKey(master, id));
+      const piece = getPiece(minionKey(master, id));
       // The minion's own pillars are needed next. Fetching them now saves a store read on its first merge.
-      if (piece === undefined) take(scopeKey(minionEnv(id, master)));
+      if (piece === undefined) getPiece(scopeKey(minionEnv(id, master)));
       return piece?.kind === 'minion' ? piece.record : undefined;
     },
     inventory: (master, id) => {
-      const piece = take(`inventory:${master}/${id}`);
+      const piece = getPiece(`inventory:${master}/${id}`);
       return piece?.kind === 'inventory' ? piece.record : undefined;
     },
     lacksInventory: (master, id, digest) => {
       // An unread digest counts as a match, so that the attempt continues and one read fetches all of its pieces.
-      const piece = take(`digest:${master}/${id}`);
+      const piece = getPiece(`digest:${master}/${id}`);
       return piece?.kind === 'digest' && piece.wasRead && piece.digest !== digest;
     },
     task: (id) => {
-      const piece = take(taskKey(id));
+      const piece = getPiece(taskKey(id));
       return piece?.kind === 'task' ? piece.record : undefined;
     },
     tree: () => {
-      const piece = take(COLLECTIONS_KEY);
+      const piece = getPiece(COLLECTIONS_KEY);
       return piece?.kind === 'collections' ? piece.tree : EMPTY_TREE;
     },
     scope: (pillarenv) => {
-      const piece = take(scopeKey(pillarenv));
-      return piece?.kind === 'scope' ? piece.records : NOTHING;
+      const piece = getPiece(scopeKey(pillarenv));
+      return piece?.kind === 'scope' ? piece.records : NO_RECORDS;
     },
   };
 }
 
-function settle<T>(work: () => T): () => T {
+function captureOutcome<T>(work: () => T): () => T {
   try {
     const result = work();
     return () => result;
-  } catch (thrown) {
+  } catch (error) {
     return () => {
-      throw thrown;
+      throw error;
     };
   }
 }
@@ -144,20 +144,20 @@ function settle<T>(work: () => T): () => T {
 /** A piece with its approximate size in memory. */
 type LoadedPiece = { key: PieceKey; piece: Piece; bytes: number };
 
-function namesIn(keys: readonly PieceKey[], prefix: string): string[] {
+function listNamesWithPrefix(keys: readonly PieceKey[], prefix: string): string[] {
   return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
 }
 
 export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): EstateQuery {
-  const names = (prefix: string) => namesIn(keys, prefix);
-  const inventories = [...new Set([...names('inventory:'), ...names('digest:')])];
+  const listNames = (prefix: string) => listNamesWithPrefix(keys, prefix);
+  const inventories = [...new Set([...listNames('inventory:'), ...listNames('digest:')])];
   return {
     since,
-    scopes: names('scope:'),
+    scopes: listNames('scope:'),
     collections: keys.includes(COLLECTIONS_KEY),
-    masters: names('master:'),
-    minions: names('minion:').map(splitMinionKey),
-    tasks: names('task:'),
+    masters: listNames('master:'),
+    minions: listNames('minion:').map(splitMinionKey),
+    tasks: listNames('task:'),
     ...(inventories.length > 0 && { inventories }),
   };
 }
@@ -170,7 +170,11 @@ export function piecesOf(
 ): readonly LoadedPiece[] {
   const scopes = query.scopes.map((scope): LoadedPiece => {
     const records = snapshot.scopes.get(scope) ?? [];
-    return { key: scopeKey(scope), piece: { kind: 'scope', records }, bytes: scopeBytes(scope, records) };
+    return {
+      key: scopeKey(scope),
+      piece: { kind: 'scope', records },
+      bytes: estimateScopeBytes(scope, records),
+    };
   });
   const masters = query.masters.map((id): LoadedPiece => {
     const record = snapshot.masters.get(id);
@@ -183,36 +187,39 @@ export function piecesOf(
   });
   const tasks = (query.tasks ?? []).map((id): LoadedPiece => {
     const record = snapshot.tasks.get(id);
-    const targets = (record?.minions.length ?? 0) + (record?.collections.length ?? 0);
-    return { key: taskKey(id), piece: { kind: 'task', record }, bytes: ENTRY_BYTES * (8 + 4 * targets) };
+    const targetCount = (record?.minions.length ?? 0) + (record?.collections.length ?? 0);
+    return { key: taskKey(id), piece: { kind: 'task', record }, bytes: ENTRY_BYTES * (8 + 4 * targetCount) };
   });
   return [
     ...scopes,
     ...masters,
     ...minions,
     ...tasks,
-    ...inventoryPieces(keys, snapshot),
-    ...collectionsPiece(snapshot.collections),
+    ...buildInventoryPieces(keys, snapshot),
+    ...buildCollectionsPiece(snapshot.collections),
   ];
 }
 
-function inventoryPieces(keys: readonly PieceKey[], { inventories }: EstateSnapshot): readonly LoadedPiece[] {
-  const whole = namesIn(keys, 'inventory:').map((name): LoadedPiece => {
+function buildInventoryPieces(
+  keys: readonly PieceKey[],
+  { inventories }: EstateSnapshot,
+): readonly LoadedPiece[] {
+  const fullInventories = listNamesWithPrefix(keys, 'inventory:').map((name): LoadedPiece => {
     const record = inventories?.get(name);
-    const bytes = 4 * ENTRY_BYTES + valueBytes(record?.facts ?? null);
+    const bytes = 4 * ENTRY_BYTES + estimateValueBytes(record?.facts ?? null);
     return { key: `inventory:${name}`, piece: { kind: 'inventory', record }, bytes };
   });
-  const digests = namesIn(keys, 'digest:').map((name): LoadedPiece => {
+  const digests = listNamesWithPrefix(keys, 'digest:').map((name): LoadedPiece => {
     const record = inventories?.get(name);
     const digest = record && digestInventory(record);
     const wasRead = inventories !== undefined;
     const piece: Piece = { kind: 'digest', digest, isAccepted: record?.accepted === true, wasRead };
     return { key: `digest:${name}`, piece, bytes: 3 * ENTRY_BYTES };
   });
-  return [...whole, ...digests];
+  return [...fullInventories, ...digests];
 }
 
-function collectionsPiece(records: readonly CollectionRecord[] | undefined): readonly LoadedPiece[] {
+function buildCollectionsPiece(records: readonly CollectionRecord[] | undefined): readonly LoadedPiece[] {
   if (records === undefined) return [];
   const piece: Piece = { kind: 'collections', tree: createCollectionTree(records) };
   return [{ key: COLLECTIONS_KEY, piece, bytes: ENTRY_BYTES * (4 + 8 * records.length) }];
@@ -221,11 +228,12 @@ function collectionsPiece(records: readonly CollectionRecord[] | undefined): rea
 /** The estimated size of an object, a map entry or a short string. */
 const ENTRY_BYTES = 64;
 
-function scopeBytes(scope: string, records: readonly PillarRecord[]): number {
-  const rows = records.map(
-    (r) => 12 * ENTRY_BYTES + 2 * (r.name.length + r.tgtId.length) + valueBytes(r.value),
+function estimateScopeBytes(scope: string, records: readonly PillarRecord[]): number {
+  const recordSizes = records.map(
+    (record) =>
+      12 * ENTRY_BYTES + 2 * (record.name.length + record.tgtId.length) + estimateValueBytes(record.value),
   );
-  return rows.reduce((sum, bytes) => sum + bytes, 4 * ENTRY_BYTES + 2 * scope.length);
+  return recordSizes.reduce((sum, bytes) => sum + bytes, 4 * ENTRY_BYTES + 2 * scope.length);
 }
 
 /** The approximate size of all layers of a merge, in bytes. */
@@ -239,20 +247,20 @@ export function storedBytes(merged: Merged): number {
 }
 
 /** Stored values never change, and many merges share them. */
-const measured = new WeakMap<object, number>();
+const sizeCache = new WeakMap<object, number>();
 
 function measureOnce(value: Value): number {
-  if (typeof value !== 'object' || value === null) return valueBytes(value);
-  if (!measured.has(value)) measured.set(value, valueBytes(value));
-  return measured.get(value) as number;
+  if (typeof value !== 'object' || value === null) return estimateValueBytes(value);
+  if (!sizeCache.has(value)) sizeCache.set(value, estimateValueBytes(value));
+  return sizeCache.get(value) as number;
 }
 
-function valueBytes(value: Value): number {
+function estimateValueBytes(value: Value): number {
   if (typeof value === 'string') return 16 + 2 * value.length;
   if (typeof value !== 'object' || value === null) return 16;
-  if (Array.isArray(value)) return value.reduce<number>((sum, item) => sum + valueBytes(item), 32);
+  if (Array.isArray(value)) return value.reduce<number>((sum, item) => sum + estimateValueBytes(item), 32);
   return Object.entries(value).reduce(
-    (sum, [key, item]) => sum + 2 * key.length + valueBytes(item),
+    (sum, [key, item]) => sum + 2 * key.length + estimateValueBytes(item),
     ENTRY_BYTES,
   );
 }

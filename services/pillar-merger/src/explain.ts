@@ -40,11 +40,11 @@ export async function explainMerge(
   call: Call,
 ): Promise<Explanation> {
   const { master, minion_id: minionId, pillarenv } = request;
-  const { clock, result } = await deps.estate.read(call, (present) => {
-    const view = request.former === undefined ? present : formerView(present, request.former);
+  const { clock, result } = await deps.estate.read(call, (currentView) => {
+    const view = request.former === undefined ? currentView : createPastView(currentView, request.former);
     requireCollections(view, request.collections ?? []);
-    const asked = { master, minionId, pillarenv, tokenId: undefined };
-    const plan = planMerge(overlayView(view, request), asked, deps.policy);
+    const mergeRequest = { master, minionId, pillarenv, tokenId: undefined };
+    const plan = planMerge(createOverlayView(view, request), mergeRequest, deps.policy);
     // Hypothetical memberships don't come from rules.
     const byRule = request.collections === undefined ? view.minion(master, minionId)?.byRule : undefined;
     return { ...plan, byRule };
@@ -52,8 +52,8 @@ export async function explainMerge(
   if (result.kind === 'unknown_minion') {
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   }
-  requireRoom(result.merged, request.omit_values === true);
-  const names = [...result.merged].sort(([a], [b]) => (a < b ? -1 : 1));
+  assertFitsInMessage(result.merged, request.omit_values === true);
+  const sortedEntries = [...result.merged].sort(([a], [b]) => (a < b ? -1 : 1));
   return {
     clock: clock.tick,
     master,
@@ -61,7 +61,7 @@ export async function explainMerge(
     pillarenv: result.envs.join(','),
     ...(result.byRule === undefined ? {} : { rule_collections: [...result.byRule] }),
     scopes: [...result.scopes],
-    keys: names.map(([name, key]) => explainKey(name, key, request.omit_values === true)),
+    keys: sortedEntries.map(([name, key]) => explainKey(name, key, request.omit_values === true)),
   };
 }
 
@@ -69,11 +69,11 @@ export async function explainMerge(
  * Underestimates the size by ignoring escapes and multibyte characters, so it never rejects a response that would fit.
  * @throws ColonnadeError `too_large`
  */
-function requireRoom(merged: Merged, omitValues: boolean): void {
+function assertFitsInMessage(merged: Merged, omitValues: boolean): void {
   let bytes = 0;
   for (const [name, { winner, overrode }] of merged) {
-    bytes += KEY_BYTES + name.length + originBytes(winner);
-    for (const other of overrode) bytes += originBytes(other);
+    bytes += KEY_BYTES + name.length + estimateOriginBytes(winner);
+    for (const other of overrode) bytes += estimateOriginBytes(other);
     if (!omitValues && !winner.isSecret) bytes += isUnsaved(winner) ? 0 : valueBytes(winner);
   }
   if (bytes <= LIMITS.natsPayloadBytes) return;
@@ -86,7 +86,7 @@ function requireRoom(merged: Merged, omitValues: boolean): void {
 const KEY_BYTES = '{"is_secret":true,"name":"","overrode":[],"value":,"winner":},'.length;
 const ORIGIN_BYTES = '{"pid":"","pillarenv":"","tgt_id":"","tgt_type":""}'.length;
 
-function originBytes({ pid, pillarenv, tgtId, tgtType }: PillarRecord): number {
+function estimateOriginBytes({ pid, pillarenv, tgtId, tgtType }: PillarRecord): number {
   return ORIGIN_BYTES + pid.length + pillarenv.length + tgtId.length + tgtType.length;
 }
 
@@ -104,8 +104,8 @@ function explainKey(
         : winner.isSecret
           ? SECRET_MASK
           : winner.value,
-    winner: originOf(winner),
-    overrode: overrode.map(originOf),
+    winner: toOrigin(winner),
+    overrode: overrode.map(toOrigin),
   };
 }
 
@@ -119,9 +119,9 @@ function requireCollections(view: EstateView, collections: readonly string[]): v
   );
 }
 
-function originOf(record: PillarRecord): Origin {
+function toOrigin(record: PillarRecord): Origin {
   const { tgtType, tgtId, pillarenv } = record;
-  const origin = { pid: savedPid(record), tgt_type: tgtType, tgt_id: tgtId, pillarenv };
+  const origin = { pid: getSavedPid(record), tgt_type: tgtType, tgt_id: tgtId, pillarenv };
   return isUnsaved(record) ? { ...origin, change: record.change } : origin;
 }
 
@@ -142,22 +142,25 @@ type UnsavedRecord = PillarRecord & { change: number };
  * @throws ColonnadeError `unavailable` from `scope` if `past` lacks that scope, which means that memberships have
  * changed
  */
-function overlayView(view: EstateView, { changes = [], collections, past }: Supposed): EstateView {
-  const scope = past === undefined ? view.scope : pastScopes(past);
+function createOverlayView(view: EstateView, { changes = [], collections, past }: Supposed): EstateView {
+  const scope = past === undefined ? view.scope : createPastScopeReader(past);
   const byScope = Map.groupBy(changes.entries(), ([, { pillarenv }]) => pillarenv);
   return {
     ...view,
-    minion: (master, id) => supposeMember(view.minion(master, id), collections),
+    minion: (master, id) => overrideMemberships(view.minion(master, id), collections),
     scope: (pillarenv) => (byScope.get(pillarenv) ?? []).reduce(applyChange, scope(pillarenv)),
   };
 }
 
 /** Returns a view with the minion's former memberships, collection tree and environments. */
-function formerView(view: EstateView, { collections, by_rule: byRule, tree, envs }: FormerPlace): EstateView {
-  const then = createCollectionTree(
+function createPastView(
+  view: EstateView,
+  { collections, by_rule: byRule, tree, envs }: FormerPlace,
+): EstateView {
+  const pastTree = createCollectionTree(
     tree.map(({ id, parent_id: parentId, owner }) => ({ id, name: id, parentId, owner, tick: 0 })),
   );
-  const treeOf = (id: string) => (then.get(id) === undefined ? view.tree() : then);
+  const selectTree = (id: string) => (pastTree.get(id) === undefined ? view.tree() : pastTree);
   return {
     ...view,
     master(id) {
@@ -165,7 +168,7 @@ function formerView(view: EstateView, { collections, by_rule: byRule, tree, envs
       return master && { ...master, envs: envs ?? master.envs };
     },
     minion: (master, id) => ({ master, id, collections, byRule, registeredBy: '', tick: 0 }),
-    tree: () => ({ get: (id) => treeOf(id).get(id), branch: (id) => treeOf(id).branch(id) }),
+    tree: () => ({ get: (id) => selectTree(id).get(id), branch: (id) => selectTree(id).branch(id) }),
   };
 }
 
@@ -174,9 +177,9 @@ function isUnsaved(record: PillarRecord): record is UnsavedRecord {
 }
 
 /** Placeholder authors and timestamps, which don't affect a merge. */
-const NOBODY = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
+const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
-function pastScopes(past: readonly PastScope[]): EstateView['scope'] {
+function createPastScopeReader(past: readonly PastScope[]): EstateView['scope'] {
   const scopes = new Map(past.map(({ pillarenv, pillars }) => [pillarenv, pillars]));
   return (pillarenv) => {
     const pillars = scopes.get(pillarenv);
@@ -184,12 +187,12 @@ function pastScopes(past: readonly PastScope[]): EstateView['scope'] {
       throw new ColonnadeError('unavailable', 'memberships or collections changed during the request');
     }
     return pillars.map(({ pid, tgt_type: tgtType, tgt_id: tgtId, name, is_secret: isSecret }) => {
-      return { ...NOBODY, pid, tgtType, tgtId, pillarenv, name, isSecret, value: null };
+      return { ...PLACEHOLDER_METADATA, pid, tgtType, tgtId, pillarenv, name, isSecret, value: null };
     });
   };
 }
 
-function supposeMember(
+function overrideMemberships(
   minion: MinionRecord | undefined,
   collections: readonly string[] | undefined,
 ): MinionRecord | undefined {
@@ -200,32 +203,32 @@ function applyChange(
   records: readonly PillarRecord[],
   [index, change]: [number, UnsavedChange],
 ): readonly PillarRecord[] {
-  const isMeant = ({ tgtType, tgtId, name }: PillarRecord) =>
+  const isTarget = ({ tgtType, tgtId, name }: PillarRecord) =>
     tgtType === change.tgt_type && tgtId === change.tgt_id && name === change.name;
-  const others = records.filter((record) => !isMeant(record));
-  if (change.op === 'delete') return others;
-  return [...others, unsavedRecord(index, change, records.find(isMeant))];
+  const otherRecords = records.filter((record) => !isTarget(record));
+  if (change.op === 'delete') return otherRecords;
+  return [...otherRecords, buildUnsavedRecord(index, change, records.find(isTarget))];
 }
 
 /**
  * Builds the record that an unsaved change would produce. An existing record keeps its pid, and a new one gets a
  * placeholder that can't match any stored pid.
  */
-function unsavedRecord(
+function buildUnsavedRecord(
   index: number,
   change: UnsavedChange,
-  stored: PillarRecord | undefined,
+  storedRecord: PillarRecord | undefined,
 ): UnsavedRecord {
   const { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name, is_secret: isSecret } = change;
-  const kept = stored ?? { pid: newPid(index), ...NOBODY };
-  return { ...kept, tgtType, tgtId, pillarenv, name, isSecret, value: null, change: index };
+  const baseRecord = storedRecord ?? { pid: toPlaceholderPid(index), ...PLACEHOLDER_METADATA };
+  return { ...baseRecord, tgtType, tgtId, pillarenv, name, isSecret, value: null, change: index };
 }
 
 /** Returns a record's stored pid, or null if the record is new. */
-function savedPid(record: PillarRecord): string | null {
-  return isUnsaved(record) && record.pid === newPid(record.change) ? null : record.pid;
+function getSavedPid(record: PillarRecord): string | null {
+  return isUnsaved(record) && record.pid === toPlaceholderPid(record.change) ? null : record.pid;
 }
 
-function newPid(index: number): string {
+function toPlaceholderPid(index: number): string {
   return `unsaved ${index}`;
 }

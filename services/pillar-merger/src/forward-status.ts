@@ -10,10 +10,10 @@ import { requireMaster } from '@colonnade/merge';
 import type { MergeDeps } from './answer-merge.ts';
 
 /** `atMs` is when the report reached Redis. `clockFault` is set if it is sealed, and its time is too far off. */
-type Received = { status: BridgeStatus; atMs: number; clockFault: ColonnadeError | undefined };
+type ReceivedStatus = { status: BridgeStatus; atMs: number; clockFault: ColonnadeError | undefined };
 
 /** @throws ColonnadeError `unauthorized` | `expired` | `unknown_master`, or the error of an outage */
-export type ForwardStatus = (received: Received, call: Call) => Promise<StatusReply>;
+export type ForwardStatus = (report: ReceivedStatus, call: Call) => Promise<StatusReply>;
 
 type Deps = Pick<MergeDeps, 'estate' | 'verifyToken'> & {
   send(status: MasterStatus, call: Call): Promise<StatusReply>;
@@ -21,10 +21,10 @@ type Deps = Pick<MergeDeps, 'estate' | 'verifyToken'> & {
 
 /** Passes masters' reports on to pillar-api. If one cannot be authenticated, only the cause is passed on. */
 export function createStatusForwarder(deps: Deps): ForwardStatus {
-  return async (received, call) => {
-    const { master, host, summary, keys } = received.status;
-    const sender = { master, host, at_ms: received.atMs };
-    const lockout = await findLockout(received, deps, call);
+  return async (report, call) => {
+    const { master, host, summary, keys } = report.status;
+    const sender = { master, host, at_ms: report.atMs };
+    const lockout = await findLockout(report, deps, call);
     if (lockout === undefined) return await deps.send({ ...sender, summary, keys }, call);
     await deps.send({ ...sender, lockout: lockout.cause }, call);
     throw lockout.error;
@@ -32,7 +32,7 @@ export function createStatusForwarder(deps: Deps): ForwardStatus {
 }
 
 async function findLockout(
-  { status: { master, token, lacks = 'token' }, clockFault }: Received,
+  { status: { master, token, lacks = 'token' }, clockFault }: ReceivedStatus,
   { estate, verifyToken }: Deps,
   call: Call,
 ): Promise<{ cause: LockoutCause; error: ColonnadeError } | undefined> {

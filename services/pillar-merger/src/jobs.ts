@@ -13,7 +13,7 @@ import { type Outcomes, SEND_EVERY_MS } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
 
-type Parts = {
+type Deps = {
   bridge: Bridge;
   members: MemberWatch;
   redisRefusals: RefusalWatch;
@@ -25,10 +25,10 @@ type Parts = {
 };
 
 /** The jobs that every merger runs. None needs a lease, because Redis delivers each request to one merger. */
-export function mergerJobs(parts: Parts) {
-  const { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry } = parts;
+export function mergerJobs(deps: Deps) {
+  const { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry } = deps;
   const { session, recovery } = bridge;
-  const onRedis = {
+  const redisJobDefaults = {
     waitsFirst: true,
     // `redisFault` counts every failure, and shares its log rate limit with the read loop.
     countFailure: (error: unknown) => telemetry.redisFault(toColonnadeError(error)),
@@ -37,23 +37,28 @@ export function mergerJobs(parts: Parts) {
   return {
     // Prepares Redis, and signals to masters that a merger is alive. The job also runs when Redis connects or loses the
     // functions.
-    beat: { ...onRedis, everyMs: 1000, run: session.beat },
-    guardStreams: { ...onRedis, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
+    beat: { ...redisJobDefaults, everyMs: 1000, run: session.beat },
+    guardStreams: { ...redisJobDefaults, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
     keepClaims: {
-      ...onRedis,
+      ...redisJobDefaults,
       everyMs: Math.ceil(recovery.claimIdleMs / 3),
       when: isPrepared,
       run: () => keepClaims(recovery),
     },
     claimAbandoned: {
-      ...onRedis,
+      ...redisJobDefaults,
       everyMs: Math.min(recovery.claimIdleMs, 500),
       when: isPrepared,
       run: () => claimAbandoned(recovery),
     },
-    removeDeadMergers: { ...onRedis, everyMs: 60_000, when: isPrepared, run: () => removeDead(recovery) },
+    removeDeadMergers: {
+      ...redisJobDefaults,
+      everyMs: 60_000,
+      when: isPrepared,
+      run: () => removeDead(recovery),
+    },
     measureWait: {
-      ...onRedis,
+      ...redisJobDefaults,
       everyMs: 1000,
       run: () => telemetry.loadMeasured(bridge.longestWaitMs(), bridge.reservedBytes()),
     },

@@ -9,26 +9,26 @@ import { type Call, ColonnadeError, remainingMs } from '@colonnade/contracts';
 type LowPriorityQueue = <T>(call: Call, work: () => Promise<T>) => Promise<T>;
 
 /** Tasks shorter than this are not followed by a pause. */
-const SHORT_MS = 20;
-const LONGEST_PAUSE_MS = 1000;
+const SHORT_TASK_MS = 20;
+const MAX_PAUSE_MS = 1000;
 
 export function createLowPriorityQueue(): LowPriorityQueue {
-  let free: Promise<void> = Promise.resolve();
+  let tail: Promise<void> = Promise.resolve();
   return (call, work) => {
     let startedMs: number | undefined;
-    const mine = free.then(() => {
+    const result = tail.then(() => {
       if (remainingMs(call) < 1) throw new ColonnadeError('unavailable', 'the request ran out of time');
       startedMs = performance.now();
       return work();
     });
-    const rest = () => leaveTime(startedMs);
-    free = mine.then(rest, rest);
-    return mine;
+    const pause = () => pauseAfterTask(startedMs);
+    tail = result.then(pause, pause);
+    return result;
   };
 }
 
-async function leaveTime(startedMs: number | undefined): Promise<void> {
+async function pauseAfterTask(startedMs: number | undefined): Promise<void> {
   await nextTurn();
-  const tookMs = startedMs === undefined ? 0 : performance.now() - startedMs;
-  if (tookMs > SHORT_MS) await sleep(Math.min(tookMs, LONGEST_PAUSE_MS));
+  const durationMs = startedMs === undefined ? 0 : performance.now() - startedMs;
+  if (durationMs > SHORT_TASK_MS) await sleep(Math.min(durationMs, MAX_PAUSE_MS));
 }

@@ -5,11 +5,16 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { layeredKeys, mergeScopes } from '@colonnade/merge';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 
-const who = { token: 't', master: 'm1', minionId: 'web-1' };
+const requester = { token: 't', master: 'm1', minionId: 'web-1' };
 const call = () => startCall(1000);
 
-function pillar(name: string, scope: string, sealed?: string, isSecret = sealed !== undefined): PillarRecord {
-  const by = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
+function buildPillar(
+  name: string,
+  scope: string,
+  sealed?: string,
+  isSecret = sealed !== undefined,
+): PillarRecord {
+  const metadata = { createdBy: 't', updatedBy: 't', createdAtMs: 0, updatedAtMs: 0, tick: 1 };
   const value = sealed === undefined ? 'plain' : { $enc: { ct_b64: sealed } };
   return {
     pid: `${scope}/${name}`,
@@ -19,41 +24,45 @@ function pillar(name: string, scope: string, sealed?: string, isSecret = sealed 
     name,
     value,
     isSecret,
-    ...by,
+    ...metadata,
   };
 }
 
-function secretsAmong(...records: PillarRecord[]) {
+function listMergedSecrets(...records: PillarRecord[]) {
   const scopes = [...new Set(records.map(({ pillarenv }) => pillarenv))];
-  return secretsOf(layeredKeys(mergeScopes(scopes, (scope) => records.filter((r) => r.pillarenv === scope))));
+  return secretsOf(
+    layeredKeys(mergeScopes(scopes, (scope) => records.filter((record) => record.pillarenv === scope))),
+  );
 }
 
 /** A fake KMS that decrypts each item to its name. */
 function createKms(
-  change: (items: Awaited<ReturnType<AskKms>>['items']) => Awaited<ReturnType<AskKms>>['items'] = (x) => x,
+  transform: (items: Awaited<ReturnType<AskKms>>['items']) => Awaited<ReturnType<AskKms>>['items'] = (
+    items,
+  ) => items,
 ) {
-  const asked: string[][] = [];
+  const batches: string[][] = [];
   const ask: AskKms = async ({ items }) => {
-    asked.push(items.map(({ context }) => `${context.pillarenv}/${context.name}`));
-    return { items: change(items.map(({ context }) => ({ ok: true, result: `opened ${context.name}` }))) };
+    batches.push(items.map(({ context }) => `${context.pillarenv}/${context.name}`));
+    return { items: transform(items.map(({ context }) => ({ ok: true, result: `opened ${context.name}` }))) };
   };
-  return { ask, asked };
+  return { ask, asked: batches };
 }
 
 test('overridden secrets are not decrypted', async () => {
-  const { ask, asked } = createKms();
-  const secrets = secretsAmong(
-    pillar('a', 's1', 'x'),
-    pillar('b', 's1', 'x'),
-    pillar('c', 's1'),
-    pillar('a', 's2', 'y'),
-    pillar('b', 's2'),
-    pillar('c', 's2', 'z'),
+  const { ask, asked: batches } = createKms();
+  const secrets = listMergedSecrets(
+    buildPillar('a', 's1', 'x'),
+    buildPillar('b', 's1', 'x'),
+    buildPillar('c', 's1'),
+    buildPillar('a', 's2', 'y'),
+    buildPillar('b', 's2'),
+    buildPillar('c', 's2', 'z'),
   );
-  const opened = await openSecrets(secrets, who, ask, call());
-  assert.deepEqual(asked, [['s2/a', 's2/c']]);
+  const decrypted = await openSecrets(secrets, requester, ask, call());
+  assert.deepEqual(batches, [['s2/a', 's2/c']]);
   assert.deepEqual(
-    [...opened].map(([{ pid }, value]) => [pid, value]),
+    [...decrypted].map(([{ pid }, value]) => [pid, value]),
     [
       ['s2/a', 'opened a'],
       ['s2/c', 'opened c'],
@@ -62,60 +71,86 @@ test('overridden secrets are not decrypted', async () => {
 });
 
 test('the KMS is not called if there are no secrets', async () => {
-  const { ask, asked } = createKms();
-  assert.equal((await openSecrets(secretsAmong(pillar('a', 's1')), who, ask, call())).size, 0);
-  assert.deepEqual(asked, []);
+  const { ask, asked: batches } = createKms();
+  assert.equal(
+    (await openSecrets(listMergedSecrets(buildPillar('a', 's1')), requester, ask, call())).size,
+    0,
+  );
+  assert.deepEqual(batches, []);
 });
 
 test('batches stay within both KMS limits, and keep every item in order', async () => {
-  const { ask, asked } = createKms();
-  const many = Array.from({ length: LIMITS.kmsBatchItems + 3 }, (_, i) => pillar(`k${i}`, 's', 'x'));
-  assert.equal((await openSecrets(secretsAmong(...many), who, ask, call())).size, many.length);
+  const { ask, asked: batches } = createKms();
+  const manySecrets = Array.from({ length: LIMITS.kmsBatchItems + 3 }, (_, i) =>
+    buildPillar(`k${i}`, 's', 'x'),
+  );
+  assert.equal(
+    (await openSecrets(listMergedSecrets(...manySecrets), requester, ask, call())).size,
+    manySecrets.length,
+  );
   assert.deepEqual(
-    asked.map((batch) => batch.length),
+    batches.map((batch) => batch.length),
     [LIMITS.kmsBatchItems, 3],
   );
-  asked.length = 0;
-  const ct = 'A'.repeat(340_000);
-  const large = Array.from({ length: 20 }, (_, i) => pillar(`k${i}`, 's', ct));
-  assert.equal((await openSecrets(secretsAmong(...large), who, ask, call())).size, 20);
+  batches.length = 0;
+  const ciphertext = 'A'.repeat(340_000);
+  const largeSecrets = Array.from({ length: 20 }, (_, i) => buildPillar(`k${i}`, 's', ciphertext));
+  assert.equal((await openSecrets(listMergedSecrets(...largeSecrets), requester, ask, call())).size, 20);
   assert.deepEqual(
-    asked.flat(),
-    large.map(({ pid }) => pid),
+    batches.flat(),
+    largeSecrets.map(({ pid }) => pid),
   );
-  for (const batch of asked) assert.ok(batch.length * ct.length <= LIMITS.kmsBatchBytes);
+  for (const batch of batches) assert.ok(batch.length * ciphertext.length <= LIMITS.kmsBatchBytes);
 });
 
-const codeOf = async (work: Promise<unknown>): Promise<ErrorCode | undefined> =>
+const getErrorCode = async (work: Promise<unknown>): Promise<ErrorCode | undefined> =>
   work.then(
     () => undefined,
-    (thrown) => (thrown as ColonnadeError).code,
+    (error) => (error as ColonnadeError).code,
   );
 
 test('a failed item, a short response or an unencrypted secret fails the whole merge', async () => {
-  const secrets = secretsAmong(pillar('a', 's', 'x'), pillar('b', 's', 'y'));
-  const failing = (code: ErrorCode) =>
+  const secrets = listMergedSecrets(buildPillar('a', 's', 'x'), buildPillar('b', 's', 'y'));
+  const createFailingKms = (code: ErrorCode) =>
     createKms(([first]) => [first as never, { ok: false, error: { code, message: 'no' } }]).ask;
-  assert.equal(await codeOf(openSecrets(secrets, who, failing('decrypt_failed'), call())), 'kms_refused');
-  assert.equal(await codeOf(openSecrets(secrets, who, failing('key_not_configured'), call())), 'kms_refused');
-  assert.equal(await codeOf(openSecrets(secrets, who, failing('unavailable'), call())), 'kms_unavailable');
+  assert.equal(
+    await getErrorCode(openSecrets(secrets, requester, createFailingKms('decrypt_failed'), call())),
+    'kms_refused',
+  );
+  assert.equal(
+    await getErrorCode(openSecrets(secrets, requester, createFailingKms('key_not_configured'), call())),
+    'kms_refused',
+  );
+  assert.equal(
+    await getErrorCode(openSecrets(secrets, requester, createFailingKms('unavailable'), call())),
+    'kms_unavailable',
+  );
   const short = createKms(([first]) => [first as never]).ask;
-  assert.equal(await codeOf(openSecrets(secrets, who, short, call())), 'kms_refused');
-  const notSealed = secretsAmong(pillar('a', 's', undefined, true));
-  assert.equal(await codeOf(openSecrets(notSealed, who, createKms().ask, call())), 'kms_refused');
+  assert.equal(await getErrorCode(openSecrets(secrets, requester, short, call())), 'kms_refused');
+  const notSealed = listMergedSecrets(buildPillar('a', 's', undefined, true));
+  assert.equal(await getErrorCode(openSecrets(notSealed, requester, createKms().ask, call())), 'kms_refused');
 });
 
 test('every error from the KMS or the bus maps to one of two codes', async () => {
-  const secrets = secretsAmong(pillar('a', 's', 'x'));
-  const throwing =
+  const secrets = listMergedSecrets(buildPillar('a', 's', 'x'));
+  const createThrowingKms =
     (code: ErrorCode): AskKms =>
     async () => {
       throw new ColonnadeError(code, 'no');
     };
-  const away: ErrorCode[] = ['unavailable', 'bus_unavailable', 'rate_limited', 'overloaded', 'expired'];
-  for (const code of away)
-    assert.equal(await codeOf(openSecrets(secrets, who, throwing(code), call())), 'kms_unavailable');
-  const refused: ErrorCode[] = [
+  const outageCodes: ErrorCode[] = [
+    'unavailable',
+    'bus_unavailable',
+    'rate_limited',
+    'overloaded',
+    'expired',
+  ];
+  for (const code of outageCodes)
+    assert.equal(
+      await getErrorCode(openSecrets(secrets, requester, createThrowingKms(code), call())),
+      'kms_unavailable',
+    );
+  const refusalCodes: ErrorCode[] = [
     'unauthorized',
     'forbidden',
     'kms_refused',
@@ -123,6 +158,9 @@ test('every error from the KMS or the bus maps to one of two codes', async () =>
     'internal',
     'bad_request',
   ];
-  for (const code of refused)
-    assert.equal(await codeOf(openSecrets(secrets, who, throwing(code), call())), 'kms_refused');
+  for (const code of refusalCodes)
+    assert.equal(
+      await getErrorCode(openSecrets(secrets, requester, createThrowingKms(code), call())),
+      'kms_refused',
+    );
 });

@@ -42,48 +42,53 @@ export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] 
  */
 export async function openSecrets(
   secrets: readonly PillarRecord[],
-  who: OpenFor,
-  ask: AskKms,
+  requester: OpenFor,
+  requestDecryption: AskKms,
   call: Call,
 ): Promise<ReadonlyMap<PillarRecord, Value>> {
-  const opened = new Map<PillarRecord, Value>();
+  const decryptedValues = new Map<PillarRecord, Value>();
   const batches = splitBatches(secrets.map((record) => ({ record, item: itemOf(record) })));
   await Promise.all(
     batches.map(async (batch) => {
-      const values = await openBatch(
+      const values = await decryptBatch(
         batch.map(({ item }) => item),
-        who,
-        ask,
+        requester,
+        requestDecryption,
         call,
       );
       batch.forEach(
-        ({ record }, i) => void opened.set(record, restoreOrder(values[i] as Value, record.value)),
+        ({ record }, i) => void decryptedValues.set(record, restoreOrder(values[i] as Value, record.value)),
       );
     }),
   );
-  return opened;
+  return decryptedValues;
 }
 
-async function openBatch(
+async function decryptBatch(
   items: readonly OpenItem[],
-  who: OpenFor,
-  ask: AskKms,
+  requester: OpenFor,
+  requestDecryption: AskKms,
   call: Call,
 ): Promise<readonly Value[]> {
-  const request = { token: who.token, master: who.master, minion_id: who.minionId, items: [...items] };
-  const answer = await ask(request, call).catch((thrown) => {
-    throw kmsError(toColonnadeError(thrown));
+  const request = {
+    token: requester.token,
+    master: requester.master,
+    minion_id: requester.minionId,
+    items: [...items],
+  };
+  const reply = await requestDecryption(request, call).catch((error) => {
+    throw kmsError(toColonnadeError(error));
   });
-  if (answer.items.length !== items.length) {
+  if (reply.items.length !== items.length) {
     throw new ColonnadeError('kms_refused', 'crypto-kms answered with the wrong number of items');
   }
-  return answer.items.map((item) => {
+  return reply.items.map((item) => {
     if (item.ok) return item.result;
     throw kmsError(new ColonnadeError(item.error.code as ErrorCode, item.error.message));
   });
 }
 
-const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
+const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
   'bus_unavailable',
   'unavailable',
   'kms_unavailable',
@@ -96,26 +101,26 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
 export function kmsError(error: ColonnadeError): ColonnadeError {
   // The fault lies with a NATS setting, which the message names.
   if (isOverMaxPayload(error)) return error;
-  const code = UNAVAILABLE.has(error.code) ? 'kms_unavailable' : 'kms_refused';
+  const code = TRANSIENT_CODES.has(error.code) ? 'kms_unavailable' : 'kms_refused';
   return new ColonnadeError(code, `crypto-kms could not decrypt the secrets: ${error.code}`, {
     cause: error,
   });
 }
 
 /** Stored records are immutable, so each maps to one item, which the bus serializes only once. */
-const known = new WeakMap<PillarRecord, OpenItem>();
+const itemCache = new WeakMap<PillarRecord, OpenItem>();
 
 /**
  * Converts a secret to crypto-kms's format.
  * @throws ColonnadeError `kms_refused` if it is not encrypted
  */
 export function itemOf(record: PillarRecord): OpenItem {
-  const item = known.get(record) ?? makeItem(record);
-  known.set(record, item);
+  const item = itemCache.get(record) ?? buildKmsItem(record);
+  itemCache.set(record, item);
   return item;
 }
 
-function makeItem(record: PillarRecord): OpenItem {
+function buildKmsItem(record: PillarRecord): OpenItem {
   if (!hasEncMarker(record.value)) {
     throw new ColonnadeError('kms_refused', 'a secret is not stored in encrypted form');
   }
@@ -134,33 +139,37 @@ export function splitBatches<T extends { item: OpenItem }>(entries: readonly T[]
   const batches: T[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const entry of entries) {
-    const size = itemBytes(entry.item);
-    const last = batches.at(-1);
-    if (last === undefined || last.length >= LIMITS.kmsBatchItems || bytes + size > LIMITS.kmsBatchBytes) {
+    const size = estimateItemBytes(entry.item);
+    const lastBatch = batches.at(-1);
+    if (
+      lastBatch === undefined ||
+      lastBatch.length >= LIMITS.kmsBatchItems ||
+      bytes + size > LIMITS.kmsBatchBytes
+    ) {
       batches.push([entry]);
       bytes = FRAME_BYTES + size;
     } else {
-      last.push(entry);
+      lastBatch.push(entry);
       bytes += size;
     }
   }
   return batches;
 }
 
-function itemBytes({ context, enc }: OpenItem): number {
-  const texts = context.tgt_id.length + context.pillarenv.length + context.name.length;
-  return encBytes(enc) + MAX_JSON_BYTES_PER_UNIT * texts + ITEM_FRAME_BYTES;
+function estimateItemBytes({ context, enc }: OpenItem): number {
+  const contextLength = context.tgt_id.length + context.pillarenv.length + context.name.length;
+  return measureCiphertext(enc) + MAX_JSON_BYTES_PER_UNIT * contextLength + ITEM_FRAME_BYTES;
 }
 
 const MAX_JSON_BYTES_PER_UNIT = 6;
 const ITEM_FRAME_BYTES = 256;
 
 /** Stored records are immutable, so each ciphertext is measured only once. */
-const measured = new WeakMap<object, number>();
+const sizeCache = new WeakMap<object, number>();
 
-function encBytes(enc: Value): number {
+function measureCiphertext(enc: Value): number {
   if (typeof enc !== 'object' || enc === null) return 0;
-  const bytes = measured.get(enc) ?? canonicalBytes(enc).length;
-  measured.set(enc, bytes);
+  const bytes = sizeCache.get(enc) ?? canonicalBytes(enc).length;
+  sizeCache.set(enc, bytes);
   return bytes;
 }

@@ -20,10 +20,11 @@ function start() {
     nowMs: () => world.nowMs,
   });
   const request = { master: 'm1', pillarenv: 'auto', durationMs: 1 };
-  const note = (minionId: string, more: Partial<Ended> = {}) =>
-    outcomes.note({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...more });
-  const take = () => sent.splice(0).map((one) => `${one.id} ${'fault' in one ? one.fault : one.clock}`);
-  return { world, outcomes, note, take, masters };
+  const record = (minionId: string, overrides: Partial<Ended> = {}) =>
+    outcomes.note({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...overrides });
+  const takeSent = () =>
+    sent.splice(0).map((outcome) => `${outcome.id} ${'fault' in outcome ? outcome.fault : outcome.clock}`);
+  return { world, outcomes, note: record, take: takeSent, masters };
 }
 
 test("each minion's newest outcome is sent once, with the kind of its failure", async () => {
@@ -64,14 +65,14 @@ test('outcomes wait for pillar-api, and one that is replaced while it is sent is
 
 test('a busy merger postpones its report, but not for long', async () => {
   const { world, outcomes, note, take } = start();
-  const round = async () => {
+  const runBusyRound = async () => {
     for (let i = 0; i < 2000; i++) note(`web-${i}`);
     await outcomes.sendIfDue();
     return take().length;
   };
-  assert.equal(await round(), 0);
+  assert.equal(await runBusyRound(), 0);
   world.nowMs += 30_000;
-  assert.equal(await round(), 2000);
+  assert.equal(await runBusyRound(), 2000);
 });
 
 test('refused IDs take little room, and outcomes beyond the limit are counted as dropped', async () => {

@@ -32,7 +32,7 @@ export type Ended = {
 
 /** Keeps each minion's newest outcome until pillar-api has stored it. */
 export type Outcomes = {
-  note(ended: Ended): void;
+  note(completion: Ended): void;
   /** Sends the outcomes, unless the merger is busy and they can still wait. Call it every `SEND_EVERY_MS`. */
   sendIfDue(): Promise<void>;
   /** @throws ColonnadeError `unavailable`, in which case the unsent outcomes are kept */
@@ -50,65 +50,66 @@ type Deps = {
 export const SEND_EVERY_MS = 2000;
 /** With more requests than this in a round, storing their outcomes would compete with the merges. */
 const BUSY_REQUESTS = 1000;
-const POSTPONED_MS = 30_000;
-const BUDGET_MS = 5000;
-const TEXT_CHARS = 300;
+const MAX_POSTPONE_MS = 30_000;
+const SEND_TIMEOUT_MS = 5000;
+const MAX_TEXT_CHARS = 300;
 
 export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: Deps): Outcomes {
   const unsent = new Map<string, MinionOutcome>();
-  const served = new Map<string, number>();
+  const lastServedMs = new Map<string, number>();
   /** Each master's unregistered minions since the last complete round. */
-  const strangers = new Map<string, Set<string>>();
-  let requests = 0;
+  const unknownMinions = new Map<string, Set<string>>();
+  let requestCount = 0;
   /** When the last complete round began. No unsent outcome is older. */
   let sentUpToMs = nowMs();
 
   /** A master can make up any number of IDs, which must not crowd out the outcomes of real minions. */
-  function admitStranger({ master, minionId, register }: Ended): boolean {
-    const ids = strangers.get(master) ?? new Set();
+  function admitUnknownMinion({ master, minionId, register }: Ended): boolean {
+    const ids = unknownMinions.get(master) ?? new Set();
     if (register === false || ids.size >= LIMITS.refusedNames) return false;
-    strangers.set(master, ids.add(minionId));
+    unknownMinions.set(master, ids.add(minionId));
     return true;
   }
 
-  async function sendPart(part: readonly [string, MinionOutcome][], budgetMs: number): Promise<void> {
-    const masters = Array.from(served, ([master, at_ms]) => ({ master, at_ms }));
-    await ask({ outcomes: part.map(([, outcome]) => outcome), served: masters }, startCall(budgetMs));
+  async function sendBatch(batch: readonly [string, MinionOutcome][], budgetMs: number): Promise<void> {
+    const masters = Array.from(lastServedMs, ([master, at_ms]) => ({ master, at_ms }));
+    await ask({ outcomes: batch.map(([, outcome]) => outcome), served: masters }, startCall(budgetMs));
     // Keep whatever was replaced in the meantime.
-    for (const [key, outcome] of part) if (unsent.get(key) === outcome) unsent.delete(key);
-    for (const { master, at_ms } of masters) if (served.get(master) === at_ms) served.delete(master);
+    for (const [key, outcome] of batch) if (unsent.get(key) === outcome) unsent.delete(key);
+    for (const { master, at_ms } of masters)
+      if (lastServedMs.get(master) === at_ms) lastServedMs.delete(master);
   }
 
-  async function send(budgetMs = BUDGET_MS): Promise<void> {
-    const beganMs = nowMs();
+  async function send(budgetMs = SEND_TIMEOUT_MS): Promise<void> {
+    const startedMs = nowMs();
     // In key order, each part touches few of the store's pages.
-    const all = [...unsent].sort(([a], [b]) => (a < b ? -1 : 1));
-    if (all.length === 0 && served.size > 0) await sendPart([], budgetMs);
-    for (let at = 0; at < all.length; at += LIMITS.pageRows)
-      await sendPart(all.slice(at, at + LIMITS.pageRows), budgetMs);
-    sentUpToMs = beganMs;
-    strangers.clear();
+    const entries = [...unsent].sort(([a], [b]) => (a < b ? -1 : 1));
+    if (entries.length === 0 && lastServedMs.size > 0) await sendBatch([], budgetMs);
+    for (let offset = 0; offset < entries.length; offset += LIMITS.pageRows)
+      await sendBatch(entries.slice(offset, offset + LIMITS.pageRows), budgetMs);
+    sentUpToMs = startedMs;
+    unknownMinions.clear();
     onWaiting(0);
   }
 
   return {
-    note(ended) {
-      const { master, minionId, code } = ended;
+    note(completion) {
+      const { master, minionId, code } = completion;
       const endedMs = nowMs();
-      requests += 1;
-      if (code === 'ok') served.set(master, endedMs);
-      if (code === 'unknown_master' || isForTasks(ended)) return;
-      if (code === 'unknown_minion' && !admitStranger(ended)) return;
+      requestCount += 1;
+      if (code === 'ok') lastServedMs.set(master, endedMs);
+      if (code === 'unknown_master' || isTaskRequest(completion)) return;
+      if (code === 'unknown_minion' && !admitUnknownMinion(completion)) return;
       const key = `${master}/${minionId}`;
       if (unsent.size >= LIMITS.unsentOutcomes && !unsent.has(key)) return onDropped();
       // Use the time of arrival, because a merger that hung can finish after the one that took over its request.
-      unsent.set(key, outcomeOf(ended, Math.floor(endedMs - ended.durationMs)));
+      unsent.set(key, toMinionOutcome(completion, Math.floor(endedMs - completion.durationMs)));
     },
     async sendIfDue() {
-      const isBusy = requests > BUSY_REQUESTS;
-      requests = 0;
+      const isBusy = requestCount > BUSY_REQUESTS;
+      requestCount = 0;
       const canWait =
-        Math.abs(nowMs() - sentUpToMs) < POSTPONED_MS && unsent.size < 0.75 * LIMITS.unsentOutcomes;
+        Math.abs(nowMs() - sentUpToMs) < MAX_POSTPONE_MS && unsent.size < 0.75 * LIMITS.unsentOutcomes;
       try {
         if (!isBusy || !canWait) await send();
       } finally {
@@ -121,76 +122,80 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
 
 /** Returns a channel's events, with each request's outcome also noted in `outcomes`. */
 export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>(
-  events: E,
+  telemetry: E,
   outcomes: Outcomes,
 ): E {
-  const outcome = (ended: EntryOutcome): void => {
-    events.outcome(ended);
-    if (ended.request?.event === COMPARE_EVENT) return;
-    const { entry, request, code, durationMs, error, answer, wasAnswered } = ended;
+  const outcome = (entryOutcome: EntryOutcome): void => {
+    telemetry.outcome(entryOutcome);
+    if (entryOutcome.request?.event === COMPARE_EVENT) return;
+    const { entry, request, code, durationMs, error, answer, wasAnswered } = entryOutcome;
     if (request === undefined || wasAnswered) return;
     // The master sends the inventory and asks again.
     if (code === 'stale_inventory') return;
     const { minion_id: minionId, pillarenv, register } = request;
     outcomes.note({ master: entry.master, minionId, pillarenv, register, durationMs, code, error, answer });
   };
-  return { ...events, outcome };
+  return { ...telemetry, outcome };
 }
 
 /** Like `notingBridge`, for Salt.Box's channel. */
 export function notingSaltBox<E extends { ended(request: Request, outcome: Outcome): void }>(
-  events: E,
+  telemetry: E,
   outcomes: Outcomes,
 ): E {
   const ended = (request: Request, outcome: Outcome): void => {
-    events.ended(request, outcome);
+    telemetry.ended(request, outcome);
     const [{ master, asked, startedMs }, { code, error, answer }] = [request, outcome];
     if (asked instanceof ColonnadeError || code === 'other_merger') return;
     outcomes.note({ ...asked, master, durationMs: performance.now() - startedMs, code, error, answer });
   };
-  return { ...events, ended };
+  return { ...telemetry, ended };
 }
 
 /**
  * A request for task pillars alone says nothing about the minion's own pillar. Nor does the refusal of a pillarenv with
  * a task in it, which is routine once the task has been canceled, has expired or was deleted.
  */
-function isForTasks({ pillarenv, error }: Ended): boolean {
+function isTaskRequest({ pillarenv, error }: Ended): boolean {
   if (!pillarenv.includes('task:')) return false;
   const areTasks = pillarenv.split(',').map((env) => parseEnv(env.trim()).kind === 'task');
   return error?.reason === 'foreign_pillarenv' ? areTasks.includes(true) : !areTasks.includes(false);
 }
 
-function outcomeOf(ended: Ended, at_ms: number): MinionOutcome {
-  const { master, minionId: id, code, answer } = ended;
-  const pillarenv = clipText(ended.pillarenv, TEXT_CHARS);
+function toMinionOutcome(completion: Ended, at_ms: number): MinionOutcome {
+  const { master, minionId: id, code, answer } = completion;
+  const pillarenv = clipText(completion.pillarenv, MAX_TEXT_CHARS);
   const outcome: MinionOutcome =
     code !== 'ok' || answer === undefined
-      ? { master, id, at_ms, pillarenv, ...failureOf(ended) }
+      ? { master, id, at_ms, pillarenv, ...classifyFailure(completion) }
       : { master, id, at_ms, pillarenv, clock: answer.clock, generation: answer.generation };
-  if (ended.register === false) outcome.is_keyless = true;
+  if (completion.register === false) outcome.is_keyless = true;
   return outcome;
 }
 
-const OUTAGES: ReadonlySet<BridgeErrorCode> = new Set([
+const OUTAGE_CODES: ReadonlySet<BridgeErrorCode> = new Set([
   'unavailable',
   'kms_unavailable',
   'overloaded',
   'expired',
 ]);
 
-function failureOf({ code: ending, error }: Ended): { fault: MinionFault; code: string; reason: string } {
-  if (ending === 'lost')
-    return { fault: 'passing', code: ending, reason: 'the reply could not be stored in Redis' };
+function classifyFailure({ code: outcomeCode, error }: Ended): {
+  fault: MinionFault;
+  code: string;
+  reason: string;
+} {
+  if (outcomeCode === 'lost')
+    return { fault: 'passing', code: outcomeCode, reason: 'the reply could not be stored in Redis' };
   if (error === undefined)
-    return { fault: 'passing', code: ending, reason: 'the master had stopped waiting for the reply' };
+    return { fault: 'passing', code: outcomeCode, reason: 'the master had stopped waiting for the reply' };
   const { code, message } = toBridgeError(error);
-  const fault = isDataFault(error) ? 'data' : OUTAGES.has(code) ? 'passing' : 'refusal';
-  return { fault, code, reason: clipText(message, TEXT_CHARS) };
+  const fault = isDataError(error) ? 'data' : OUTAGE_CODES.has(code) ? 'passing' : 'refusal';
+  return { fault, code, reason: clipText(message, MAX_TEXT_CHARS) };
 }
 
 /** True for a marker that cannot be resolved, a secret that cannot be decrypted, or a pillar that is too large. */
-function isDataFault(error: ColonnadeError): boolean {
+function isDataError(error: ColonnadeError): boolean {
   const { code } =
     error.code === 'kms_refused' && error.cause instanceof ColonnadeError ? error.cause : error;
   return ['value_invalid', 'decrypt_failed', 'kid_unknown', 'too_large'].includes(code);

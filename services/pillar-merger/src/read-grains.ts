@@ -19,18 +19,18 @@ export function readGrains(
   { master, minionId }: { master: string; minionId: string },
   merged: Merged,
 ): ValueObject | undefined {
-  if (!mayReferToGrains(merged)) return undefined;
+  if (!hasGrainReferences(merged)) return undefined;
   const paths = grainPathsOf(neededKeys(layeredKeys(merged)));
   return paths.length === 0 ? undefined : pickGrains(grainsOf(view.inventory(master, minionId)), paths);
 }
 
 /** A quick check that runs for every merge, so it avoids building the keys. */
-function mayReferToGrains(merged: Merged): boolean {
+function hasGrainReferences(merged: Merged): boolean {
   for (const { winner, overrode } of merged.values())
-    if (refers(winner) || overrode.some(refers)) return true;
+    if (refersToGrains(winner) || overrode.some(refersToGrains)) return true;
   return false;
 }
 
-function refers(pillar: Parameters<typeof grainPathsIn>[0]): boolean {
+function refersToGrains(pillar: Parameters<typeof grainPathsIn>[0]): boolean {
   return grainPathsIn(pillar).length > 0;
 }

@@ -4,7 +4,7 @@ import { ColonnadeError, startCall } from '@colonnade/contracts';
 import { registerMinion } from './answer-merge.ts';
 
 const minion = { token: 't', master: 'm1', minionId: 'web-1' };
-const register = (thrown: Error) => registerMinion(minion, () => Promise.reject(thrown), startCall(60_000));
+const register = (error: Error) => registerMinion(minion, () => Promise.reject(error), startCall(60_000));
 
 test('a master is told why pillar-api did not register its minion', async () => {
   await assert.rejects(register(new ColonnadeError('rate_limited', 'too many new minions')), {

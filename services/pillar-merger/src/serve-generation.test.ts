@@ -6,15 +6,16 @@ import { buildPillar, factsOf, neededKeys } from '@colonnade/merge';
 import { orderedText, type Value } from '@colonnade/value';
 import { acceptedKeys } from './serve-generation.ts';
 
-const stored = (value: Value, hidden = false) => joinOutline({ $enc: { ct_b64: 'same' } }, { value, hidden });
+const buildStoredValue = (value: Value, hidden = false) =>
+  joinOutline({ $enc: { ct_b64: 'same' } }, { value, hidden });
 
 /** Builds a minion's pillar from its accepted outlines and its live records. */
 async function serve(outlines: Record<string, Value>, records: Partial<PillarRecord>[]): Promise<string> {
-  const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
+  const target = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
   const sources = Object.entries(outlines).map(([name, value]) => ({
     name,
     strategy: 'whole' as const,
-    layers: [{ ...place, value }],
+    layers: [{ ...target, value }],
   }));
   const live = new Map((records as PillarRecord[]).map((winner) => [winner.name, { winner, overrode: [] }]));
   const minion = { master: 'm1', minionId: 'web-1' };
@@ -23,12 +24,12 @@ async function serve(outlines: Record<string, Value>, records: Partial<PillarRec
 }
 
 test('a live outline with the same secrets does not replace the accepted one', async () => {
-  const live = { name: 'app', pillarenv: 'base', isSecret: true, value: stored({ port: 2n }) };
-  assert.equal(await serve({ app: stored({ port: 1n }) }, [live]), '{"app":{"port":1}}');
+  const live = { name: 'app', pillarenv: 'base', isSecret: true, value: buildStoredValue({ port: 2n }) };
+  assert.equal(await serve({ app: buildStoredValue({ port: 1n }) }, [live]), '{"app":{"port":1}}');
 });
 
 test('references see the pillar of a task that overrides a hidden name', async () => {
-  const accepted = { app: stored({ '!ref': 'host' }), host: stored('accepted', true) };
-  const ofTask = { name: 'host', pillarenv: 'task:t1', isSecret: false, value: 'of the task' };
-  assert.equal(await serve(accepted, [ofTask]), '{"app":"of the task","host":"of the task"}');
+  const accepted = { app: buildStoredValue({ '!ref': 'host' }), host: buildStoredValue('accepted', true) };
+  const taskRecord = { name: 'host', pillarenv: 'task:t1', isSecret: false, value: 'of the task' };
+  assert.equal(await serve(accepted, [taskRecord]), '{"app":"of the task","host":"of the task"}');
 });

@@ -35,11 +35,11 @@ export function servesGeneration(
   scopes: readonly string[],
 ): boolean {
   const minion = view.master(master)?.serve === 'generation' ? view.minion(master, minionId) : undefined;
-  if (minion === undefined || scopes.every(isTask)) return false;
-  const compiled = resolveScopes('auto', minion, view.tree()).scopes;
+  if (minion === undefined || scopes.every(isTaskScope)) return false;
+  const compiledScopes = resolveScopes('auto', minion, view.tree()).scopes;
   const addsNothing = (scope: string) =>
-    compiled.includes(scope) || isTask(scope) || view.scope(scope).length === 0;
-  if (compiled.every((scope) => scopes.includes(scope)) && scopes.every(addsNothing)) return true;
+    compiledScopes.includes(scope) || isTaskScope(scope) || view.scope(scope).length === 0;
+  if (compiledScopes.every((scope) => scopes.includes(scope)) && scopes.every(addsNothing)) return true;
   throw new ColonnadeError(
     'forbidden',
     'a master with serve: generation answers only for the pillarenv auto, and for tasks',
@@ -77,7 +77,7 @@ export function secretSources(merged: Merged, grains: ValueObject | undefined): 
 export async function acceptedKeys(
   { master, minionId }: Minion,
   live: Merged,
-  ask: AskAccepted,
+  fetchAccepted: AskAccepted,
   call: Call,
 ): Promise<{
   generation: string;
@@ -85,7 +85,7 @@ export async function acceptedKeys(
   grains: ValueObject | undefined;
   collections: string[] | undefined;
 }> {
-  const accepted = await ask({ master, minion_id: minionId }, call).catch((cause) => {
+  const accepted = await fetchAccepted({ master, minion_id: minionId }, call).catch((cause) => {
     const { code, message } = toColonnadeError(cause);
     // `unavailable` would trip the master's circuit breaker for all of its minions.
     if (code === 'not_found') throw new ColonnadeError('forbidden', message);
@@ -103,40 +103,57 @@ export async function acceptedKeys(
   const keys = [...names].map((name): LayeredKey => {
     const value = pillar[name] ?? null;
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
-    return { name, strategy, layers: layers.map((layer) => recordOf(name, layer, live)) };
+    return { name, strategy, layers: layers.map((layer) => buildLayerRecord(name, layer, live)) };
   });
-  const ofTasks = [...live]
-    .filter(([name, { winner }]) => isTask(winner.pillarenv) && kindOf(name) === undefined)
+  const taskKeys = [...live]
+    .filter(([name, { winner }]) => isTaskScope(winner.pillarenv) && kindOf(name) === undefined)
     .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
-  const byName = new Map([...keys, ...ofTasks].map((key) => [key.name, key]));
+  const byName = new Map([...keys, ...taskKeys].map((key) => [key.name, key]));
   const collections = pillar[COLLECTIONS_KEY] as string[] | undefined;
   return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains, collections };
 }
 
-const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
+const PLACEHOLDER_METADATA = {
+  pid: '',
+  createdBy: '',
+  updatedBy: '',
+  createdAtMs: 0,
+  updatedAtMs: 0,
+  tick: 0,
+};
 type Layer = Partial<SecretSources[number]['layers'][number]> & { value: Value };
 
 /**
  * Builds the record for a layer. For a secret, it prefers the estate's copy if there still is one, because only that
  * copy is rewrapped when keys rotate.
  */
-function recordOf(name: string, layer: Layer, live: Merged): PillarRecord {
+function buildLayerRecord(name: string, layer: Layer, live: Merged): PillarRecord {
   const { tgt_type: tgtType = 'root', tgt_id: tgtId = '', pillarenv = '', value } = layer;
-  const record = { ...UNSTORED, tgtType, tgtId, pillarenv, name, value, isSecret: hasEncMarker(value) };
+  const record = {
+    ...PLACEHOLDER_METADATA,
+    tgtType,
+    tgtId,
+    pillarenv,
+    name,
+    value,
+    isSecret: hasEncMarker(value),
+  };
   if (!record.isSecret) return record;
   const { winner, overrode = [] } = live.get(name) ?? {};
-  const same = [winner, ...overrode].find(
-    (one) => one?.isSecret && ciphertextOf(one.value) === ciphertextOf(value),
+  const liveRecord = [winner, ...overrode].find(
+    (candidate) => candidate?.isSecret && getCiphertext(candidate.value) === getCiphertext(value),
   );
-  if (same === undefined) return record;
+  if (liveRecord === undefined) return record;
   // The live outline may hold changes that the hooks have refused.
-  return hasOutline(value) ? { ...record, value: carryOutline(sealedPart(same.value), value) } : same;
+  return hasOutline(value)
+    ? { ...record, value: carryOutline(sealedPart(liveRecord.value), value) }
+    : liveRecord;
 }
 
-function ciphertextOf(sealed: Value): Value | undefined {
+function getCiphertext(sealed: Value): Value | undefined {
   return ((sealed as ValueObject).$enc as ValueObject | undefined)?.ct_b64;
 }
 
-function isTask(scope: string): boolean {
+function isTaskScope(scope: string): boolean {
   return parseEnv(scope).kind === 'task';
 }

@@ -70,9 +70,9 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const warn = (warning: string): void => logger.warn({}, warning);
   listConfigWarnings(config).forEach(warn);
 
-  await using work = new AsyncDisposableStack();
-  const bus = work.use(await connectService('pillar-merger', config, logger, metrics));
-  work.use(
+  await using resources = new AsyncDisposableStack();
+  const bus = resources.use(await connectService('pillar-merger', config, logger, metrics));
+  resources.use(
     watchFiles(metrics, [
       [config.redisCaFile, checkCaFile],
       [config.redisCertFile, (file) => checkKeyPair(file, config.redisKeyFile)],
@@ -81,7 +81,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
       [config.storeCertificateKeyFile, checkKeyPair],
     ]),
   );
-  const reader = work.use(await openEstateReader(placeOf(config), warn));
+  const reader = resources.use(await openEstateReader(placeOf(config), warn));
   const masters = createMasterWatch();
   const estate = createEstateCache({
     reader,
@@ -91,29 +91,36 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onMastersChanged: masters.changed,
     onRead: telemetry.estateRead,
   });
-  const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
-  const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
-  const members = createMemberWatch(redisOf(config));
-  const redisRefusals = createRefusalWatch(redisOf(config), () => bridge.recovery.streams.masters);
+  const { auditor } = resources.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
+  const refusals = resources.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
+  const members = createMemberWatch(toRedisAddress(config));
+  const redisRefusals = createRefusalWatch(toRedisAddress(config), () => bridge.recovery.streams.masters);
   const outcomes = createOutcomes({
     ask: (report, call) => bus.request(estateNoteOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
     onWaiting: telemetry.outcomesWait,
   });
-  const readChannels = (): OwnVitals => ({
+  const readChannelVitals = (): OwnVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.lastingFault(),
     redis_refusals: redisRefusals.list(),
     ...saltBox?.vitals(),
   });
-  const vitals = createMergerVitals(config, readChannels);
-  const answering = createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals });
+  const vitals = createMergerVitals(config, readChannelVitals);
+  const handlers = createRequestHandlers(config, { bus, auditor, estate, refusals, telemetry, vitals });
   const wakeSession = (): void => jobs.beat.wake();
-  const standsDown = (): boolean => fitness.standsDown();
-  const bridge = work.use(
-    openBridge(config, answering, { reader, telemetry, outcomes, vitals, wakeSession, standsDown }),
+  const isStandingDown = (): boolean => fitness.standsDown();
+  const bridge = resources.use(
+    openBridge(config, handlers, {
+      reader,
+      telemetry,
+      outcomes,
+      vitals,
+      wakeSession,
+      standsDown: isStandingDown,
+    }),
   );
-  const fitness = work.use(
+  const fitness = resources.use(
     startFitness({
       service: 'pillar-merger',
       hostName: config.hostName,
@@ -124,16 +131,21 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
       logger,
     }),
   );
-  const saltBox = listenToSaltBox(config, answering, { telemetry, outcomes, standsDown }, work);
-  const jobParts = { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry };
-  const jobs = work.use(startJobs(mergerJobs(jobParts), metrics));
+  const saltBox = listenToSaltBox(
+    config,
+    handlers,
+    { telemetry, outcomes, standsDown: isStandingDown },
+    resources,
+  );
+  const jobDeps = { bridge, members, redisRefusals, estate, masters, refusals, outcomes, telemetry };
+  const jobs = resources.use(startJobs(mergerJobs(jobDeps), metrics));
   // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
-  work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
+  resources.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
   const readVitals = withReadiness(health, async () => ({
     ...(await vitals.read()),
     requests: await telemetry.countRequests(),
   }));
-  work.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness }, bridge));
+  resources.use(await serveBus(config, { bus, estate, telemetry, readVitals, fitness }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
@@ -141,7 +153,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   if (saltBox !== undefined) health.addCheck('salt-box', saltBox.check, { isOptional: true });
   const { opsHost: host, opsPort: port } = config;
   const ops = await createOpsServer({ host, port, health, metrics, logger });
-  const running = work.move();
+  const running = resources.move();
   return {
     url: ops.url,
     announce: { url: ops.url },
@@ -154,7 +166,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   };
 }
 
-type BridgeParts = {
+type BridgeDeps = {
   bus: Bus;
   auditor: Auditor;
   reader: EstateReader;
@@ -167,43 +179,43 @@ type BridgeParts = {
   standsDown(): boolean;
 };
 
-type MergeParts = Omit<BridgeParts, 'reader' | 'outcomes' | 'wakeSession' | 'standsDown'>;
+type MergeHandlerDeps = Omit<BridgeDeps, 'reader' | 'outcomes' | 'wakeSession' | 'standsDown'>;
 
-type BridgeAnswering = Answering & { forwardStatus: ForwardStatus };
+type BridgeHandlers = Answering & { forwardStatus: ForwardStatus };
 
-function createAnswering(config: MergerConfig, parts: MergeParts): BridgeAnswering {
-  const mergeDeps = createMergeDeps(config, parts);
+function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): BridgeHandlers {
+  const mergeDeps = createMergeDeps(config, deps);
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
     answer: (request, call, { reserve }) => answerRewrapped(request, { ...mergeDeps, reserve }, call),
     forwardStatus: createStatusForwarder({
       ...mergeDeps,
       send: (status, call) =>
-        parts.bus.request(estateNoteOutcomes, { outcomes: [], served: [], status }, call),
+        deps.bus.request(estateNoteOutcomes, { outcomes: [], served: [], status }, call),
     }),
     async recordRefusal(refusal) {
-      parts.telemetry.mergeRefused(refusal.code);
-      await parts.refusals.record(refusal);
+      deps.telemetry.mergeRefused(refusal.code);
+      await deps.refusals.record(refusal);
     },
   };
 }
 
 /**
- * Returns undefined unless Salt.Box's channel is configured. The listener and its jobs are disposed along with `work`.
+ * Returns undefined unless Salt.Box's channel is configured. The listener and its jobs are disposed along with `resources`.
  */
 function listenToSaltBox(
   config: MergerConfig,
-  answering: Answering,
-  { telemetry, outcomes, standsDown }: Pick<BridgeParts, 'telemetry' | 'outcomes' | 'standsDown'>,
-  work: AsyncDisposableStack,
+  handlers: Answering,
+  { telemetry, outcomes, standsDown }: Pick<BridgeDeps, 'telemetry' | 'outcomes' | 'standsDown'>,
+  resources: AsyncDisposableStack,
 ) {
   const { saltBoxRedisUrl: url, saltBoxTokensDir: tokensDir } = config;
   if (url === undefined || tokensDir === undefined) return undefined;
   telemetry.saltBox.enabled();
   const { saltBoxRedisUser: user, saltBoxRedisPassword: password, saltBoxRedisCaFile: caFile } = config;
-  const listener = work.use(
+  const listener = resources.use(
     createSaltBoxListener({
-      ...answering,
+      ...handlers,
       redis: { url, user, password: password?.reveal(), caFile, serverName: config.saltBoxRedisServerName },
       tokensDir,
       standsDown,
@@ -213,11 +225,11 @@ function listenToSaltBox(
       events: notingSaltBox(telemetry.saltBox, outcomes),
     }),
   );
-  const jobs = work.use(startJobs(saltBoxJobs(listener), telemetry));
+  const jobs = resources.use(startJobs(saltBoxJobs(listener), telemetry));
   return listener;
 }
 
-function redisOf(config: MergerConfig): RedisAddress {
+function toRedisAddress(config: MergerConfig): RedisAddress {
   const {
     redisUrl: url,
     redisUser: user,
@@ -236,7 +248,7 @@ function redisOf(config: MergerConfig): RedisAddress {
 
 function openBridge(
   config: MergerConfig,
-  answering: BridgeAnswering,
+  handlers: BridgeHandlers,
   {
     reader,
     telemetry,
@@ -244,16 +256,16 @@ function openBridge(
     vitals,
     wakeSession,
     standsDown,
-  }: Omit<BridgeParts, 'bus' | 'auditor' | 'estate' | 'refusals'>,
+  }: Omit<BridgeDeps, 'bus' | 'auditor' | 'estate' | 'refusals'>,
 ): Bridge {
   return createBridge({
-    redis: redisOf(config),
+    redis: toRedisAddress(config),
     requireSealed: config.requireSealed,
     concurrency: config.concurrency,
     claimIdleMs: config.claimIdleMs,
     backlogMs: config.backlogMs,
     listMasters: async () => (await reader.listMasters()).map(({ id }) => id),
-    ...answering,
+    ...handlers,
     openSeal: createSealOpener({
       keys: readBridgeKeys(config.bridgeKeyFiles ?? []),
       requireSealed: config.requireSealed,
@@ -269,7 +281,10 @@ function openBridge(
   });
 }
 
-function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }: MergeParts): MergeDeps {
+function createMergeDeps(
+  config: MergerConfig,
+  { bus, auditor, estate, vitals }: MergeHandlerDeps,
+): MergeDeps {
   const kms = askingTwice(bus);
   const keys = createKeySet({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
   return {
@@ -280,7 +295,11 @@ function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }:
     askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
     askGenerate: (request, call) => bus.request(estateGenerate, request, call),
     registerMinion: (request, call) =>
-      registerMinion(request, (message, c) => bus.request(estateRegisterMinion, message, c), call),
+      registerMinion(
+        request,
+        (message, attemptCall) => bus.request(estateRegisterMinion, message, attemptCall),
+        call,
+      ),
     policy: config.pillarenvPolicy,
     beginRecord: (request) => beginMergeRecord(auditor, request),
   };
@@ -294,7 +313,7 @@ function serveBus(
     telemetry,
     readVitals,
     fitness,
-  }: Pick<BridgeParts, 'bus' | 'estate' | 'telemetry'> & {
+  }: Pick<BridgeDeps, 'bus' | 'estate' | 'telemetry'> & {
     readVitals(): Promise<OwnVitals>;
     fitness: Fitness;
   },

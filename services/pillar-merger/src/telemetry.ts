@@ -12,7 +12,7 @@ import type { Dropped } from './salt-box/listener.ts';
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 /** Codes that indicate a problem in Colonnade rather than in the request. */
-const TROUBLE: ReadonlySet<string> = new Set([
+const SERVER_ERROR_CODES: ReadonlySet<string> = new Set([
   'unavailable',
   'kms_unavailable',
   'kms_refused',
@@ -21,35 +21,35 @@ const TROUBLE: ReadonlySet<string> = new Set([
 ]);
 
 /** Codes for a request that was rightly refused. Any other failure counts against the master's merges. */
-const REFUSALS: ReadonlySet<string> = new Set([
+const REFUSAL_CODES: ReadonlySet<string> = new Set([
   'bad_request',
   'forbidden',
   'unknown_minion',
   'stale_inventory',
 ]);
 
-const WARN_EVERY_MS = 1000;
+const WARN_INTERVAL_MS = 1000;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
-  const counters = requestMetrics(metrics);
+  const counters = createRequestMetrics(metrics);
   return {
-    ...requestTelemetry(logger, metrics, counters),
+    ...createRequestTelemetry(logger, metrics, counters),
     flow: metrics.flow,
     countRequests: () => totalOf(counters.requests),
-    ...sealTelemetry(metrics),
-    ...redisTelemetry(logger, metrics),
-    ...estateTelemetry(metrics),
-    saltBox: saltBoxTelemetry(logger, metrics, counters),
+    ...createSealTelemetry(metrics),
+    ...createRedisTelemetry(logger, metrics),
+    ...createEstateTelemetry(metrics),
+    saltBox: createSaltBoxTelemetry(logger, metrics, counters),
     outcomeDropped: () => metrics.flow('outcomes').dropped(1, 'pillar-api has not taken the earlier ones'),
     outcomesWait: (count: number) => metrics.flow('outcomes').waiting(count),
     jobFailed: (job: string, error: unknown) => logUnlessOutage(logger, job, error),
   };
 }
 
-type RequestMetrics = ReturnType<typeof requestMetrics>;
+type RequestMetrics = ReturnType<typeof createRequestMetrics>;
 
 /** The metrics that the bridge and Salt.Box's channel share, so that the same alerts cover both. */
-function requestMetrics(metrics: Metrics) {
+function createRequestMetrics(metrics: Metrics) {
   const requests = metrics.counter('merger_requests_total', 'Requests from masters, by result.', ['code']);
   const seconds = metrics.histogram(
     'merger_request_seconds',
@@ -57,17 +57,17 @@ function requestMetrics(metrics: Metrics) {
     ['code'],
   );
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
-  const noteFailure = (master: string, code: string, error: ColonnadeError | undefined): void => {
-    if (REFUSALS.has(code)) return;
-    const why = error?.message ?? 'the master had stopped waiting';
+  const recordFailure = (master: string, code: string, error: ColonnadeError | undefined): void => {
+    if (REFUSAL_CODES.has(code)) return;
+    const reason = error?.message ?? 'the master had stopped waiting';
     metrics
       .flow('merges', master)
-      .failed(new ColonnadeError('unavailable', `${why} (${code})`, { cause: error }));
+      .failed(new ColonnadeError('unavailable', `${reason} (${code})`, { cause: error }));
   };
-  return { requests, seconds, claimed, noteFailure };
+  return { requests, seconds, claimed, noteFailure: recordFailure };
 }
 
-function requestTelemetry(
+function createRequestTelemetry(
   logger: Logger,
   metrics: Metrics,
   { requests, seconds, claimed, noteFailure }: RequestMetrics,
@@ -92,7 +92,7 @@ function requestTelemetry(
       if (code === 'ok') return;
       const { master, id, deliveries } = entry;
       if (!wasAnswered) noteFailure(master, code, error);
-      const facts = {
+      const fields = {
         code,
         master,
         entry: id,
@@ -100,9 +100,9 @@ function requestTelemetry(
         durationMs: Math.round(durationMs),
         reason: error?.message,
       };
-      if (code === 'internal') logger.error({ ...facts, err: error }, 'request failed');
-      else if (TROUBLE.has(code)) logger.warn({ ...facts, err: error }, 'request failed');
-      else logger.info(facts, 'request refused');
+      if (code === 'internal') logger.error({ ...fields, err: error }, 'request failed');
+      else if (SERVER_ERROR_CODES.has(code)) logger.warn({ ...fields, err: error }, 'request failed');
+      else logger.info(fields, 'request refused');
     },
     statusFailed(master: string, { code, message: reason }: ColonnadeError) {
       logger.warn({ code, master, reason }, "master's report failed");
@@ -123,34 +123,34 @@ function requestTelemetry(
   };
 }
 
-function sealTelemetry(metrics: Metrics) {
-  const plain = metrics.counter(
+function createSealTelemetry(metrics: Metrics) {
+  const plainRequests = metrics.counter(
     'merger_plain_requests_total',
     'Requests on the bridge that were not sealed.',
     ['master'],
   );
   // `colonnade doctor` reads the metrics only once, so it needs a timestamp to tell whether plain requests are still
   // arriving.
-  const last = metrics.gauge(
+  const lastPlainRequest = metrics.gauge(
     'merger_last_plain_request_timestamp_seconds',
     'Time of the last request that was not sealed.',
     ['master'],
   );
   return {
     plainRequest(master: string) {
-      plain.inc({ master });
-      last.setToCurrentTime({ master });
+      plainRequests.inc({ master });
+      lastPlainRequest.setToCurrentTime({ master });
     },
   };
 }
 
-const DROPPED: Readonly<Record<Dropped, string>> = {
+const DROP_MESSAGES: Readonly<Record<Dropped, string>> = {
   unreadable: 'it is too long, or has no valid master or reply_to',
   no_token: 'its master has no token',
   overloaded: 'too many requests are open',
 };
 
-function saltBoxTelemetry(
+function createSaltBoxTelemetry(
   logger: Logger,
   metrics: Metrics,
   { requests, seconds, claimed, noteFailure }: RequestMetrics,
@@ -168,26 +168,30 @@ function saltBoxTelemetry(
   // Anyone with access to that Redis can send messages, so each kind of log line is rate limited. The metrics count
   // them all.
   const limiter = createRateLimiter({ perMinute: 6, burst: 10 });
-  const loggerFor = (kind: string) => (limiter.take(kind).allowed ? logger : undefined);
+  const getRateLimitedLogger = (kind: string) => (limiter.take(kind).allowed ? logger : undefined);
   return {
     enabled: () => enabled.set(1),
-    subscribed: () => loggerFor('subscribed')?.info({}, 'Salt.Box channel works'),
-    unusable: (reason: string) => loggerFor('unusable')?.warn({ reason }, 'Salt.Box channel is not working'),
+    subscribed: () => getRateLimitedLogger('subscribed')?.info({}, 'Salt.Box channel works'),
+    unusable: (reason: string) =>
+      getRateLimitedLogger('unusable')?.warn({ reason }, 'Salt.Box channel is not working'),
     uncounted: (reason: string) =>
-      loggerFor('uncounted')?.warn(
+      getRateLimitedLogger('uncounted')?.warn(
         { reason },
         "cannot check whether Salt.Box still answers: the merger's Redis user needs +pubsub|numsub",
       ),
-    dropped(why: Dropped, facts: object) {
-      messages.inc({ outcome: why });
+    dropped(reason: Dropped, fields: object) {
+      messages.inc({ outcome: reason });
       // A missing token is not a drop, because another merger may have it. An unreadable message is not a request.
-      if (why === 'overloaded') metrics.flow('salt_box').dropped(1, DROPPED[why]);
-      if (why === 'no_token') metrics.flow('salt_box').failed(DROPPED[why]);
-      loggerFor(`dropped ${why}`)?.warn(facts, `Salt.Box request dropped: ${DROPPED[why]}`);
+      if (reason === 'overloaded') metrics.flow('salt_box').dropped(1, DROP_MESSAGES[reason]);
+      if (reason === 'no_token') metrics.flow('salt_box').failed(DROP_MESSAGES[reason]);
+      getRateLimitedLogger(`dropped ${reason}`)?.warn(
+        fields,
+        `Salt.Box request dropped: ${DROP_MESSAGES[reason]}`,
+      );
     },
     takenOver({ master }: Pick<Request, 'master'>) {
       claimed.inc();
-      loggerFor('taken over')?.info({ master }, 'Salt.Box request taken over');
+      getRateLimitedLogger('taken over')?.info({ master }, 'Salt.Box request taken over');
     },
     ended({ master, startedMs }: Pick<Request, 'master' | 'startedMs'>, { code, error }: Outcome) {
       messages.inc({ outcome: code === 'other_merger' ? code : 'handled' });
@@ -197,19 +201,21 @@ function saltBoxTelemetry(
       seconds.observe({ code }, durationMs / 1000);
       if (code === 'ok') return;
       noteFailure(master, code, error);
-      const facts = { code, master, durationMs: Math.round(durationMs), reason: error?.message };
-      if (code === 'internal') loggerFor(code)?.error({ ...facts, err: error }, 'Salt.Box request failed');
-      else if (TROUBLE.has(code)) loggerFor(code)?.warn({ ...facts, err: error }, 'Salt.Box request failed');
-      else loggerFor(code)?.info(facts, 'Salt.Box request refused');
+      const fields = { code, master, durationMs: Math.round(durationMs), reason: error?.message };
+      if (code === 'internal')
+        getRateLimitedLogger(code)?.error({ ...fields, err: error }, 'Salt.Box request failed');
+      else if (SERVER_ERROR_CODES.has(code))
+        getRateLimitedLogger(code)?.warn({ ...fields, err: error }, 'Salt.Box request failed');
+      else getRateLimitedLogger(code)?.info(fields, 'Salt.Box request refused');
     },
   };
 }
 
-function redisTelemetry(logger: Logger, metrics: Metrics) {
+function createRedisTelemetry(logger: Logger, metrics: Metrics) {
   const usable = metrics.gauge('merger_redis_usable', '1 while the bridge can use its Redis.', []);
   let warnedAtMs = Number.NEGATIVE_INFINITY;
-  const faults = metrics.counter('merger_redis_faults_total', 'Errors on the connection to Redis.', []);
-  const streamFaults = metrics.counter(
+  const redisErrors = metrics.counter('merger_redis_faults_total', 'Errors on the connection to Redis.', []);
+  const streamRepairs = metrics.counter(
     'merger_stream_faults_total',
     'Request streams that had to be repaired.',
     ['kind'],
@@ -221,7 +227,7 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
   );
   return {
     streamFault({ master, kind, dropped: entries }: StreamFault) {
-      streamFaults.inc({ kind });
+      streamRepairs.inc({ kind });
       dropped.inc({ kind }, entries);
       metrics.flow('merges', master).dropped(entries, `its stream in Redis had to be repaired (${kind})`);
       logger.warn({ master, kind, dropped: entries }, 'request stream repaired');
@@ -240,16 +246,16 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
       logger.warn({ reason }, 'bridge stopped');
     },
     redisFault(error: Error) {
-      faults.inc();
+      redisErrors.inc();
       // An outage produces many identical errors, so limit the logging.
-      if (performance.now() - warnedAtMs < WARN_EVERY_MS) return;
+      if (performance.now() - warnedAtMs < WARN_INTERVAL_MS) return;
       warnedAtMs = performance.now();
       logger.warn({ reason: error.message }, 'redis fault');
     },
   };
 }
 
-function estateTelemetry(metrics: Metrics) {
+function createEstateTelemetry(metrics: Metrics) {
   const seconds = metrics.histogram('merger_estate_read_seconds', 'Duration of a store read.', []);
   const pieces = metrics.counter(
     'merger_estate_pieces_total',
@@ -258,10 +264,18 @@ function estateTelemetry(metrics: Metrics) {
   );
   const cleared = metrics.counter('merger_estate_cleared_total', 'Times the whole cache was dropped.', []);
   return {
-    estateRead({ keys, durationMs, cleared: all }: { keys: number; durationMs: number; cleared: boolean }) {
+    estateRead({
+      keys,
+      durationMs,
+      cleared: wasCleared,
+    }: {
+      keys: number;
+      durationMs: number;
+      cleared: boolean;
+    }) {
       seconds.observe(durationMs / 1000);
       pieces.inc(keys);
-      if (all) cleared.inc();
+      if (wasCleared) cleared.inc();
     },
   };
 }

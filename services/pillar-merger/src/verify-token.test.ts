@@ -17,7 +17,7 @@ import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { assertMutantsRefused } from '../../../test/support/fuzz.ts';
 import { createTokenVerifier } from './verify-token.ts';
 
-type Changes = {
+type TokenOverrides = {
   typ?: string;
   kid?: string;
   iss?: string;
@@ -30,29 +30,29 @@ type Changes = {
 
 /** Creates a fake KMS's keys and signs tokens with them. */
 async function createKeys() {
-  const names: string[] = [];
+  const kids: string[] = [];
   const pairs = new Map<string, Awaited<ReturnType<typeof generateKeyPair>>>();
   let fetches = 0;
-  let away = false;
+  let isDown = false;
   const add = async (kid: string): Promise<void> => {
-    names.push(kid);
+    kids.push(kid);
     pairs.set(kid, await generateKeyPair('EdDSA', { crv: 'Ed25519', extractable: true }));
   };
   const fetchKeys = async (): Promise<Jwks> => {
     fetches += 1;
-    if (away) throw new ColonnadeError('unavailable', 'away');
-    const jwks = names.map(async (kid) => {
+    if (isDown) throw new ColonnadeError('unavailable', 'away');
+    const jwks = kids.map(async (kid) => {
       const { x } = await exportJWK((pairs.get(kid) ?? assert.fail()).publicKey);
       return { kty: 'OKP', crv: 'Ed25519', x: String(x), kid, use: 'sig', alg: 'EdDSA' } as const;
     });
     const keys = await Promise.all(jwks);
-    return { issuer: 'https://colonnade.example', keys, master_kids: [...names] };
+    return { issuer: 'https://colonnade.example', keys, master_kids: [...kids] };
   };
-  const sign = async (changes: Changes = {}): Promise<string> => {
-    const { typ = MASTER_TOKEN_TYP, kid = 'k1', iss = IDENTITY_ISSUER, aud = BRIDGE_AUDIENCE } = changes;
-    const { sub = masterSubject('m1'), exp = Math.floor(Date.now() / 1000) + 60 } = changes;
-    const { nbf = 0 } = changes;
-    const jti = 'jti' in changes ? changes.jti : 'token-1';
+  const sign = async (overrides: TokenOverrides = {}): Promise<string> => {
+    const { typ = MASTER_TOKEN_TYP, kid = 'k1', iss = IDENTITY_ISSUER, aud = BRIDGE_AUDIENCE } = overrides;
+    const { sub = masterSubject('m1'), exp = Math.floor(Date.now() / 1000) + 60 } = overrides;
+    const { nbf = 0 } = overrides;
+    const jti = 'jti' in overrides ? overrides.jti : 'token-1';
     const token = new SignJWT(jti === undefined ? {} : { jti })
       .setProtectedHeader({ alg: 'EdDSA', typ, kid })
       .setIssuer(iss)
@@ -63,18 +63,18 @@ async function createKeys() {
       .setExpirationTime(exp);
     return token.sign((pairs.get(kid) ?? (await generateKeyPair('EdDSA'))).privateKey);
   };
-  const setAway = (is: boolean): void => {
-    away = is;
+  const setDown = (value: boolean): void => {
+    isDown = value;
   };
-  const drop = (kid: string): void => void names.splice(names.indexOf(kid), 1);
+  const drop = (kid: string): void => void kids.splice(kids.indexOf(kid), 1);
   await add('k1');
-  return { drop, add, fetchKeys, sign, fetches: () => fetches, setAway };
+  return { drop, add, fetchKeys, sign, fetches: () => fetches, setAway: setDown };
 }
 
-const codeOf = async (work: Promise<unknown>): Promise<ErrorCode | undefined> =>
+const getErrorCode = async (work: Promise<unknown>): Promise<ErrorCode | undefined> =>
   work.then(
     () => undefined,
-    (thrown) => (thrown as ColonnadeError).code,
+    (error) => (error as ColonnadeError).code,
   );
 
 test('accepts only a token that the KMS signed for this master', async () => {
@@ -82,7 +82,7 @@ test('accepts only a token that the KMS signed for this master', async () => {
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
   assert.deepEqual(await verify(await keys.sign(), 'm1'), { tokenId: 'token-1' });
   const now = Math.floor(Date.now() / 1000);
-  const bad: Changes[] = [
+  const invalidOverrides: TokenOverrides[] = [
     { typ: 'JWT' },
     { nbf: now + 30 },
     { iss: 'someone' },
@@ -93,15 +93,15 @@ test('accepts only a token that the KMS signed for this master', async () => {
     { exp: now - 60 },
     { kid: 'unknown' },
   ];
-  for (const changes of bad) {
+  for (const overrides of invalidOverrides) {
     assert.equal(
-      await codeOf(verify(await keys.sign(changes), 'm1')),
+      await getErrorCode(verify(await keys.sign(overrides), 'm1')),
       'unauthorized',
-      JSON.stringify(changes),
+      JSON.stringify(overrides),
     );
   }
   for (const text of ['', 'x', 'a.b.c', `${await keys.sign()}x`])
-    assert.equal(await codeOf(verify(text, 'm1')), 'unauthorized');
+    assert.equal(await getErrorCode(verify(text, 'm1')), 'unauthorized');
 });
 
 test('a cached token still expires, and is still valid for only one master', async () => {
@@ -110,9 +110,9 @@ test('a cached token still expires, and is still valid for only one master', asy
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }), () => nowMs);
   const token = await keys.sign({ exp: Math.floor(nowMs / 1000) + 30 });
   await verify(token, 'm1');
-  assert.equal(await codeOf(verify(token, 'm2')), 'unauthorized');
+  assert.equal(await getErrorCode(verify(token, 'm2')), 'unauthorized');
   nowMs += 60_000;
-  assert.equal(await codeOf(verify(token, 'm1')), 'unauthorized');
+  assert.equal(await getErrorCode(verify(token, 'm1')), 'unauthorized');
 });
 
 test('a new key costs one more fetch, and unknown keys cannot trigger many', async () => {
@@ -126,7 +126,7 @@ test('a new key costs one more fetch, and unknown keys cannot trigger many', asy
   await slow(await keys.sign(), 'm1');
   const before = keys.fetches();
   for (let i = 0; i < 20; i++)
-    assert.equal(await codeOf(slow(await keys.sign({ kid: `u${i}` }), 'm1')), 'unauthorized');
+    assert.equal(await getErrorCode(slow(await keys.sign({ kid: `u${i}` }), 'm1')), 'unauthorized');
   assert.equal(keys.fetches(), before);
 });
 
@@ -142,7 +142,7 @@ test('fails with kms_unavailable until the keys are fetched, then works without 
   const keys = await createKeys();
   keys.setAway(true);
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, cooldownMs: 0, maxAgeMs: 0 }));
-  assert.equal(await codeOf(verify(await keys.sign(), 'm1')), 'kms_unavailable');
+  assert.equal(await getErrorCode(verify(await keys.sign(), 'm1')), 'kms_unavailable');
   keys.setAway(false);
   await verify(await keys.sign(), 'm1');
   keys.setAway(true);
@@ -169,18 +169,18 @@ test("accepts a master's own identity in place of its token, under its enrollmen
       .sign(pair.privateKey);
   const master = { kind: 'master', master: 'm1' };
   const sid = 'enrolment-00000001';
-  const good = await sign(master, masterSubject('m1'), sid);
-  assert.deepEqual(await verify(good, 'm1'), { tokenId: sid });
-  assert.deepEqual(await verify(good, 'm1'), { tokenId: sid });
-  assert.equal(await codeOf(verify(good, 'm2')), 'unauthorized');
+  const validToken = await sign(master, masterSubject('m1'), sid);
+  assert.deepEqual(await verify(validToken, 'm1'), { tokenId: sid });
+  assert.deepEqual(await verify(validToken, 'm1'), { tokenId: sid });
+  assert.equal(await getErrorCode(verify(validToken, 'm2')), 'unauthorized');
   const task = { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' };
-  for (const bad of [
+  for (const invalidToken of [
     await sign(master, masterSubject('m1')),
     await sign(master, masterSubject('m2'), sid),
     await sign(task, 'task:t1', sid),
     await sign({ kind: 'minion', master: 'm1', minion: 'web-1' }, 'minion:m1:web-1', sid),
   ])
-    assert.equal(await codeOf(verify(bad, 'm1')), 'unauthorized');
+    assert.equal(await getErrorCode(verify(invalidToken, 'm1')), 'unauthorized');
 });
 
 test('rejects every mutation of a valid token, however it is encoded', async () => {
@@ -200,7 +200,7 @@ test('a cached token is rejected once its key is removed', async () => {
   keys.drop('k1');
   await verify(token, 'm1');
   now += JWKS_MAX_AGE_MS + 1;
-  assert.equal(await codeOf(verify(token, 'm1')), 'unauthorized');
+  assert.equal(await getErrorCode(verify(token, 'm1')), 'unauthorized');
 });
 
 test('keys for identities and keys for master tokens are not interchangeable', async () => {
@@ -219,15 +219,15 @@ test('keys for identities and keys for master tokens are not interchangeable', a
       .setNotBefore(0)
       .setExpirationTime('5m')
       .sign(pair.privateKey);
-  const made = await sign(MASTER_TOKEN_TYP, IDENTITY_ISSUER, BRIDGE_AUDIENCE);
-  const identity = await sign(WORKLOAD_TOKEN_TYP, issuer, WORKLOAD_AUDIENCE);
-  for (const [master_kids, good, bad] of [
-    [['k'], made, identity],
-    [[], identity, made],
+  const masterToken = await sign(MASTER_TOKEN_TYP, IDENTITY_ISSUER, BRIDGE_AUDIENCE);
+  const workloadToken = await sign(WORKLOAD_TOKEN_TYP, issuer, WORKLOAD_AUDIENCE);
+  for (const [master_kids, validToken, invalidToken] of [
+    [['k'], masterToken, workloadToken],
+    [[], workloadToken, masterToken],
   ] as const) {
     const fetchKeys = async () => ({ issuer, keys: [jwk], master_kids: [...master_kids] });
     const verify = createTokenVerifier(createKeySet({ fetchKeys }));
-    assert.equal(await codeOf(verify(good, 'm1')), undefined);
-    assert.equal(await codeOf(verify(bad, 'm1')), 'unauthorized');
+    assert.equal(await getErrorCode(verify(validToken, 'm1')), undefined);
+    assert.equal(await getErrorCode(verify(invalidToken, 'm1')), 'unauthorized');
   }
 });

@@ -19,39 +19,46 @@ export type MergerVitals = {
 /** A token or key that no master has used for this long is assumed to have been replaced. */
 const IN_USE_MS = 86_400_000;
 
-/** @param readChannels returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
-export function createMergerVitals(config: MergerConfig, readChannels: () => OwnVitals): MergerVitals {
+/** @param readChannelVitals returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
+export function createMergerVitals(config: MergerConfig, readChannelVitals: () => OwnVitals): MergerVitals {
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
-  const saltBox = saltBoxUrl.startsWith('rediss:') ? listServers("Salt.Box's Redis", saltBoxUrl, 6379) : [];
+  const saltBoxServers = saltBoxUrl.startsWith('rediss:')
+    ? listServers("Salt.Box's Redis", saltBoxUrl, 6379)
+    : [];
   const readRedis = createVitalsReader({
     certificateFiles: [config.redisCaFile, config.redisCertFile, config.saltBoxRedisCaFile],
-    servers: [...listRedis(config), ...saltBox],
+    servers: [...listRedisServers(config), ...saltBoxServers],
   });
-  const used = new Map<string, { token: MasterToken; atMs: number }>();
-  const keys = new Map<string, TimedBridgeKeyUse>();
+  const tokenUses = new Map<string, { token: MasterToken; atMs: number }>();
+  const keyUses = new Map<string, TimedBridgeKeyUse>();
   return {
-    noteToken: (token) => void used.set(token.id, { token, atMs: Date.now() }),
+    noteToken: (token) => void tokenUses.set(token.id, { token, atMs: Date.now() }),
     noteKey(use) {
       // A sender can make up any number of key IDs, so keep only its latest unknown one.
       const name = use.state === 'unknown' ? use.master : `${use.master} ${use.key_id}`;
-      keys.set(name, { ...use, at_ms: Date.now() });
+      keyUses.set(name, { ...use, at_ms: Date.now() });
     },
-    notePlain: (master) => void keys.delete(master),
+    notePlain: (master) => void keyUses.delete(master),
     async read() {
-      for (const [name, { at_ms }] of keys) if (Math.abs(Date.now() - at_ms) > IN_USE_MS) keys.delete(name);
-      for (const [id, { atMs }] of used) if (Math.abs(Date.now() - atMs) > IN_USE_MS) used.delete(id);
+      for (const [name, { at_ms }] of keyUses)
+        if (Math.abs(Date.now() - at_ms) > IN_USE_MS) keyUses.delete(name);
+      for (const [id, { atMs }] of tokenUses)
+        if (Math.abs(Date.now() - atMs) > IN_USE_MS) tokenUses.delete(id);
       return {
         ...(await readRedis()),
-        bridge_keys: [...keys.values()],
-        master_tokens: Array.from(used.values(), ({ token, atMs }) => ({ ...token, used_at_ms: atMs })),
-        ...readChannels(),
+        bridge_keys: [...keyUses.values()],
+        master_tokens: Array.from(tokenUses.values(), ({ token, atMs }) => ({ ...token, used_at_ms: atMs })),
+        ...readChannelVitals(),
       };
     },
   };
 }
 
 /** With Sentinels, the host in the URL is ignored. */
-function listRedis({ redisUrl, redisSentinels }: MergerConfig): TlsServer[] {
+function listRedisServers({ redisUrl, redisSentinels }: MergerConfig): TlsServer[] {
   if (!redisUrl.startsWith('rediss:')) return [];
-  return redisSentinels?.map((one) => ({ name: 'Sentinel', ...one })) ?? listServers('Redis', redisUrl, 6379);
+  return (
+    redisSentinels?.map((sentinel) => ({ name: 'Sentinel', ...sentinel })) ??
+    listServers('Redis', redisUrl, 6379)
+  );
 }

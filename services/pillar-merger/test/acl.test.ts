@@ -29,8 +29,8 @@ import { createReplyStore, type StoreReply } from '../src/bridge/replies.ts';
 import { createStreams } from '../src/bridge/streams.ts';
 
 const password = randomBytes(12).toString('hex');
-const OWN = bridgeRequestKey('m1');
-const FOREIGN = bridgeRequestKey('m2');
+const OWN_STREAM = bridgeRequestKey('m1');
+const FOREIGN_STREAM = bridgeRequestKey('m2');
 let server: RedisServer;
 let storeReply: StoreReply;
 let merger: Redis;
@@ -64,20 +64,21 @@ before(async () => {
   await loadFunctions(merger);
   storeReply = createReplyStore(merger);
   await merger.set(BRIDGE_ALIVE_KEY, 'x');
-  for (const key of [OWN, FOREIGN]) await merger.xgroup('CREATE', key, BRIDGE_GROUP, '0', 'MKSTREAM');
+  for (const key of [OWN_STREAM, FOREIGN_STREAM])
+    await merger.xgroup('CREATE', key, BRIDGE_GROUP, '0', 'MKSTREAM');
 });
 after(async () => {
   for (const redis of [merger, master, admin]) redis.disconnect();
   await server[Symbol.asyncDispose]();
 });
 
-const request = (key = OWN, max: number = LIMITS.bridgeQueueLength) =>
+const request = (key = OWN_STREAM, max: number = LIMITS.bridgeQueueLength) =>
   master.fcall(BRIDGE_FN_REQUEST, 1, key, max, '{}');
 
 test("a master's permissions are enough for everything it does", async () => {
   const id = String(await request());
   assert.match(id, /^\d+-\d+$/u);
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
   assert.equal(await storeReply(reply), true);
   assert.deepEqual(await master.blpop(bridgeReplyKey('m1', id), 1), [bridgeReplyKey('m1', id), 'the reply']);
@@ -85,7 +86,7 @@ test("a master's permissions are enough for everything it does", async () => {
 
 test('a merger without permission to acknowledge gets an error, and a broken stream fails only its own reply', async () => {
   const id = String(await request());
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
   await admin.acl('SETUSER', 'pillar-merger', '-xack');
   await assert.rejects(storeReply(reply), /can't run this command|no permissions/u);
@@ -100,40 +101,40 @@ test('a master can read which minions to refresh', async () => {
   const id = await addRefresh(merger, { master: 'm1', generation: 'g', minions: ['web-1', 'schön'] });
   assert.ok(Number(await merger.call('PEXPIRE', key, 600_000, 'LT')) === 1, 'it would stay forever');
   const text = '{"generation":"g","minions":["web-1","schön"],"v":1}';
-  const read = await master.xread('BLOCK', 100, 'STREAMS', key, '0');
-  assert.deepEqual(read, [[key, [[id, ['data', text]]]]]);
+  const entries = await master.xread('BLOCK', 100, 'STREAMS', key, '0');
+  assert.deepEqual(entries, [[key, [[id, ['data', text]]]]]);
   assert.deepEqual(await master.xrevrange(key, '+', '-', 'COUNT', 1), [[id, ['data', text]]]);
   assert.equal((await master.time()).length, 2);
 });
 
-const REFRESH = bridgeRefreshKey('m1');
-const refused: readonly (readonly [what: string, ...command: string[]])[] = [
-  ["another's stream through the function", 'FCALL', BRIDGE_FN_REQUEST, '1', FOREIGN, '10', '{}'],
-  ["another's stream", 'XADD', FOREIGN, '*', 'data', '{}'],
-  ["another's length", 'XLEN', FOREIGN],
+const REFRESH_STREAM = bridgeRefreshKey('m1');
+const deniedCommands: readonly (readonly [what: string, ...command: string[]])[] = [
+  ["another's stream through the function", 'FCALL', BRIDGE_FN_REQUEST, '1', FOREIGN_STREAM, '10', '{}'],
+  ["another's stream", 'XADD', FOREIGN_STREAM, '*', 'data', '{}'],
+  ["another's length", 'XLEN', FOREIGN_STREAM],
   ["another's replies", 'BLPOP', bridgeReplyKey('m2', '1-1'), '1'],
   ["another's replies, popped", 'LPOP', bridgeReplyKey('m2', '1-1')],
-  ['its own stream, read', 'XRANGE', OWN, '-', '+'],
-  ['its own stream, emptied', 'XTRIM', OWN, 'MAXLEN', '0'],
-  ['its own stream, deleted', 'DEL', OWN],
+  ['its own stream, read', 'XRANGE', OWN_STREAM, '-', '+'],
+  ['its own stream, emptied', 'XTRIM', OWN_STREAM, 'MAXLEN', '0'],
+  ['its own stream, deleted', 'DEL', OWN_STREAM],
   ["another's refreshes", 'XREAD', 'STREAMS', bridgeRefreshKey('m2'), '0'],
   ["another's last refresh", 'XREVRANGE', bridgeRefreshKey('m2'), '+', '-'],
-  ['its own requests, read as refreshes', 'XREAD', 'STREAMS', OWN, '0'],
-  ['a refresh made up', 'XADD', REFRESH, '*', 'data', '{}'],
-  ['a refresh made up through the function', 'FCALL', BRIDGE_FN_REQUEST, '1', REFRESH, '10', '{}'],
-  ['its refreshes, deleted', 'DEL', REFRESH],
-  ['a group on its refreshes', 'XGROUP', 'CREATE', REFRESH, 'g', '0'],
-  ['the group', 'XREADGROUP', 'GROUP', BRIDGE_GROUP, 'me', 'STREAMS', OWN, '>'],
-  ['an acknowledgement', 'XACK', OWN, BRIDGE_GROUP, '1-1'],
+  ['its own requests, read as refreshes', 'XREAD', 'STREAMS', OWN_STREAM, '0'],
+  ['a refresh made up', 'XADD', REFRESH_STREAM, '*', 'data', '{}'],
+  ['a refresh made up through the function', 'FCALL', BRIDGE_FN_REQUEST, '1', REFRESH_STREAM, '10', '{}'],
+  ['its refreshes, deleted', 'DEL', REFRESH_STREAM],
+  ['a group on its refreshes', 'XGROUP', 'CREATE', REFRESH_STREAM, 'g', '0'],
+  ['the group', 'XREADGROUP', 'GROUP', BRIDGE_GROUP, 'me', 'STREAMS', OWN_STREAM, '>'],
+  ['an acknowledgement', 'XACK', OWN_STREAM, BRIDGE_GROUP, '1-1'],
   ['a stream under a reply key', 'XADD', bridgeReplyKey('m1', 'x'), '*', 'data', '{}'],
-  ['its own stream, popped', 'LPOP', OWN],
+  ['its own stream, popped', 'LPOP', OWN_STREAM],
   ['a reply made up', 'RPUSH', bridgeReplyKey('m1', '1-1'), 'x'],
   [
     'a reply through the function',
     'FCALL',
     BRIDGE_FN_REPLY,
     '2',
-    OWN,
+    OWN_STREAM,
     bridgeReplyKey('m1', '1-1'),
     BRIDGE_GROUP,
     '1-1',
@@ -161,25 +162,25 @@ const refused: readonly (readonly [what: string, ...command: string[]])[] = [
   ['a channel', 'PUBLISH', 'x', 'y'],
   ['everything gone', 'FLUSHALL'],
   ['a snapshot', 'BGSAVE'],
-  ['the memory', 'DUMP', OWN],
+  ['the memory', 'DUMP', OWN_STREAM],
   ['a plain key', 'GET', 'x'],
   ['the server', 'INFO'],
   ['its end', 'SHUTDOWN', 'NOSAVE'],
 ];
-for (const [what, ...command] of refused) {
-  test(`a master is denied: ${what}`, async () => {
+for (const [description, ...command] of deniedCommands) {
+  test(`a master is denied: ${description}`, async () => {
     const [name = '', ...args] = command;
     await assert.rejects(master.call(name, ...args), /NOPERM|can't run this command or subcommand/u);
   });
 }
 
 test('the request function fails and adds nothing if no merger is alive or the queue is full', async () => {
-  const before = await merger.xlen(OWN);
-  await assert.rejects(request(OWN, before), /^ReplyError: OVERLOADED/u);
+  const before = await merger.xlen(OWN_STREAM);
+  await assert.rejects(request(OWN_STREAM, before), /^ReplyError: OVERLOADED/u);
   await merger.del(BRIDGE_ALIVE_KEY);
   await assert.rejects(request(), /^ReplyError: NO_MERGER/u);
   await merger.set(BRIDGE_ALIVE_KEY, 'x');
-  assert.equal(await merger.xlen(OWN), before);
+  assert.equal(await merger.xlen(OWN_STREAM), before);
 });
 
 test('the function enforces the queue limit, whatever the master asks for', async () => {
@@ -190,23 +191,25 @@ test('the function enforces the queue limit, whatever the master asks for', asyn
 
 test('an entry is answered once, by the merger that acknowledges it, and never after its deadline', async () => {
   const id = String(await request());
-  const late = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'x' };
-  assert.equal(await storeReply(late), false, 'not delivered yet');
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
-  assert.equal(await storeReply({ ...late, ttlMs: 0 }), false, 'late');
+  const lateReply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'x' };
+  assert.equal(await storeReply(lateReply), false, 'not delivered yet');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  assert.equal(await storeReply({ ...lateReply, ttlMs: 0 }), false, 'late');
   assert.equal(await merger.exists(bridgeReplyKey('m1', id)), 0);
-  assert.equal(await merger.xlen(OWN), 0);
-  const again = String(await request());
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
-  const two = ['first', 'second'].map((text) => storeReply({ ...late, entryId: again, text }));
-  assert.deepEqual(await Promise.all(two), [true, false]);
-  assert.equal(await admin.llen(bridgeReplyKey('m1', again)), 1);
-  assert.ok((await admin.pttl(bridgeReplyKey('m1', again))) > 0);
+  assert.equal(await merger.xlen(OWN_STREAM), 0);
+  const secondId = String(await request());
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
+  const duplicateReplies = ['first', 'second'].map((text) =>
+    storeReply({ ...lateReply, entryId: secondId, text }),
+  );
+  assert.deepEqual(await Promise.all(duplicateReplies), [true, false]);
+  assert.equal(await admin.llen(bridgeReplyKey('m1', secondId)), 1);
+  assert.ok((await admin.pttl(bridgeReplyKey('m1', secondId))) > 0);
 });
 
 test('replies that are ready together take one call, and a broken stream fails no other reply', async () => {
   const ids = [String(await request()), String(await request())];
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   await admin.set(bridgeRequestKey('broken'), 'no stream');
   await admin.config('RESETSTAT');
   const reply = (master: string, entryId: string) =>
@@ -220,11 +223,11 @@ test('replies that are ready together take one call, and a broken stream fails n
 
 test('dead mergers are removed from the group, but not the current merger or any with pending work', async () => {
   await request();
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'dead-busy', 'STREAMS', OWN, '>');
-  for (const name of ['dead', 'me']) await merger.xgroup('CREATECONSUMER', OWN, BRIDGE_GROUP, name);
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'dead-busy', 'STREAMS', OWN_STREAM, '>');
+  for (const name of ['dead', 'me']) await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, name);
   const streams = { masters: ['m1'], update: async () => {}, guard: async () => {} };
   await removeDead({ commands: merger, streams, consumer: 'me' }, 0);
-  const rows = (await admin.xinfo('CONSUMERS', OWN, BRIDGE_GROUP)) as unknown[][];
+  const rows = (await admin.xinfo('CONSUMERS', OWN_STREAM, BRIDGE_GROUP)) as unknown[][];
   const names = rows.map((row) => String(row[1]));
   assert.deepEqual(
     ['dead', 'dead-busy', 'me'].filter((name) => names.includes(name)),
@@ -235,7 +238,7 @@ test('dead mergers are removed from the group, but not the current merger or any
 test("a reply replaces anything that is already stored under the reply's key", async () => {
   const id = String(await request());
   await admin.xadd(bridgeReplyKey('m1', id), '*', 'made', 'up');
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'true' };
   assert.equal(await storeReply(reply), true);
   assert.deepEqual(await admin.lrange(bridgeReplyKey('m1', id), 0, -1), ['true']);
@@ -243,8 +246,8 @@ test("a reply replaces anything that is already stored under the reply's key", a
 
 test('a consumer is removed only if it has nothing pending and has been idle long enough', async () => {
   await request();
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'busy', 'STREAMS', OWN, '>');
-  await merger.xgroup('CREATECONSUMER', OWN, BRIDGE_GROUP, 'idle');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'busy', 'STREAMS', OWN_STREAM, '>');
+  await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, 'idle');
   assert.equal(await forgetConsumer(merger, 'm1', 'busy', 0), false);
   assert.equal(await forgetConsumer(merger, 'm1', 'idle', 60_000), false);
   assert.equal(await forgetConsumer(merger, 'm1', 'nobody', 0), false);
@@ -254,7 +257,7 @@ test('a consumer is removed only if it has nothing pending and has been idle lon
 
 test('a deleted master is read until its stream is empty and then forgotten, unless the estate is unreadable', async () => {
   const streams = createStreams(() => assert.fail(), 0);
-  const known = () => admin.hkeys(BRIDGE_MASTERS_KEY);
+  const listKnownMasters = () => admin.hkeys(BRIDGE_MASTERS_KEY);
   await streams.update(merger, ['m1', 'm8', 'm9']);
   await admin.del(BRIDGE_MASTERS_KEY);
   await streams.update(merger, undefined);
@@ -263,7 +266,7 @@ test('a deleted master is read until its stream is empty and then forgotten, unl
   const id = String(await admin.xadd(bridgeRequestKey('m8'), '*', 'data', 'x'));
   await streams.update(merger, ['m1']);
   assert.deepEqual(
-    [streams.masters, (await known()).sort()],
+    [streams.masters, (await listKnownMasters()).sort()],
     [
       ['m1', 'm8'],
       ['m1', 'm8'],
@@ -271,12 +274,12 @@ test('a deleted master is read until its stream is empty and then forgotten, unl
   );
   await admin.xdel(bridgeRequestKey('m8'), id);
   await streams.update(merger, ['m1']);
-  assert.deepEqual([streams.masters, await known()], [['m1'], ['m1']]);
+  assert.deepEqual([streams.masters, await listKnownMasters()], [['m1'], ['m1']]);
 });
 
 test("a master's password alone is enough to fill its stream up to the limit and to pop its replies", async () => {
   const id = String(await request());
-  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
+  await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN_STREAM, '>');
   await storeReply({
     master: 'm1',
     entryId: id,
@@ -285,35 +288,35 @@ test("a master's password alone is enough to fill its stream up to the limit and
     text: "the master's pillar",
   });
   assert.deepEqual(await master.lpop(bridgeReplyKey('m1', id)), "the master's pillar");
-  const full = (await merger.xlen(OWN)) + 3;
-  const added = await Promise.allSettled(Array.from({ length: 10 }, () => request(OWN, full)));
-  assert.equal(added.filter(({ status }) => status === 'fulfilled').length, 3);
+  const maxLength = (await merger.xlen(OWN_STREAM)) + 3;
+  const results = await Promise.allSettled(Array.from({ length: 10 }, () => request(OWN_STREAM, maxLength)));
+  assert.equal(results.filter(({ status }) => status === 'fulfilled').length, 3);
 });
 
 test("the mergers' password is enough to read masters' tokens and to forge replies", async () => {
-  await admin.del(OWN);
-  await merger.xgroup('CREATE', OWN, BRIDGE_GROUP, '0', 'MKSTREAM');
+  await admin.del(OWN_STREAM);
+  await merger.xgroup('CREATE', OWN_STREAM, BRIDGE_GROUP, '0', 'MKSTREAM');
   const { host, port } = server;
   const username = masterRedisUser('m1');
   await using client = connectBridge({ host, port, username, password, master: 'm1', token: 'its-token' });
-  const asked = client.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
-  const read = () => merger.xreadgroup('GROUP', BRIDGE_GROUP, 'thief', 'STREAMS', OWN, '>');
-  const found = (await waitFor('the request', async () => (await read()) ?? undefined)) as [
+  const pendingReply = client.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
+  const read = () => merger.xreadgroup('GROUP', BRIDGE_GROUP, 'thief', 'STREAMS', OWN_STREAM, '>');
+  const streamEntries = (await waitFor('the request', async () => (await read()) ?? undefined)) as [
     string,
     [string, string[]][],
   ][];
-  const [entryId = '', fields = []] = found[0]?.[1][0] ?? [];
+  const [entryId = '', fields = []] = streamEntries[0]?.[1][0] ?? [];
   assert.ok(fields.join().includes('its-token'));
   const text = JSON.stringify({ v: 1, id: entryId, ok: true, pillar: { root: 'forged' }, clock: 1 });
   assert.equal(await storeReply({ master: 'm1', entryId, ttlMs: 5000, keepMs: 5000, text }), true);
-  const reply = await asked;
+  const reply = await pendingReply;
   assert.deepEqual(reply.ok && toPlain(reply.pillar), { root: 'forged' });
 });
 
 test('a merger learns which masters Redis refuses, and nothing else from the log', async (t) => {
   const address = { url: server.url, user: 'pillar-merger', password, caFile: undefined };
   const watch = createRefusalWatch(address, () => ['m1', 'gone', 'off']);
-  const look = async () => {
+  const pollRefusals = async () => {
     await watch.look(t);
     return watch
       .list()
@@ -326,7 +329,7 @@ test('a merger learns which masters Redis refuses, and nothing else from the log
   await assert.rejects(master.call('XREAD', 'STREAMS', bridgeRefreshKey('m2'), '0'), /NOPERM/u);
   for (const name of ['a-password-in-the-wrong-place', masterRedisUser('unregistered')])
     await assert.rejects(master.auth(name, 'wrong'), /WRONGPASS/u);
-  assert.deepEqual(await look(), []);
+  assert.deepEqual(await pollRefusals(), []);
 
   await admin.call('ACL', 'SETUSER', masterRedisUser('off'), ...masterAclRules('off', password), 'off');
   for (const id of ['gone', 'off'])
@@ -334,12 +337,12 @@ test('a merger learns which masters Redis refuses, and nothing else from the log
   await admin.acl('SETUSER', masterRedisUser('m1'), '-fcall');
   await assert.rejects(request(), /NOPERM/u);
   await admin.acl('SETUSER', masterRedisUser('m1'), '+fcall');
-  await waitFor('the log', async () => (await look()).length > 0);
-  assert.deepEqual(await look(), ['gone password', 'm1 permission', 'off password']);
+  await waitFor('the log', async () => (await pollRefusals()).length > 0);
+  assert.deepEqual(await pollRefusals(), ['gone password', 'm1 permission', 'off password']);
   await assert.rejects(merger.acl('LIST'), /NOPERM/u);
 
   // The user of an earlier release may not read the log.
   await admin.acl('SETUSER', 'pillar-merger', '-acl|log');
-  assert.deepEqual(await look(), []);
+  assert.deepEqual(await pollRefusals(), []);
   await admin.acl('SETUSER', 'pillar-merger', '+acl|log');
 });

@@ -57,20 +57,20 @@ async function startServer(...config: string[]): Promise<Server> {
 
 /** Starts a primary and a replica behind one address. Like DNS, a failover redirects only new connections. */
 async function startPair() {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const common = [`masteruser ${username}`, `masterauth ${password}`, 'repl-diskless-sync-delay 0'];
-  const first = owned.use(await startServer(...common));
-  const second = owned.use(await startServer(...common, `replicaof ${host} ${first.port}`));
+  const first = resources.use(await startServer(...common));
+  const second = resources.use(await startServer(...common, `replicaof ${host} ${first.port}`));
   let target = first;
-  const address = net.createServer((client) =>
+  const proxy = net.createServer((client) =>
     pipeline(client, net.connect(target.port, host), client, () => {}),
   );
-  owned.defer(() => void address.close());
-  await once(address.listen(0, host), 'listening');
-  return Object.assign(owned, {
+  resources.defer(() => void proxy.close());
+  await once(proxy.listen(0, host), 'listening');
+  return Object.assign(resources, {
     first,
     second,
-    url: `redis://${host}:${(address.address() as net.AddressInfo).port}`,
+    url: `redis://${host}:${(proxy.address() as net.AddressInfo).port}`,
     async failOver() {
       await waitFor('a failover', () => first.admin.call('FAILOVER'));
       await waitFor('the promotion', async () => (await second.admin.role())[0] === 'master');
@@ -81,12 +81,12 @@ async function startPair() {
   });
 }
 
-const untilLogged = ({ logFile }: ServiceProcess, pattern: RegExp): Promise<string> =>
+const waitForLogLine = ({ logFile }: ServiceProcess, pattern: RegExp): Promise<string> =>
   waitFor(`${pattern} in the log`, async () =>
     (await readFile(logFile, 'utf8')).split('\n').find((line) => pattern.test(line)),
   );
 
-async function untilAnswered({ port }: Server): Promise<void> {
+async function waitUntilAnswered({ port }: Server): Promise<void> {
   await using client = connectBridge({
     ...master.login,
     port,
@@ -110,23 +110,23 @@ test("names every problem at once, and leaves another application's functions al
   await load('colonnade_replies', 'shop_reply');
   await load('shop', 'colonnade_bridge_guard');
   const listFunctions = () => redis.admin.call('FUNCTION', 'LIST', 'WITHCODE');
-  const theirs = await listFunctions();
+  const existingFunctions = await listFunctions();
   await using merger = await world.startMerger(redis.env);
-  const refusal = await untilLogged(merger, /does not work with this Redis/u);
-  assert.deepEqual([await listFunctions(), await redis.admin.dbsize()], [theirs, 0]);
+  const refusal = await waitForLogLine(merger, /does not work with this Redis/u);
+  assert.deepEqual([await listFunctions(), await redis.admin.dbsize()], [existingFunctions, 0]);
   assert.match(refusal, /library colonnade_replies belongs to another application/u);
   assert.match(refusal, /library shop .* colonnade_bridge_guard/u);
 
   await redis.admin.config('SET', 'maxmemory-policy', 'allkeys-lru', 'proto-max-bulk-len', '1mb');
   await redis.admin.acl('SETUSER', 'pillar-merger', '-xack', '-hset', '-xclaim');
-  await untilLogged(merger, /maxmemory-policy.*library shop.*\+hset \+xack/u);
+  await waitForLogLine(merger, /maxmemory-policy.*library shop.*\+hset \+xack/u);
 
   await redis.admin.config('SET', 'maxmemory-policy', 'noeviction');
   await redis.admin.acl('SETUSER', 'pillar-merger', '+xack', '+hset');
   await redis.admin.function('FLUSH');
-  await untilAnswered(redis);
-  await untilLogged(merger, /warn.*proto-max-bulk-len is 1048576/u);
-  await untilLogged(merger, /warn.*\+xclaim/u);
+  await waitUntilAnswered(redis);
+  await waitForLogLine(merger, /warn.*proto-max-bulk-len is 1048576/u);
+  await waitForLogLine(merger, /warn.*\+xclaim/u);
 });
 
 test('a Redis without CONFIG works only if the bridge must be sealed', async () => {
@@ -136,9 +136,9 @@ test('a Redis without CONFIG works only if the bridge must be sealed', async () 
     REDIS_URL: `redis://:in-the-url@${host}:${redis.port}/3`,
     BRIDGE_REQUIRE_SEALED: 'true',
   });
-  await untilAnswered(redis);
-  await untilLogged(sealed, /warn.*REDIS_URL.*database 0/u);
-  await untilLogged(sealed, /warn.*REDIS_URL.*REDIS_PASSWORD_FILE/u);
+  await waitUntilAnswered(redis);
+  await waitForLogLine(sealed, /warn.*REDIS_URL.*database 0/u);
+  await waitForLogLine(sealed, /warn.*REDIS_URL.*REDIS_PASSWORD_FILE/u);
   assert.doesNotMatch(await readFile(sealed.logFile, 'utf8'), /in-the-url/u);
 
   await using cluster = await startServer(
@@ -148,35 +148,35 @@ test('a Redis without CONFIG works only if the bridge must be sealed', async () 
     `cluster-port ${await freePort()}`,
   );
   await using plain = await world.startMerger(cluster.env);
-  await untilLogged(plain, /cluster mode.*volatile-lru.*BRIDGE_REQUIRE_SEALED/u);
+  await waitForLogLine(plain, /cluster mode.*volatile-lru.*BRIDGE_REQUIRE_SEALED/u);
 });
 
 test("the bridge and Salt.Box's channel follow a failover behind one address", async () => {
   await using tokens = await tempDir('tokens');
   await using bridge = await startPair();
-  await using box = await startPair();
+  await using saltBox = await startPair();
   await using merger = await world.startMerger({
     ...bridge.first.env,
     REDIS_URL: bridge.url,
-    SALT_BOX_REDIS_URL: box.url,
+    SALT_BOX_REDIS_URL: saltBox.url,
     SALT_BOX_REDIS_USER: username,
     SALT_BOX_REDIS_PASSWORD: password,
     SALT_BOX_TOKENS_DIR: tokens.path,
   });
-  const untilSubscribed = ({ admin }: Server) =>
+  const waitUntilSubscribed = ({ admin }: Server) =>
     waitFor('a subscriber', async () => (await admin.pubsub('NUMSUB', BRIDGE_EVENT))[1] === 1);
-  await Promise.all([untilAnswered(bridge.first), untilSubscribed(box.first)]);
-  await Promise.all([bridge.failOver(), box.failOver()]);
-  await untilLogged(merger, /replica.*(?:does not work with this Redis|bridge stopped)/u);
+  await Promise.all([waitUntilAnswered(bridge.first), waitUntilSubscribed(saltBox.first)]);
+  await Promise.all([bridge.failOver(), saltBox.failOver()]);
+  await waitForLogLine(merger, /replica.*(?:does not work with this Redis|bridge stopped)/u);
   bridge.moveAddress();
-  box.moveAddress();
-  await Promise.all([untilAnswered(bridge.second), untilSubscribed(box.second)]);
+  saltBox.moveAddress();
+  await Promise.all([waitUntilAnswered(bridge.second), waitUntilSubscribed(saltBox.second)]);
 });
 
 test('presents a client certificate, and picks up its replacement', async () => {
   await using dir = await tempDir('certificates');
-  const [ca, next] = [await makeAuthority(dir.path, 'ca'), await makeAuthority(dir.path, 'next')];
-  const [server, own, port] = [await ca.issue('redis'), await ca.issue('merger'), await freePort()];
+  const [ca, nextCa] = [await makeAuthority(dir.path, 'ca'), await makeAuthority(dir.path, 'next')];
+  const [server, clientCert, port] = [await ca.issue('redis'), await ca.issue('merger'), await freePort()];
   await using redis = await startServer(
     `tls-port ${port}`,
     `tls-cert-file ${server.certFile}`,
@@ -188,20 +188,20 @@ test('presents a client certificate, and picks up its replacement', async () => 
     ...redis.env,
     REDIS_URL: `rediss://${host}:${port}`,
     REDIS_CA_FILE: ca.certFile,
-    REDIS_CERT_FILE: own.certFile,
-    REDIS_KEY_FILE: own.keyFile,
+    REDIS_CERT_FILE: clientCert.certFile,
+    REDIS_KEY_FILE: clientCert.keyFile,
   });
-  await untilAnswered(redis);
+  await waitUntilAnswered(redis);
   const reconnect = async () => {
     await redis.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
     await redis.admin.del(BRIDGE_ALIVE_KEY);
-    await untilAnswered(redis);
+    await waitUntilAnswered(redis);
   };
-  const renewed = await next.issue('merger');
+  const renewed = await nextCa.issue('merger');
   // Until the key is replaced too, the earlier pair stays in use.
-  await copyFile(renewed.certFile, own.certFile);
+  await copyFile(renewed.certFile, clientCert.certFile);
   await reconnect();
-  await copyFile(renewed.keyFile, own.keyFile);
-  await redis.admin.config('SET', 'tls-ca-cert-file', next.certFile);
+  await copyFile(renewed.keyFile, clientCert.keyFile);
+  await redis.admin.config('SET', 'tls-ca-cert-file', nextCa.certFile);
   await reconnect();
 });

@@ -67,14 +67,14 @@ test('each key shows the winning scope and the overridden ones, but no secrets',
   const { keys, pillarenv, clock } = await explain('auto');
   assert.equal(pillarenv, 'base,collection:web;user:ann');
   assert.ok(clock > 0);
-  const short = keys.map(({ name, value, is_secret, winner, overrode }) => ({
+  const summaries = keys.map(({ name, value, is_secret, winner, overrode }) => ({
     name,
     value: toPlain(value),
     is_secret,
     winner: winner.pillarenv,
     overrode: overrode.map((origin) => origin.pillarenv),
   }));
-  assert.deepEqual(short, [
+  assert.deepEqual(summaries, [
     { name: 'n', value: 1, is_secret: false, winner: 'minion_id:web-1;master:salt-1', overrode: [] },
     { name: 'password', value: SECRET_MASK, is_secret: true, winner: 'base', overrode: [] },
     {
@@ -95,21 +95,21 @@ test('explain gives no more than the minion would get', async () => {
   assert.equal(await world.store.getMinion('salt-1', 'new-1'), undefined, 'explaining registers nobody');
 });
 
-const preview = (more: object, pillarenv = 'auto', id = 'web-1') => {
-  const asked = { master: 'salt-1', minion_id: id, pillarenv, ...more };
-  return operator.request(mergerExplain, asked, call());
+const preview = (overrides: object, pillarenv = 'auto', id = 'web-1') => {
+  const request = { master: 'salt-1', minion_id: id, pillarenv, ...overrides };
+  return operator.request(mergerExplain, request, call());
 };
 const change = (op: 'set' | 'delete', target: ResolvedTarget, name: string, is_secret = false) => {
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
   return { op, tgt_type, tgt_id, pillarenv, name, is_secret };
 };
 /** Summarizes each key as its name, its value, and `pillarenv#change` for the winner and each overridden pillar. */
-const told = ({ keys }: Explanation) =>
+const summarizeKeys = ({ keys }: Explanation) =>
   keys.map(({ name, value, winner, overrode }) => {
-    const from = (origin: Origin) => {
+    const formatOrigin = (origin: Origin) => {
       return `${origin.pillarenv.split(';')[0]}${origin.change === undefined ? '' : `#${origin.change}`}`;
     };
-    return [name, toPlain(value), from(winner), overrode.map(from)];
+    return [name, toPlain(value), formatOrigin(winner), overrode.map(formatOrigin)];
   });
 
 test('unsaved changes are merged as if they were saved, without their values', async () => {
@@ -123,14 +123,14 @@ test('unsaved changes are merged as if they were saved, without their values', a
     change('set', rootTarget, 'role'),
     change('set', collectionTarget('us', 'ann'), 'elsewhere'),
   ];
-  const found = await preview({ changes });
-  assert.deepEqual(told(found), [
+  const explanation = await preview({ changes });
+  assert.deepEqual(summarizeKeys(explanation), [
     ['fresh', null, 'base#2', []],
     ['n', 1, 'minion_id:web-1', ['collection:eu#0']],
     ['password', SECRET_MASK, 'collection:web#3', ['base']],
     ['role', null, 'minion_id:web-1#1', ['collection:eu', 'base#5']],
   ]);
-  const [fresh, , password, role] = found.keys;
+  const [fresh, , password, role] = explanation.keys;
   assert.deepEqual([fresh?.winner.pid, password?.winner.pid, password?.is_secret], [null, null, true]);
   const stored = (await explain('auto')).keys.find(({ name }) => name === 'role');
   assert.equal(role?.overrode[1]?.pid, stored?.overrode[1]?.pid, 'what is there keeps its pid');
@@ -139,18 +139,18 @@ test('unsaved changes are merged as if they were saved, without their values', a
 });
 
 test('hypothetical memberships add and remove both pillars and entitlements', async () => {
-  assert.deepEqual(told(await preview({ collections: [] })), [
+  assert.deepEqual(summarizeKeys(await preview({ collections: [] })), [
     ['n', 1, 'minion_id:web-1', []],
     ['password', SECRET_MASK, 'base', []],
     ['role', 'none', 'base', []],
   ]);
-  const asked = ['base,collection:web;user:ann', 'web-2'] as const;
+  const previewArgs = ['base,collection:web;user:ann', 'web-2'] as const;
   await world.addMinion('salt-1', 'web-2');
-  await assert.rejects(preview({}, ...asked), { code: 'forbidden' });
-  assert.deepEqual(told(await preview({ collections: ['web'] }, ...asked)).at(-1), [
+  await assert.rejects(preview({}, ...previewArgs), { code: 'forbidden' });
+  assert.deepEqual(summarizeKeys(await preview({ collections: ['web'] }, ...previewArgs)).at(-1), [
     ...['role', 'web', 'collection:web', ['collection:eu', 'base']],
   ]);
-  await assert.rejects(preview({ collections: ['eu'] }, ...asked), { code: 'forbidden' });
+  await assert.rejects(preview({ collections: ['eu'] }, ...previewArgs), { code: 'forbidden' });
   const other = change('set', minionTarget('web-2', 'salt-1'), 'n');
   await assert.rejects(preview({ changes: [other] }, 'minion_id:web-2;master:salt-1'), { code: 'forbidden' });
   await assert.rejects(preview({ collections: ['nowhere'] }), { code: 'bad_request' });
@@ -162,18 +162,20 @@ test('past scopes replace the current ones, and no other scope is read', async (
     return { pid, name, tgt_type: tgtType, tgt_id: tgtId, is_secret };
   };
   const eu = collectionTarget('eu', 'ann');
-  const own = minionTarget('web-1', 'salt-1');
-  const scopes = [rootTarget, eu, collectionTarget('web', 'ann'), own].map(({ pillarenv }) => pillarenv);
+  const minionScope = minionTarget('web-1', 'salt-1');
+  const scopes = [rootTarget, eu, collectionTarget('web', 'ann'), minionScope].map(
+    ({ pillarenv }) => pillarenv,
+  );
   assert.deepEqual((await explain('auto')).scopes, scopes);
   const past = scopes.map((pillarenv) => ({ pillarenv, pillars: [] as ReturnType<typeof pillar>[] }));
   past[0]?.pillars.push(pillar('p1', 'role', rootTarget), pillar('p2', 'key', rootTarget, true));
   past[1]?.pillars.push(pillar('p3', 'role', eu));
-  const changes = [change('set', own, 'key'), change('delete', eu, 'role')];
-  assert.deepEqual(told(await preview({ past })), [
+  const changes = [change('set', minionScope, 'key'), change('delete', eu, 'role')];
+  assert.deepEqual(summarizeKeys(await preview({ past })), [
     ['key', SECRET_MASK, 'base', []],
     ['role', null, 'collection:eu', ['base']],
   ]);
-  assert.deepEqual(told(await preview({ past, changes })), [
+  assert.deepEqual(summarizeKeys(await preview({ past, changes })), [
     ['key', null, 'minion_id:web-1#0', ['base']],
     ['role', null, 'base', []],
   ]);
@@ -194,15 +196,20 @@ test("a task's pillars, including its secrets, reach only its minions and end wi
   );
   await world.addSecret(target, 'password', 'of the task');
   await world.addPillar(target, 'version', '1.2');
-  const got = async (minionId: string, pillarenv = 'base,task:k1') =>
+  const fetchPillar = async (minionId: string, pillarenv = 'base,task:k1') =>
     outcomeOf(await master.client.ask({ minionId, pillarenv }));
-  assert.deepEqual(await got('web-1'), { role: 'none', n: 1, password: 'of the task', version: '1.2' });
-  assert.equal(await got('web-2'), 'forbidden');
-  assert.equal(await got('web-1', 'task_tpl:deploy;user:ann'), 'forbidden');
+  assert.deepEqual(await fetchPillar('web-1'), {
+    role: 'none',
+    n: 1,
+    password: 'of the task',
+    version: '1.2',
+  });
+  assert.equal(await fetchPillar('web-2'), 'forbidden');
+  assert.equal(await fetchPillar('web-1', 'task_tpl:deploy;user:ann'), 'forbidden');
   const { keys } = await explain('base,task:k1');
   assert.deepEqual(keys.find(({ name }) => name === 'password')?.winner.pillarenv, 'task:k1');
   await world.write({ kind: 'task.setState', id: 'k1', expectTick: undefined, state: 'cancelled' });
-  assert.equal(await got('web-1'), 'forbidden', 'at once, on the first merge after the write');
+  assert.equal(await fetchPillar('web-1'), 'forbidden', 'at once, on the first merge after the write');
 });
 
 test('explain works while the KMS is down', async () => {
@@ -216,10 +223,10 @@ test('explain works while the KMS is down', async () => {
 
 test("a minion's first request registers it through pillar-api", async () => {
   assert.equal(await ask('new-1'), 'unavailable', 'nobody there to register it');
-  const asked: string[] = [];
+  const registrations: string[] = [];
   const api = await world.bus.as('pillar-api');
-  const answer = route(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
-    asked.push(minion_id);
+  const registerRoute = route(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
+    registrations.push(minion_id);
     assert.equal(token, master.token);
     if (minion_id === 'bad-1') throw new ColonnadeError('unknown_minion', 'not this one');
     if (minion_id === 'lost-1') return {};
@@ -227,42 +234,42 @@ test("a minion's first request registers it through pillar-api", async () => {
     return {};
   });
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
-  await using _served = await api.serve(service, [answer]);
+  await using _served = await api.serve(service, [registerRoute]);
   assert.deepEqual(await ask('new-1'), { role: 'none', password: 'of root' });
   assert.deepEqual(await ask('new-1'), { role: 'none', password: 'of root' });
   assert.equal(await ask('bad-1'), 'unknown_minion');
   assert.equal(await ask('lost-1'), 'unknown_minion');
-  assert.deepEqual(asked, ['new-1', 'bad-1', 'lost-1']);
+  assert.deepEqual(registrations, ['new-1', 'bad-1', 'lost-1']);
 });
 
 test("with register: false, an unknown minion gets a new minion's pillar without being registered", async () => {
-  const looked = { minionId: 'typo-1', pillarenv: 'auto', register: false };
-  const asked: unknown[] = [];
+  const lookupRequest = { minionId: 'typo-1', pillarenv: 'auto', register: false };
+  const registrations: unknown[] = [];
   const api = await world.bus.as('pillar-api');
-  const answer = route(estateRegisterMinion, async ({ minion_id, register }) => {
-    asked.push([minion_id, register]);
+  const registerRoute = route(estateRegisterMinion, async ({ minion_id, register }) => {
+    registrations.push([minion_id, register]);
     return { collections: ['web', 'deleted-since'] };
   });
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
-  await using _served = await api.serve(service, [answer]);
+  await using _served = await api.serve(service, [registerRoute]);
   const pillar = { role: 'web', password: 'of root' };
-  assert.deepEqual(outcomeOf(await master.client.ask(looked)), pillar);
-  assert.deepEqual(outcomeOf(await master.client.ask(looked)), pillar);
-  assert.deepEqual(asked, [
+  assert.deepEqual(outcomeOf(await master.client.ask(lookupRequest)), pillar);
+  assert.deepEqual(outcomeOf(await master.client.ask(lookupRequest)), pillar);
+  assert.deepEqual(registrations, [
     ['typo-1', false],
     ['typo-1', false],
   ]);
   // A registered minion gets its real pillar.
-  const known = outcomeOf(await master.client.ask({ ...looked, minionId: 'web-1' }));
-  assert.deepEqual(known, { ...pillar, n: 1 });
-  assert.equal(asked.length, 2);
+  const knownMinionPillar = outcomeOf(await master.client.ask({ ...lookupRequest, minionId: 'web-1' }));
+  assert.deepEqual(knownMinionPillar, { ...pillar, n: 1 });
+  assert.equal(registrations.length, 2);
   assert.equal(await world.store.getMinion('salt-1', 'typo-1'), undefined);
 });
 
 test('the merger is ready, and its metrics count replies by result', async () => {
   const response = await waitFor('readiness', async () => {
-    const one = await fetch(`${merger.url}/readyz`);
-    return one.ok ? one : undefined;
+    const probe = await fetch(`${merger.url}/readyz`);
+    return probe.ok ? probe : undefined;
   });
   const ready = (await response.json()) as {
     ok: boolean;

@@ -28,18 +28,18 @@ test("one master's hung requests leave room for another's, and readiness fails w
       client.ask({ minionId: 'sealed', pillarenv: 'auto' }).catch(() => undefined),
     );
   const hanging = flood(greedy.client);
-  await waitFor('them to be under way', async () => (await pendingOf('greedy')) >= CONCURRENCY / 2);
+  await waitFor('them to be under way', async () => (await countPending('greedy')) >= CONCURRENCY / 2);
   for (let i = 0; i < 5; i += 1) assert.deepEqual(outcomeOf(await askPlain()), { role: 'none' });
 
   assert.equal(await Promise.race([...hanging, 'all still hang']), 'all still hang');
-  const more = flood(modest.client);
+  const modestRequests = flood(modest.client);
   await waitFor('not to be ready', async () => !(await isReady()));
   await world.kms.kill('SIGCONT');
-  await Promise.all([...hanging, ...more]);
+  await Promise.all([...hanging, ...modestRequests]);
   await waitFor('an answer', async () => (await askPlain()).ok);
   await waitFor('ready again', isReady);
 
-  async function pendingOf(master: string): Promise<number> {
+  async function countPending(master: string): Promise<number> {
     const [count] = (await world.admin.xpending(`colonnade:bridge:req:${master}`, 'mergers')) as [number];
     return count;
   }

@@ -23,35 +23,36 @@ before(async () => {
   await world.addSecret(rootTarget, 'password', 'sesame');
   // An owner then counts as dead after six seconds, which is longer than any stall.
   merger = await world.startMerger({ MERGER_CLAIM_IDLE_MS: '3000' });
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 after(() => world[Symbol.asyncDispose]());
 
 /** Returns the whole pillar or an error code. */
-async function outcome(ttlMs = 2000): Promise<unknown> {
+async function fetchOutcome(ttlMs = 2000): Promise<unknown> {
   const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs });
   return outcomeOf(reply);
 }
 
-async function works(): Promise<boolean> {
+async function isServing(): Promise<boolean> {
   return (
-    ((await outcome().catch(() => undefined)) as { password?: string } | undefined)?.password === 'sesame'
+    ((await fetchOutcome().catch(() => undefined)) as { password?: string } | undefined)?.password ===
+    'sesame'
   );
 }
 
 /** Asks until the given error code arrives, and checks that no reply is a partial pillar. */
-async function untilCode(code: string): Promise<void> {
+async function waitForErrorCode(code: string): Promise<void> {
   await waitFor(code, async () => {
-    const got = await outcome();
+    const outcome = await fetchOutcome();
     assert.ok(
-      typeof got === 'string' || (got as { password?: string }).password === 'sesame',
+      typeof outcome === 'string' || (outcome as { password?: string }).password === 'sesame',
       'a partial pillar',
     );
-    return got === code;
+    return outcome === code;
   });
 }
 
-async function readiness(): Promise<{
+async function fetchReadiness(): Promise<{
   ok: boolean;
   checks: { name: string; ok: boolean; reason?: string }[];
 }> {
@@ -60,39 +61,39 @@ async function readiness(): Promise<{
 
 test('requests get kms_unavailable while the KMS is down, and succeed once it is back', async () => {
   await world.kms.kill('SIGKILL');
-  await untilCode('kms_unavailable');
+  await waitForErrorCode('kms_unavailable');
   await world.kms.restart();
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('a request gets an error before its deadline if the KMS hangs', async () => {
   await world.kms.kill('SIGSTOP');
   try {
     // Retry, because the merger leaves only milliseconds for this reply, and Redis drops it if it is late.
-    await waitFor('the error', async () => (await outcome(600)) === 'kms_unavailable');
+    await waitFor('the error', async () => (await fetchOutcome(600)) === 'kms_unavailable');
   } finally {
     await world.kms.kill('SIGCONT');
   }
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('the merger recovers after Redis restarts empty', async () => {
   await world.redis.restart();
   await waitFor('the alive key', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 1);
   await world.admit('salt-1');
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('requests get unavailable rather than silence if Redis restarts while the store is down', async () => {
-  const away = `${world.storePath}.away`;
-  await rename(world.storePath, away);
-  await untilCode('unavailable');
+  const movedPath = `${world.storePath}.away`;
+  await rename(world.storePath, movedPath);
+  await waitForErrorCode('unavailable');
   await world.redis.restart();
   await waitFor('the alive key', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 1);
   await world.admit('salt-1');
-  await waitFor('the answer', async () => (await outcome().catch(() => undefined)) === 'unavailable');
-  await rename(away, world.storePath);
-  await waitFor('an answer', works);
+  await waitFor('the answer', async () => (await fetchOutcome().catch(() => undefined)) === 'unavailable');
+  await rename(movedPath, world.storePath);
+  await waitFor('an answer', isServing);
 });
 
 test('readiness fails and names the cause if NATS or Redis hangs with its connection open', async () => {
@@ -103,16 +104,16 @@ test('readiness fails and names the cause if NATS or Redis hangs with its connec
     await server.kill('SIGSTOP');
     try {
       await waitFor(`readiness to name ${name}`, async () => {
-        const { checks } = await readiness();
+        const { checks } = await fetchReadiness();
         const failed = checks.filter(({ ok }) => !ok);
         return failed.length === 1 && failed[0]?.name === name;
       });
     } finally {
       await server.kill('SIGCONT');
     }
-    await waitFor('to be ready', async () => (await readiness()).ok);
+    await waitFor('to be ready', async () => (await fetchReadiness()).ok);
   }
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('a merger may start before its Redis', async () => {
@@ -125,7 +126,7 @@ test('a merger may start before its Redis', async () => {
   await world.redis.restart();
   await waitFor('it to be ready', async () => (await fetch(`${early.url}/readyz`)).ok);
   await world.admit('salt-1');
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
   await early.kill('SIGTERM');
   assert.doesNotMatch(await readFile(early.logFile, 'utf8'), /a job failed/u);
 });
@@ -133,11 +134,11 @@ test('a merger may start before its Redis', async () => {
 test('the merger recovers after the functions and groups are deleted', async () => {
   await world.admin.call('FUNCTION', 'FLUSH');
   await world.admin.del(bridgeRequestKey('salt-1'));
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('the merger refuses a Redis with any unsafe setting until it is corrected', async () => {
-  const wrong = [
+  const badSettings = [
     ['save', '3600 1', ''],
     ['appendonly', 'yes', 'no'],
     ['maxmemory-policy', 'allkeys-lru', 'noeviction'],
@@ -146,36 +147,36 @@ test('the merger refuses a Redis with any unsafe setting until it is corrected',
     ['crash-memcheck-enabled', 'yes', 'no'],
     ['slowlog-log-slower-than', '10000', '-1'],
   ] as const;
-  for (const [name, value, right] of wrong) {
+  for (const [name, value, validValue] of badSettings) {
     await world.admin.config('SET', name, value);
     // A new connection is checked before it is used.
     await world.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
     await waitFor(`${name} to be refused`, async () => {
-      const { checks } = await readiness();
+      const { checks } = await fetchReadiness();
       return checks.some((check) => !check.ok && check.reason?.includes(name));
     });
-    await world.admin.config('SET', name, right);
-    await waitFor('to be ready', async () => (await readiness()).ok);
+    await world.admin.config('SET', name, validValue);
+    await waitFor('to be ready', async () => (await fetchReadiness()).ok);
   }
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('requests get unavailable while the store is down, and succeed once it is back', async () => {
-  const away = `${world.storePath}.away`;
-  await rename(world.storePath, away);
-  await untilCode('unavailable');
-  assert.equal((await readiness()).ok, false);
-  await rename(away, world.storePath);
-  await waitFor('an answer', works);
+  const movedPath = `${world.storePath}.away`;
+  await rename(world.storePath, movedPath);
+  await waitForErrorCode('unavailable');
+  assert.equal((await fetchReadiness()).ok, false);
+  await rename(movedPath, world.storePath);
+  await waitFor('an answer', isServing);
 });
 
 test('while the bus is down, no secret is decrypted and no denial goes unaudited', async () => {
   await world.bus.nats.kill('SIGKILL');
-  await untilCode('kms_unavailable');
+  await waitForErrorCode('kms_unavailable');
   const refused = await master.client.ask({ minionId: 'web-1', pillarenv: 'staging' });
   assert.equal(outcomeOf(refused), 'unavailable');
   await world.bus.nats.restart();
-  await waitFor('an answer', works);
+  await waitFor('an answer', isServing);
 });
 
 test('a third delivery gets internal once the last owner is dead, but a second delivery is answered', async () => {
@@ -196,42 +197,54 @@ test('a third delivery gets internal once the last owner is dead, but a second d
   // The frozen merger's blocking read is still pending and will take one more entry, so use that read up first.
   await waitFor('its read to end', async () => {
     await world.admin.xadd(key, '*', 'data', 'x');
-    const got = await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 1, 'STREAMS', key, '>');
-    return got !== null;
+    const entries = await world.admin.xreadgroup(
+      'GROUP',
+      BRIDGE_GROUP,
+      'first',
+      'COUNT',
+      1,
+      'STREAMS',
+      key,
+      '>',
+    );
+    return entries !== null;
   });
   // An entry's ttl counts from its id, so these two don't expire during the test.
   const aheadMs = Date.now() + 30_000;
-  const twice = String(await world.admin.xadd(key, `${aheadMs}-0`, 'data', text));
-  const once = String(await world.admin.xadd(key, `${aheadMs}-1`, 'data', text));
+  const deliveredTwiceId = String(await world.admin.xadd(key, `${aheadMs}-0`, 'data', text));
+  const deliveredOnceId = String(await world.admin.xadd(key, `${aheadMs}-1`, 'data', text));
   await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 10, 'STREAMS', key, '>');
-  await world.admin.xclaim(key, BRIDGE_GROUP, 'second', 0, twice);
+  await world.admin.xclaim(key, BRIDGE_GROUP, 'second', 0, deliveredTwiceId);
   await merger.kill('SIGCONT');
-  const codeOf = async (id: string) => {
+  const readReplyCode = async (id: string) => {
     const popped = await world.admin.blpop(bridgeReplyKey('salt-2', id), 20);
     return (JSON.parse(String(popped?.[1])) as { error: { code: string } }).error.code;
   };
   // Keep the owner active by reading past the entry. Reading from 0 would redeliver the entry and reset its idle time.
-  const showOwner = () => world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'second', 'STREAMS', key, twice);
+  const keepOwnerAlive = () =>
+    world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'second', 'STREAMS', key, deliveredTwiceId);
   await waitFor('the first reply', async () => {
-    await showOwner();
-    return await world.admin.exists(bridgeReplyKey('salt-2', once));
+    await keepOwnerAlive();
+    return await world.admin.exists(bridgeReplyKey('salt-2', deliveredOnceId));
   });
-  assert.equal(await codeOf(once), 'unauthorized');
+  assert.equal(await readReplyCode(deliveredOnceId), 'unauthorized');
   // The owner is still active and may just be stalled, so its entry is not abandoned.
   const seenMs = Date.now();
   await waitFor('the entry to be long overdue', async () => {
-    await showOwner();
-    const [row] = (await world.admin.xpending(key, BRIDGE_GROUP, twice, twice, 1)) as [unknown[]];
+    await keepOwnerAlive();
+    const [row] = (await world.admin.xpending(key, BRIDGE_GROUP, deliveredTwiceId, deliveredTwiceId, 1)) as [
+      unknown[],
+    ];
     assert.equal(row?.[1], 'second');
     return Date.now() - seenMs > 3000;
   });
-  assert.equal(await codeOf(twice), 'internal');
+  assert.equal(await readReplyCode(deliveredTwiceId), 'internal');
   await waitFor('nothing to be left', async () => (await world.admin.xlen(key)) === 0);
 });
 
 test('a stopping merger answers its requests and removes its consumer, and masters learn that no merger is left', async () => {
   await world.kms.kill('SIGSTOP');
-  const taken = outcome(LIMITS.bridgeTtlMaxMs);
+  const pendingOutcome = fetchOutcome(LIMITS.bridgeTtlMaxMs);
   const key = bridgeRequestKey('salt-1');
   await waitFor(
     'it to be taken',
@@ -242,9 +255,9 @@ test('a stopping merger answers its requests and removes its consumer, and maste
     (await readFile(merger.logFile, 'utf8')).includes('"msg":"stopping"'),
   );
   await world.kms.kill('SIGCONT');
-  assert.deepEqual(await taken, { password: 'sesame' });
+  assert.deepEqual(await pendingOutcome, { password: 'sesame' });
   await stopped;
   assert.deepEqual(await world.admin.xinfo('CONSUMERS', key, BRIDGE_GROUP), []);
   await waitFor('the alive key to expire', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 0);
-  await assert.rejects(outcome(), { code: 'unavailable' });
+  await assert.rejects(fetchOutcome(), { code: 'unavailable' });
 });

@@ -10,12 +10,12 @@ import { outcomeOf, rootTarget, startWorld, type TestMaster, type World } from '
 const HOSTILE = 'salt-hostile';
 const KEY = bridgeRequestKey(HOSTILE);
 let world: World;
-let good: TestMaster;
+let goodMaster: TestMaster;
 let merger: ServiceProcess;
 
 before(async () => {
   world = await startWorld();
-  good = await world.addMaster('salt-1');
+  goodMaster = await world.addMaster('salt-1');
   await world.addMaster(HOSTILE);
   await world.addMinion('salt-1', 'web-1');
   await world.addPillar(rootTarget, 'role', 'any');
@@ -27,7 +27,9 @@ after(() => world[Symbol.asyncDispose]());
 
 async function assertGoodIsServed(): Promise<void> {
   await waitFor('an answer', async () => {
-    const reply = await good.client.ask({ minionId: 'web-1', pillarenv: 'auto' }).catch(() => undefined);
+    const reply = await goodMaster.client
+      .ask({ minionId: 'web-1', pillarenv: 'auto' })
+      .catch(() => undefined);
     return reply !== undefined && (outcomeOf(reply) as { role?: string }).role === 'any';
   });
 }
@@ -58,7 +60,7 @@ async function asHostile<T>(act: (redis: Redis) => Promise<T>): Promise<T> {
   }
 }
 
-async function metric(name: string, kind: string): Promise<number> {
+async function readMetric(name: string, kind: string): Promise<number> {
   const text = await (await fetch(`${merger.url}/metrics`)).text();
   const row = text.split('\n').find((line) => line.startsWith(`${name}{`) && line.includes(`kind="${kind}"`));
   return Number(row?.split(' ')[1] ?? 0);
@@ -69,9 +71,9 @@ const isEmpty = async () => (await world.admin.xlen(KEY)) === 0;
 test('Redis limits an argument to the size of the largest reply, and a command to the size of all buffers', async () => {
   const tooLong = Buffer.alloc(LIMITS.redisBulkBytes + 1);
   await assert.rejects(asHostile((redis) => redis.xadd(KEY, '*', 'data', tooLong)));
-  const whole = Buffer.alloc(LIMITS.redisBulkBytes);
+  const maxSizeValue = Buffer.alloc(LIMITS.redisBulkBytes);
   const times = Math.ceil(LIMITS.redisClientsBytes / LIMITS.redisBulkBytes) + 2;
-  const fields = Array.from({ length: times }, () => ['data', whole]).flat();
+  const fields = Array.from({ length: times }, () => ['data', maxSizeValue]).flat();
   await assert.rejects(asHostile((redis) => redis.xadd(KEY, '*', ...fields)));
   assert.ok(await isEmpty());
 });
@@ -96,18 +98,19 @@ test('a flood is trimmed to the limit, counted, and audited once', async () => {
   await merger.kill('SIGCONT');
   await waitFor(
     'entries to be dropped',
-    async () => (await metric('colonnade_merger_dropped_total', 'too_long')) > 0,
+    async () => (await readMetric('colonnade_merger_dropped_total', 'too_long')) > 0,
   );
   await assertGoodIsServed();
   await waitFor('it to be gone', isEmpty, { limitMs: 20_000 });
-  await waitFor('its record', async () => (await floodRecords()).length > 0);
-  assert.equal((await floodRecords()).length, 1);
+  await waitFor('its record', async () => (await readFloodRecords()).length > 0);
+  assert.equal((await readFloodRecords()).length, 1);
 });
 
-async function floodRecords() {
+async function readFloodRecords() {
   const records = await world.records();
   return records.filter(
-    (r) => r.user.username === `master:${HOSTILE}` && r.responseStatus?.reason === 'overloaded',
+    (record) =>
+      record.user.username === `master:${HOSTILE}` && record.responseStatus?.reason === 'overloaded',
   );
 }
 
@@ -131,6 +134,6 @@ test("a key of the wrong type under a stream's name is removed, and the other st
   await assertGoodIsServed();
   await waitFor(
     'the count',
-    async () => (await metric('colonnade_merger_stream_faults_total', 'foreign_type')) === 1,
+    async () => (await readMetric('colonnade_merger_stream_faults_total', 'foreign_type')) === 1,
   );
 });

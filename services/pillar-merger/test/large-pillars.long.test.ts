@@ -56,18 +56,18 @@ const compile = (ids: readonly string[]) =>
   );
 
 test('a response holds as many minions as fit, and further requests return the rest', async () => {
-  const found = new Map<string, number | string>();
+  const results = new Map<string, number | string>();
   for (let rest: readonly string[] = MINIONS; rest.length > 0; ) {
     const { items } = await compile(rest);
     assert.ok(items.length >= 1 && items.length < MINIONS.length);
     items.forEach((item, i) => {
-      const what = item.ok ? Object.keys(item.result.pillar as object).length : item.error.code;
-      found.set(String(rest[i]), what);
+      const result = item.ok ? Object.keys(item.result.pillar as object).length : item.error.code;
+      results.set(String(rest[i]), result);
     });
     rest = rest.slice(items.length);
   }
   assert.deepEqual(
-    [...found],
+    [...results],
     MINIONS.map((id) => [id, id === 'web-7' ? 'too_large' : ROOT_PILLARS]),
   );
 });
@@ -80,25 +80,25 @@ test('a minion that is too large for any response gets a permanent error with it
 });
 
 test('masters are answered during heavy compilation', async () => {
-  let over = false;
+  let isDone = false;
   const storm = Promise.allSettled(Array.from({ length: 12 }, () => compile(MINIONS))).finally(() => {
-    over = true;
+    isDone = true;
   });
-  let answers = 0;
+  let replyCount = 0;
   do {
     const pillar = (await ask('web-0')) as object;
     assert.equal(Object.keys(pillar).length, ROOT_PILLARS);
-    answers += 1;
-  } while (!over);
+    replyCount += 1;
+  } while (!isDone);
   const outcomes = await storm;
   assert.ok(outcomes.every(({ status }) => status === 'fulfilled'));
-  assert.ok(answers > 1);
+  assert.ok(replyCount > 1);
 });
 
 test('an explanation that is too large for a message is refused before it is built', async () => {
-  const asked = { master: 'salt-1', minion_id: 'web-0', pillarenv: 'base' };
+  const request = { master: 'salt-1', minion_id: 'web-0', pillarenv: 'base' };
   for (const omit_values of [false, true]) {
-    await assert.rejects(operator.request(mergerExplain, { ...asked, omit_values }, call()), {
+    await assert.rejects(operator.request(mergerExplain, { ...request, omit_values }, call()), {
       code: 'too_large',
       message: /^an explanation of 30000 keys takes \d{7} bytes$/u,
     });
@@ -121,20 +121,20 @@ test('256 large merges at once stay within the byte budget, and their wait count
 
   // No merge can finish without crypto-kms, so all admitted merges hold their memory at once.
   await world.kms.kill('SIGSTOP');
-  const answers = Promise.all(Array.from({ length: 256 }, askOnce));
+  const replies = Promise.all(Array.from({ length: 256 }, askOnce));
   const { reserved } = await waitFor('a backlog', async () => {
     const gauges = await readGauges();
     return gauges.backlog > 0.5 && gauges.reserved > 0.95 * LIMITS.mergerWorkBytes ? gauges : undefined;
   }).finally(() => world.kms.kill('SIGCONT'));
   assert.ok(reserved <= LIMITS.mergerWorkBytes, `${reserved} bytes`);
-  for (const answer of await answers) assert.deepEqual(answer, { blob: BLOB, password: 'sesame' });
+  for (const reply of await replies) assert.deepEqual(reply, { blob: BLOB, password: 'sesame' });
   await waitFor('the budget to be free', async () => (await readGauges()).reserved === 0);
 });
 
 test('the memory is released afterward', async () => {
-  const rss = async () => {
+  const readRss = async () => {
     const status = await readFile(`/proc/${merger.pid}/status`, 'utf8');
     return Number(/VmRSS:\s+(\d+) kB/u.exec(status)?.[1]) / 1024;
   };
-  await waitFor('memory to come back', async () => (await rss()) < 800);
+  await waitFor('memory to come back', async () => (await readRss()) < 800);
 });

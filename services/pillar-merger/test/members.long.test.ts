@@ -16,26 +16,26 @@ test('Sentinels that may only name the primary count as working, and losing ever
   const sentinels = { hosts, name: redis.name, password: redis.password };
   const url = redis.servers[0]?.url ?? '';
   const address = { url, user: 'merger', password: 'secret', caFile: undefined, sentinels };
-  for (const where of hosts) {
-    const admin = createSentinel(address, where);
+  for (const endpoint of hosts) {
+    const admin = createSentinel(address, endpoint);
     await admin.connect();
     await admin
       .call('ACL', 'SETUSER', 'default', '-sentinel|master', '-sentinel|replicas')
       .finally(() => admin.disconnect());
   }
   const watch = createMemberWatch(address);
-  const untilListed = (working: number, faulty: readonly string[]) =>
+  const waitForMembers = (working: number, faulty: readonly string[]) =>
     waitFor(
       `${working} working members`,
       async () => {
         await watch.look(t);
-        const down = watch.list().flatMap((one) => (one.fault === null ? [] : one.address));
+        const down = watch.list().flatMap((member) => (member.fault === null ? [] : member.address));
         assert.deepEqual([watch.list().length - down.length, down], [working, faulty]);
         return true;
       },
       { limitMs: 60_000, everyMs: 500 },
     );
-  await untilListed(6, []);
-  await Promise.all(redis.servers.slice(1).map((one) => one.kill('SIGKILL')));
-  await untilListed(4, ['replica 1']);
+  await waitForMembers(6, []);
+  await Promise.all(redis.servers.slice(1).map((server) => server.kill('SIGKILL')));
+  await waitForMembers(4, ['replica 1']);
 });

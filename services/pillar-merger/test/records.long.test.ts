@@ -23,9 +23,11 @@ after(() => world[Symbol.asyncDispose]());
 
 const ask = (minionId: string, pillarenv = 'auto') => master.client.ask({ minionId, pillarenv });
 
-async function recordsOf(minionId: string): Promise<readonly AuditEvent[]> {
+async function readMinionRecords(minionId: string): Promise<readonly AuditEvent[]> {
   const records = await world.records();
-  return records.filter((r) => r.objectRef?.subresource === 'pillar' && r.objectRef.name === minionId);
+  return records.filter(
+    (record) => record.objectRef?.subresource === 'pillar' && record.objectRef.name === minionId,
+  );
 }
 
 for (const [minion, secrets] of [
@@ -33,9 +35,9 @@ for (const [minion, secrets] of [
   ['secret-1', '1'],
 ] as const) {
   test(`a merge with ${secrets} secrets is audited before its reply`, async () => {
-    const before = (await recordsOf(minion)).length;
+    const before = (await readMinionRecords(minion)).length;
     assert.ok((await ask(minion)).ok);
-    const records = await recordsOf(minion);
+    const records = await readMinionRecords(minion);
     assert.equal(records.length, before + 1);
     const last = records.at(-1);
     assert.equal(last?.user.username, 'master:salt-1');
@@ -47,22 +49,23 @@ for (const [minion, secrets] of [
 }
 
 test('concurrent merges each get an audit record, in fewer messages', async () => {
-  const before = (await recordsOf('plain-1')).length;
-  const messagesBefore = await messages();
+  const before = (await readMinionRecords('plain-1')).length;
+  const messagesBefore = await countAuditMessages();
   const replies = await Promise.all(Array.from({ length: 300 }, () => ask('plain-1')));
   assert.ok(replies.every((reply) => reply.ok));
-  assert.equal((await recordsOf('plain-1')).length, before + 300);
-  const sent = (await messages()) - messagesBefore;
+  assert.equal((await readMinionRecords('plain-1')).length, before + 300);
+  const sent = (await countAuditMessages()) - messagesBefore;
   assert.ok(sent < 250, `${sent} messages for 300 merges`);
 });
 
 test('concurrent merges with secrets each get an audit record, in fewer messages', async () => {
-  const all = async () => (await world.records()).filter((r) => r.objectRef?.name === 'secret-1').length;
-  const [before, messagesBefore] = [await all(), await messages()];
+  const countRecords = async () =>
+    (await world.records()).filter((record) => record.objectRef?.name === 'secret-1').length;
+  const [before, messagesBefore] = [await countRecords(), await countAuditMessages()];
   const replies = await Promise.all(Array.from({ length: 100 }, () => ask('secret-1')));
   assert.ok(replies.every((reply) => reply.ok));
-  assert.ok((await messages()) - messagesBefore < 80);
-  assert.equal(await all(), before + 100);
+  assert.ok((await countAuditMessages()) - messagesBefore < 80);
+  assert.equal(await countRecords(), before + 100);
 });
 
 test('the record of a slow merge or refusal says when its request was received', async () => {
@@ -79,13 +82,13 @@ test('the record of a slow merge or refusal says when its request was received',
   await using _served = await api.serve(service, [registerSlowly]);
   const codes = { 'new-1': 200, 'refused-1': 403 };
   for (const [minion, code] of Object.entries(codes)) {
-    const askedMs = Date.now();
+    const requestedAtMs = Date.now();
     await ask(minion);
-    const [record] = await recordsOf(minion);
+    const [record] = await readMinionRecords(minion);
     assert.equal(record?.responseStatus?.code, code);
     const receivedMs = Date.parse(record.requestReceivedTimestamp);
     // The clocks of two processes differ a little.
-    assert.ok(receivedMs > askedMs - 100, `${minion} was received before it asked`);
+    assert.ok(receivedMs > requestedAtMs - 100, `${minion} was received before it asked`);
     assert.ok(receivedMs < (reachedMs.get(minion) ?? 0), `${minion} was received after the merge had begun`);
   }
 });
@@ -96,7 +99,7 @@ test('a failed merge is audited too, with its code', async () => {
   const reply = await waitFor('a reply', () => ask('secret-1'));
   assert.equal(outcomeOf(reply), 'kms_unavailable');
   await waitFor('its record', async () =>
-    (await recordsOf('secret-1')).some(
+    (await readMinionRecords('secret-1')).some(
       ({ responseStatus }) => responseStatus?.code === 503 && responseStatus.reason === 'kms_unavailable',
     ),
   );
@@ -110,9 +113,9 @@ test('no merge is answered until the audit stream is back', async () => {
   await waitFor('an answer', async () => (await ask('plain-1')).ok);
 });
 
-async function messages(): Promise<number> {
-  const witness = await world.bus.witness();
-  const info = await witness.request('$JS.API.STREAM.INFO.AUDIT');
-  await witness.close();
+async function countAuditMessages(): Promise<number> {
+  const observer = await world.bus.witness();
+  const info = await observer.request('$JS.API.STREAM.INFO.AUDIT');
+  await observer.close();
   return info.json<{ state: { messages: number } }>().state.messages;
 }

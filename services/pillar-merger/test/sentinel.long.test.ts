@@ -51,11 +51,12 @@ async function startSentinel(): Promise<ChildProcess> {
 }
 
 test('a merger finds Redis through Sentinels while one is down, and follows a failover', () =>
-  followToAnother('SIGKILL'));
+  assertFollowsFailover('SIGKILL'));
 
-test('a merger abandons a hung Redis when the Sentinels promote another', () => followToAnother('SIGSTOP'));
+test('a merger abandons a hung Redis when the Sentinels promote another', () =>
+  assertFollowsFailover('SIGSTOP'));
 
-async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
+async function assertFollowsFailover(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
   const master = await world.addMaster('salt-1');
   await world.addMinion('salt-1', 'web-1');
   await world.addPillar(rootTarget, 'role', 'any');
@@ -67,15 +68,15 @@ async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
   const reply = await firstReply(() => master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' }));
   assert.deepEqual(outcomeOf(reply), { role: 'any' });
 
-  await using other = await redisForTests({
-    aclUsers: [await aclOf('pillar-merger'), await aclOf(master.login.username)],
+  await using newPrimary = await redisForTests({
+    aclUsers: [await readAclLine('pillar-merger'), await readAclLine(master.login.username)],
   });
-  const asked = new Redis({ port, host: '127.0.0.1' });
-  await asked.call('SENTINEL', 'REMOVE', NAME);
-  await asked.call('SENTINEL', 'MONITOR', NAME, other.host, other.port, '1');
-  asked.disconnect();
+  const sentinelClient = new Redis({ port, host: '127.0.0.1' });
+  await sentinelClient.call('SENTINEL', 'REMOVE', NAME);
+  await sentinelClient.call('SENTINEL', 'MONITOR', NAME, newPrimary.host, newPrimary.port, '1');
+  sentinelClient.disconnect();
   await world.redis.kill(signal);
-  const { host, port: otherPort, adminUser: username, adminPassword: password } = other;
+  const { host, port: otherPort, adminUser: username, adminPassword: password } = newPrimary;
   const admin = new Redis({ host, port: otherPort, username, password });
   try {
     await waitFor('the merger at the other', async () => (await admin.exists(BRIDGE_ALIVE_KEY)) === 1, {
@@ -92,9 +93,9 @@ async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
 }
 
 /** Returns a user's line for an ACL file. */
-async function aclOf(user: string): Promise<string> {
+async function readAclLine(user: string): Promise<string> {
   const lines = (await world.admin.call('ACL', 'LIST')) as string[];
-  const line = lines.find((one) => one.startsWith(`user ${user} `));
+  const line = lines.find((candidate) => candidate.startsWith(`user ${user} `));
   assert.ok(line);
   return line;
 }

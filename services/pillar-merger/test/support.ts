@@ -62,7 +62,7 @@ export type World = AsyncDisposable &
     /** Adds a master with a KMS token and a Redis user. */
     addMaster(
       id: string,
-      more?: Partial<Pick<MasterRecord, 'envs' | 'onUnknownMinion'>>,
+      overrides?: Partial<Pick<MasterRecord, 'envs' | 'onUnknownMinion'>>,
     ): Promise<TestMaster>;
     /** The password of every master's Redis user. */
     masterPassword: string;
@@ -78,33 +78,33 @@ const BRIDGE_KEY = createBridgeKey();
 export const BRIDGE_PUBLIC_KEY = publicBridgeKey(BRIDGE_KEY, 'the key');
 
 export async function startWorld(options: { redisConfig?: string } = {}): Promise<World> {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   try {
-    return await buildWorld(owned, options.redisConfig ?? '');
+    return await buildWorld(resources, options.redisConfig ?? '');
   } catch (error) {
-    await owned.disposeAsync();
+    await resources.disposeAsync();
     throw error;
   }
 }
 
-async function buildWorld(owned: AsyncDisposableStack, extraConfig: string): Promise<World> {
-  const dir = owned.use(await tempDir('merger')).path;
-  const bus = owned.use(await startRealBus());
+async function buildWorld(resources: AsyncDisposableStack, extraConfig: string): Promise<World> {
+  const dir = resources.use(await tempDir('merger')).path;
+  const bus = resources.use(await startRealBus());
   const mergerPassword = randomBytes(12).toString('hex');
   const aclUsers = [`user ${REDIS_USER} ${mergerAclRules(mergerPassword).join(' ')}`];
-  const redis = owned.use(await redisForTests({ aclUsers, extraConfig }));
+  const redis = resources.use(await redisForTests({ aclUsers, extraConfig }));
   const adminToken = `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`;
-  const kms = owned.use(await startKms(dir, bus, adminToken));
+  const kms = resources.use(await startKms(dir, bus, adminToken));
   const storePath = path.join(dir, 'estate.sqlite');
-  const store = owned.use(await openSqliteStore({ path: storePath }));
+  const store = resources.use(await openSqliteStore({ path: storePath }));
   const admin = connectAdmin(redis);
-  owned.defer(() => admin.disconnect());
+  resources.defer(() => admin.disconnect());
   const api = await bus.as('pillar-api');
   const estate = createEstateWriter(store, api);
   const issueToken = async (master: string, lifetimeS = 3600) => {
-    const asked = { master, lifetime_s: lifetimeS };
-    const grant = await signGrant(adminToken, 'master.issue', grantResource(kmsIssueMaster, asked));
-    return api.request(kmsIssueMaster, { ...asked, grant }, call());
+    const request = { master, lifetime_s: lifetimeS };
+    const grant = await signGrant(adminToken, 'master.issue', grantResource(kmsIssueMaster, request));
+    return api.request(kmsIssueMaster, { ...request, grant }, call());
   };
   const bridgeKeyFile = path.join(dir, 'bridge-key');
   await writeFile(bridgeKeyFile, BRIDGE_KEY, { mode: 0o600 });
@@ -126,10 +126,10 @@ async function buildWorld(owned: AsyncDisposableStack, extraConfig: string): Pro
     storePath,
     admin,
     ...estate,
-    ...createMasters({ redis, admin, estate, issueToken, owned }),
-    startMerger: createMergerStarter(dir, env, owned),
+    ...createMasters({ redis, admin, estate, issueToken, owned: resources }),
+    startMerger: createMergerStarter(dir, env, resources),
     records: () => readRecords(bus),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -139,22 +139,22 @@ function connectAdmin({ host, port, adminUser: username, adminPassword: password
   return admin;
 }
 
-function createMergerStarter(dir: string, common: Record<string, string>, owned: AsyncDisposableStack) {
-  let mergers = 0;
+function createMergerStarter(dir: string, baseEnv: Record<string, string>, resources: AsyncDisposableStack) {
+  let mergerCount = 0;
   return async (env: Readonly<Record<string, string>> = {}): Promise<ServiceProcess> => {
-    mergers += 1;
-    const logFile = path.join(dir, `merger-${mergers}.log`);
+    mergerCount += 1;
+    const logFile = path.join(dir, `merger-${mergerCount}.log`);
     const merger = await startService({
       name: 'pillar-merger',
       portVariable: 'OPS_PORT',
       logFile,
-      env: { ...common, ...env },
+      env: { ...baseEnv, ...env },
     });
-    return owned.use(merger);
+    return resources.use(merger);
   };
 }
 
-type MasterParts = {
+type MasterDeps = {
   redis: RedisServer;
   admin: Redis;
   estate: EstateWriter;
@@ -162,26 +162,26 @@ type MasterParts = {
   owned: AsyncDisposableStack;
 };
 
-function createMasters({ redis, admin, estate, issueToken, owned }: MasterParts) {
+function createMasters({ redis, admin, estate, issueToken, owned: resources }: MasterDeps) {
   const password = randomBytes(12).toString('hex');
-  const admit = async (master: string) => {
+  const createRedisUser = async (master: string) => {
     await admin.call('ACL', 'SETUSER', masterRedisUser(master), ...masterAclRules(master, password));
   };
   return {
-    admit,
+    admit: createRedisUser,
     masterPassword: password,
     async addMaster(
       id: string,
-      more: Partial<Pick<MasterRecord, 'envs' | 'onUnknownMinion'>> = {},
+      overrides: Partial<Pick<MasterRecord, 'envs' | 'onUnknownMinion'>> = {},
     ): Promise<TestMaster> {
-      await admit(id);
+      await createRedisUser(id);
       const { token, jti } = await issueToken(id);
-      const record: MasterFields = { id, envs: [], tokenIds: [jti], onUnknownMinion: 'refuse', ...more };
+      const record: MasterFields = { id, envs: [], tokenIds: [jti], onUnknownMinion: 'refuse', ...overrides };
       await estate.write({ kind: 'master.put', expect: 'absent', record });
       const { host, port } = redis;
       const login = { host, port, username: masterRedisUser(id), password, master: id, token };
-      const client = owned.use(connectBridge(login));
-      const sealed = owned.use(connectBridge({ ...login, bridgeKey: BRIDGE_PUBLIC_KEY }));
+      const client = resources.use(connectBridge(login));
+      const sealed = resources.use(connectBridge({ ...login, bridgeKey: BRIDGE_PUBLIC_KEY }));
       return { id, token, tokenId: jti, client, sealed, login };
     },
   };
@@ -222,16 +222,16 @@ async function signGrant(apiToken: string, act: GrantAct, res: string): Promise<
 }
 
 async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
-  const witness = await bus.witness();
-  const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+  const observer = await bus.witness();
+  const info = await observer.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   const { messages } = info.json<{ state: { messages: number } }>().state;
   const records: AuditEvent[] = [];
   for (let seq = 1; seq <= messages; seq += 1) {
-    const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`, JSON.stringify({ seq }));
-    const { data } = answer.json<{ message: { data: string } }>().message;
+    const reply = await observer.request(`$JS.API.STREAM.MSG.GET.${AUDIT_STREAM}`, JSON.stringify({ seq }));
+    const { data } = reply.json<{ message: { data: string } }>().message;
     records.push(...decodeAuditMessage(Buffer.from(data, 'base64')));
   }
-  await witness.close();
+  await observer.close();
   return records;
 }
 

@@ -22,7 +22,7 @@ before(async () => {
   const { certFile, keyFile } = ca.issue('redis', { names: ['DNS:localhost'], notAfter: inDays(2) });
   port = await freePort();
   const files = [`tls-cert-file ${certFile}`, `tls-key-file ${keyFile}`];
-  const tls = [`tls-port ${port}`, ...files, `tls-ca-cert-file ${at('ca.crt')}`, 'tls-auth-clients no'];
+  const tls = [`tls-port ${port}`, ...files, `tls-ca-cert-file ${tempPath('ca.crt')}`, 'tls-auth-clients no'];
   world = await startWorld({ redisConfig: tls.join('\n') });
   master = await world.addMaster('salt-1');
   await world.addMinion('salt-1', 'web-1');
@@ -33,18 +33,18 @@ after(async () => {
   await dir[Symbol.asyncDispose]();
 });
 
-const at = (name: string) => path.join(dir.path, name);
+const tempPath = (name: string) => path.join(dir.path, name);
 
-const refused: readonly (readonly [what: string, host: string, ca: string | undefined])[] = [
+const refusedCases: readonly (readonly [what: string, host: string, ca: string | undefined])[] = [
   ['signed by nobody it knows', 'localhost', 'other'],
   ['signed by none of the system', 'localhost', undefined],
   ['for another name', '127.0.0.1', 'ca'],
 ];
-for (const [what, host, ca] of refused) {
-  test(`a certificate ${what} is refused`, async () => {
+for (const [description, host, ca] of refusedCases) {
+  test(`a certificate ${description} is refused`, async () => {
     const merger = await world.startMerger({
       REDIS_URL: `rediss://${host}:${port}`,
-      ...(ca === undefined ? {} : { REDIS_CA_FILE: at(`${ca}.crt`) }),
+      ...(ca === undefined ? {} : { REDIS_CA_FILE: tempPath(`${ca}.crt`) }),
     });
     await waitFor('the fault', async () => /redis fault/u.test(await readFile(merger.logFile, 'utf8')));
     assert.match(await readFile(merger.logFile, 'utf8'), /"reason":"[^"]*certificate/u);
@@ -57,18 +57,18 @@ for (const [what, host, ca] of refused) {
 test('a merger answers over TLS with the configured CA, and tells health when the certificate expires', async () => {
   const merger = await world.startMerger({
     REDIS_URL: `rediss://localhost:${port}`,
-    REDIS_CA_FILE: at('ca.crt'),
+    REDIS_CA_FILE: tempPath('ca.crt'),
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
   const reply = await firstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
   assert.deepEqual(outcomeOf(reply), { role: 'any' });
   // The merger briefly opens a third connection to read Redis's ACL log.
-  const own = await waitFor('two connections', async () => {
+  const mergerConnections = await waitFor('two connections', async () => {
     const list = String(await world.admin.call('CLIENT', 'LIST'));
     const lines = list.split('\n').filter((line) => line.includes('user=pillar-merger'));
     return lines.length === 2 ? lines : undefined;
   });
-  for (const line of own) assert.match(line, new RegExp(`laddr=\\S+:${port} `, 'u'));
+  for (const line of mergerConnections) assert.match(line, new RegExp(`laddr=\\S+:${port} `, 'u'));
   await using health = await startHealthApi(world.bus);
   await health.untilNamed(
     'own_certificate',
@@ -77,25 +77,25 @@ test('a merger answers over TLS with the configured CA, and tells health when th
 });
 
 test('a certificate from a new CA is accepted without a restart', async () => {
-  await copyFile(at('ca.crt'), at('trusted.crt'));
+  await copyFile(tempPath('ca.crt'), tempPath('trusted.crt'));
   const merger = await world.startMerger({
     REDIS_URL: `rediss://localhost:${port}`,
-    REDIS_CA_FILE: at('trusted.crt'),
+    REDIS_CA_FILE: tempPath('trusted.crt'),
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
   // The client survives while the CA file is being replaced.
-  await rm(at('trusted.crt'));
+  await rm(tempPath('trusted.crt'));
   await world.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
   await waitFor('ready again', async () => (await fetch(`${merger.url}/readyz`)).ok);
   const authority = await makeAuthority(dir.path, 'next');
   const { certFile, keyFile } = await authority.issue('redis', ['DNS:localhost']);
   const files = ['tls-cert-file', certFile, 'tls-key-file', keyFile, 'tls-ca-cert-file', authority.certFile];
   await world.admin.call('CONFIG', 'SET', ...files);
-  await copyFile(authority.certFile, at('trusted.crt'));
+  await copyFile(authority.certFile, tempPath('trusted.crt'));
   await world.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
-  const answered = async () => {
+  const isAnswered = async () => {
     const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }).catch(() => undefined);
     return reply?.ok === true;
   };
-  await waitFor('an answer over the new certificate', answered);
+  await waitFor('an answer over the new certificate', isAnswered);
 });

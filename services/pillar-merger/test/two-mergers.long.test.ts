@@ -9,7 +9,7 @@ import { minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
 const REQUESTS = 2000;
 const MINIONS = 20;
 /** The number of concurrent requests. */
-const WIDTH = 100;
+const CONCURRENCY = 100;
 /** The maximum that a merger allows, so that a stall is not mistaken for a crash. */
 const CLAIM_IDLE_MS = 3000;
 
@@ -44,19 +44,20 @@ test('when one of two mergers is killed, every request gets one correct reply or
   const ids = new Set<string>();
   const counts = { ok: 0, error: 0, none: 0 };
   let sent = 0;
-  const askOne = async (n: number): Promise<void> => {
-    const me = `web-${n % MINIONS}`;
+  const sendRequest = async (index: number): Promise<void> => {
+    const minionId = `web-${index % MINIONS}`;
     // Alternate between plain and sealed requests, so that both kinds are taken over.
-    const reply = await (n % 2 === 0 ? master.client : master.sealed)
-      .ask({ minionId: me, pillarenv: 'auto' })
-      .catch((e) => void console.log(String(e)));
+    const reply = await (index % 2 === 0 ? master.client : master.sealed)
+      .ask({ minionId, pillarenv: 'auto' })
+      .catch((error) => void console.log(String(error)));
     if (reply === undefined) {
       counts.none += 1;
       return;
     }
     assert.equal(ids.has(reply.id), false, 'an id was answered twice');
     ids.add(reply.id);
-    if (reply.ok) assert.deepEqual(outcomeOf(reply), { role: 'any', me, password: `secret of ${me}` });
+    if (reply.ok)
+      assert.deepEqual(outcomeOf(reply), { role: 'any', me: minionId, password: `secret of ${minionId}` });
     counts[reply.ok ? 'ok' : 'error'] += 1;
   };
   const key = bridgeRequestKey('salt-1');
@@ -64,8 +65,8 @@ test('when one of two mergers is killed, every request gets one correct reply or
   const killWhileHolding = async (): Promise<void> => {
     await world.kms.kill('SIGSTOP');
     await waitFor('the mergers to hold all requests', async () => {
-      const [held] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
-      return held === WIDTH - 1;
+      const [pendingCount] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
+      return pendingCount === CONCURRENCY - 1;
     });
     await mergers[0]?.kill('SIGKILL');
     await world.kms.kill('SIGCONT');
@@ -74,10 +75,10 @@ test('when one of two mergers is killed, every request gets one correct reply or
     while (sent < REQUESTS) {
       sent += 1;
       if (sent === REQUESTS / 2) await killWhileHolding();
-      await askOne(sent);
+      await sendRequest(sent);
     }
   };
-  await Promise.all(Array.from({ length: WIDTH }, worker));
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
 
   assert.equal(counts.ok + counts.error + counts.none, REQUESTS);
   // The ttl is long enough to take over the dead merger's requests.

@@ -7,7 +7,7 @@ import { type IngressTls, mayWorkOnNodes, parseSpec, type Spec } from './spec.ts
 import type { Status } from './status.ts';
 
 /** The delay between attempts to reach a node that is blocking a deletion. */
-const AGAIN_MS = 5000;
+const RETRY_MS = 5000;
 
 /**
  * Cleans up after a deleted IngressTLS. It first finishes any node in progress, then deletes the Secrets that we
@@ -17,11 +17,11 @@ const AGAIN_MS = 5000;
 export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<number> {
   const { metadata } = ingress;
   if (!metadata.finalizers?.includes(FINALIZER)) return deps.resyncMs;
-  const spec = readable(ingress);
-  const held = spec === undefined ? undefined : await finishNodes(ingress, spec, deps);
-  if (held !== undefined) {
-    deps.telemetry.deletionWaits({ name: metadata.name, message: held.message });
-    return Math.max(held.againMs ?? 0, AGAIN_MS);
+  const spec = tryParseSpec(ingress);
+  const unfinishedRollout = spec === undefined ? undefined : await finishNodes(ingress, spec, deps);
+  if (unfinishedRollout !== undefined) {
+    deps.telemetry.deletionWaits({ name: metadata.name, message: unfinishedRollout.message });
+    return Math.max(unfinishedRollout.againMs ?? 0, RETRY_MS);
   }
   if (spec?.deletionPolicy === 'Delete') await deleteAllOurs(ingress, spec, () => true, deps);
   const finalizers = metadata.finalizers.filter((name) => name !== FINALIZER);
@@ -40,7 +40,7 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
  * Parses the spec without checking permissions, because a spec that is no longer allowed may have left Secrets behind.
  * Returns undefined for an invalid spec, which cannot have created any.
  */
-function readable(ingress: IngressTls): Spec | undefined {
+function tryParseSpec(ingress: IngressTls): Spec | undefined {
   try {
     return parseSpec(ingress);
   } catch {
@@ -58,8 +58,8 @@ async function finishNodes(
   const status = (ingress.status ?? {}) as Status;
   if (!oidc.enabled && !hasLeftoverNodeWork(spec, status, allowed)) return undefined;
   if (!mayWorkOnNodes(oidc, allowed)) return undefined;
-  const nobody = { source: undefined, servedSinceMs: undefined, onProgress: async () => {} };
-  const job = { ingress, oidc, status, ...nobody, finishOnly: true, isOutdated: () => false, stop };
+  const jobDefaults = { source: undefined, servedSinceMs: undefined, onProgress: async () => {} };
+  const job = { ingress, oidc, status, ...jobDefaults, finishOnly: true, isOutdated: () => false, stop };
   const result = await roller.roll(job);
   return result.unfinished ? result : undefined;
 }
@@ -68,18 +68,18 @@ async function finishNodes(
 export async function deleteAllOurs(
   ingress: IngressTls,
   { secretName }: Spec,
-  isWanted: (namespace: string) => boolean,
+  shouldDelete: (namespace: string) => boolean,
   { client, watches, recorder }: PassDeps,
 ): Promise<void> {
   const secrets = watches.secretsNamed(secretName);
   await secrets.listed();
   const { uid: owner } = ingress.metadata;
-  const gone: SecretChange[] = [];
-  for (const [key, seen] of [...secrets.entries()]) {
+  const deletions: SecretChange[] = [];
+  for (const [key, existing] of [...secrets.entries()]) {
     const namespace = key.split('/', 1)[0] as string;
-    if (seen.createdFor !== owner || !isWanted(namespace)) continue;
-    if (await deleteOurs(client, { namespace, secretName, seen, owner }))
-      gone.push({ namespace, outcome: 'deleted' });
+    if (existing.createdFor !== owner || !shouldDelete(namespace)) continue;
+    if (await deleteOurs(client, { namespace, secretName, seen: existing, owner }))
+      deletions.push({ namespace, outcome: 'deleted' });
   }
-  await recorder.secretsChanged(ingress, secretName, gone);
+  await recorder.secretsChanged(ingress, secretName, deletions);
 }

@@ -3,18 +3,18 @@ import { test } from 'node:test';
 import { readTlsRotatorConfig } from './config.ts';
 import { readAddresses } from './spec.ts';
 
-const good = { ALLOWED_SOURCE_NAMESPACES: 'ingress', SPOOL_DIR: 'spool', NATS_NKEY_SEED: 'x' };
+const validEnv = { ALLOWED_SOURCE_NAMESPACES: 'ingress', SPOOL_DIR: 'spool', NATS_NKEY_SEED: 'x' };
 
 test('reports all configuration errors together', () => {
   const env = {
-    ...good,
+    ...validEnv,
     ALLOWED_NODE_PATHS: 'etc',
     ALLOWED_NODE_ADDRESSES: 'node-1',
     SECRET_WRITERS: '0',
     LEASE_MS: '1',
   };
   assert.throws(() => readTlsRotatorConfig(env), /4 fault/u);
-  assert.equal(readTlsRotatorConfig(good).nodeAddresses, undefined);
+  assert.equal(readTlsRotatorConfig(validEnv).nodeAddresses, undefined);
 });
 
 test('allows only addresses within the listed networks', () => {

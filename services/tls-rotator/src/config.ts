@@ -23,7 +23,7 @@ const folder = withRule(
 );
 
 /** A shorter interval would keep a core busy. */
-const pause = milliseconds({ min: 100 });
+const interval = milliseconds({ min: 100 });
 
 export const tlsRotatorSettings = {
   kubeconfigFile: optionalSetting('KUBECONFIG_FILE', filePath, {
@@ -46,19 +46,19 @@ export const tlsRotatorSettings = {
   nodeAddresses: optionalSetting('ALLOWED_NODE_ADDRESSES', readAddresses, {
     help: 'Allowed node addresses and networks, separated by commas. Unset: none',
   }),
-  leaseMs: setting('LEASE_MS', pause, {
+  leaseMs: setting('LEASE_MS', interval, {
     help: 'Time until another replica takes over, in milliseconds',
     default: '15000',
   }),
-  resyncMs: setting('RESYNC_MS', pause, {
+  resyncMs: setting('RESYNC_MS', interval, {
     help: 'Interval between full resyncs, in milliseconds',
     default: '600000',
   }),
-  watchSilenceMs: setting('WATCH_SILENCE_MS', pause, {
+  watchSilenceMs: setting('WATCH_SILENCE_MS', interval, {
     help: 'Time without an event before a watch is reopened, in milliseconds',
     default: '150000',
   }),
-  nodePollMs: setting('NODE_POLL_MS', pause, {
+  nodePollMs: setting('NODE_POLL_MS', interval, {
     help: 'Interval between checks of a node, in milliseconds',
     default: '2000',
   }),

@@ -18,41 +18,48 @@ export async function readConfirmedSource(
   spec: Spec,
   deps: Pick<PassDeps, 'client' | 'watches' | 'allowed'>,
 ): Promise<SourceResult> {
-  const found = await readSource(deps.client, spec);
-  const source = found.ok ? found.source : found.coming;
-  if (source === undefined) return found;
+  const sourceResult = await readSource(deps.client, spec);
+  const source = sourceResult.ok ? sourceResult.source : sourceResult.coming;
+  if (source === undefined) return sourceResult;
   const { name, annotations } = ingress.metadata;
   const { leafFingerprint, crt } = source.facts;
-  const passed = (ingress.status as Status | undefined)?.source?.fingerprint;
-  const given = annotations?.[CONFIRM];
-  const isAccepted = leafFingerprint === passed || isFingerprintOf(given ?? '', leafFingerprint);
-  if (found.ok && isAccepted) return found;
+  const acceptedFingerprint = (ingress.status as Status | undefined)?.source?.fingerprint;
+  const confirmation = annotations?.[CONFIRM];
+  const isAccepted =
+    leafFingerprint === acceptedFingerprint || isFingerprintOf(confirmation ?? '', leafFingerprint);
+  if (sourceResult.ok && isAccepted) return sourceResult;
   const job = await syncJobFor(ingress, spec, source, deps);
   if (typeof job === 'string') return { ok: false, reason: 'NotPermitted', message: job };
-  const held = job.selection.targets
+  const targetLeaves = job.selection.targets
     .filter((namespace) => job.rivalIn(namespace) === undefined)
     .flatMap((namespace) => job.targets.get(namespace)?.leaf ?? []);
   // Before the first rotation, compare against the certificates in all targets.
-  const ours = held.find(({ fingerprint }) => fingerprint === passed);
-  const present = ours === undefined ? held : [ours];
-  const next = isAccepted ? undefined : readLeaf(crt);
-  const loss = next && findLoss(present, next);
-  if (loss === undefined) return judgeWait(found, present);
+  const acceptedLeaf = targetLeaves.find(({ fingerprint }) => fingerprint === acceptedFingerprint);
+  const currentLeaves = acceptedLeaf === undefined ? targetLeaves : [acceptedLeaf];
+  const nextLeaf = isAccepted ? undefined : readLeaf(crt);
+  const loss = nextLeaf && findLoss(currentLeaves, nextLeaf);
+  if (loss === undefined) return judgeWait(sourceResult, currentLeaves);
   const mismatch =
-    given === undefined ? '' : ` The annotation ${CONFIRM} is not this certificate's fingerprint.`;
-  const confirm = confirmCommand(name, leafFingerprint);
-  const message = `${loss}. Nothing was written.${mismatch} Correct the source, or confirm it: ${confirm}`;
+    confirmation === undefined ? '' : ` The annotation ${CONFIRM} is not this certificate's fingerprint.`;
+  const command = confirmCommand(name, leafFingerprint);
+  const message = `${loss}. Nothing was written.${mismatch} Correct the source, or confirm it: ${command}`;
   return { ok: false, reason: 'SourceUnconfirmed', message };
 }
 
 /** For a source that is not valid yet, reports whether the current certificates will expire before it becomes valid. */
-export function judgeWait(found: SourceResult, present: readonly Pick<Leaf, 'notAfterMs'>[]): SourceResult {
-  if (found.ok || found.validAtMs === undefined) return found;
-  const endMs = present.reduce((first, { notAfterMs }) => Math.min(first, notAfterMs), found.validAtMs);
+export function judgeWait(
+  sourceResult: SourceResult,
+  currentLeaves: readonly Pick<Leaf, 'notAfterMs'>[],
+): SourceResult {
+  if (sourceResult.ok || sourceResult.validAtMs === undefined) return sourceResult;
+  const expiryMs = currentLeaves.reduce(
+    (earliest, { notAfterMs }) => Math.min(earliest, notAfterMs),
+    sourceResult.validAtMs,
+  );
   // A certificate is still valid during its notAfter second.
-  const leavesGap = endMs + 1000 < found.validAtMs;
+  const leavesGap = expiryMs + 1000 < sourceResult.validAtMs;
   const outlook = leavesGap
-    ? `The current certificate expires before that, at ${new Date(endMs).toISOString()}`
+    ? `The current certificate expires before that, at ${new Date(expiryMs).toISOString()}`
     : 'No action is needed: tls-rotator will write it then';
-  return { ...found, message: `${found.message}. ${outlook}`, leavesGap };
+  return { ...sourceResult, message: `${sourceResult.message}. ${outlook}`, leavesGap };
 }

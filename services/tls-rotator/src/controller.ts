@@ -20,20 +20,20 @@ export function startController(deps: ControllerDeps): Controller {
   const { client, telemetry, resyncMs, silenceMs } = deps;
   const exists = (name: string): boolean => watches.ingresses.get(name) !== undefined;
   const runPass = async (name: string, stop: AbortSignal): Promise<number> => {
-    await watchNames(
+    await syncSecretWatches(
       watches,
-      specs().map(({ spec }) => spec),
+      listSpecs().map(({ spec }) => spec),
     );
-    return await reconcile(name, { ...deps, watches, prover, stop });
+    return await reconcile(name, { ...deps, watches, prover: hostChecker, stop });
   };
   const passes = createPassJobs({ runPass, exists, telemetry });
-  const prover = createHostChecker(client, resyncMs, passes.wake);
-  const all = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
+  const hostChecker = createHostChecker(client, resyncMs, passes.wake);
+  const listIngresses = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
   const wakeAll = (): void => {
-    for (const { metadata } of all()) passes.wake(metadata.name);
+    for (const { metadata } of listIngresses()) passes.wake(metadata.name);
   };
-  const specs = () =>
-    all().flatMap((ingress) => {
+  const listSpecs = () =>
+    listIngresses().flatMap((ingress) => {
       const { spec } = judgeSpec(ingress, deps.allowed);
       return spec === undefined ? [] : [{ name: ingress.metadata.name, spec }];
     });
@@ -50,10 +50,11 @@ export function startController(deps: ControllerDeps): Controller {
       passes.wake(name);
     },
     onNamespace(namespace) {
-      for (const { name, spec } of specs()) if (isListed(spec, namespace)) passes.wake(name);
+      for (const { name, spec } of listSpecs()) if (isListed(spec, namespace)) passes.wake(name);
     },
     onSecret(secretName, namespace) {
-      for (const { name, spec } of specs()) if (concerns(spec, secretName, namespace)) passes.wake(name);
+      for (const { name, spec } of listSpecs())
+        if (involvesSecret(spec, secretName, namespace)) passes.wake(name);
     },
   });
 
@@ -62,7 +63,7 @@ export function startController(deps: ControllerDeps): Controller {
     watches,
     isSynced: () => watches.ingresses.isSynced() && watches.namespaces.isSynced(),
     async [Symbol.asyncDispose]() {
-      prover[Symbol.dispose]();
+      hostChecker[Symbol.dispose]();
       await passes[Symbol.asyncDispose]();
       await watches[Symbol.asyncDispose]();
     },
@@ -70,13 +71,13 @@ export function startController(deps: ControllerDeps): Controller {
 }
 
 /** Watches only the Secrets whose names appear in a spec. */
-async function watchNames(watches: Watches, specs: readonly Spec[]): Promise<void> {
+async function syncSecretWatches(watches: Watches, specs: readonly Spec[]): Promise<void> {
   const names = new Set(specs.flatMap((spec) => [spec.secretName, spec.sourceSecretRef.name]));
   for (const name of names) watches.secretsNamed(name);
   await watches.keepOnly(names);
 }
 
-function concerns(spec: Spec, secretName: string, namespace: string): boolean {
+function involvesSecret(spec: Spec, secretName: string, namespace: string): boolean {
   const { sourceSecretRef: source } = spec;
   if (source.name === secretName && source.namespace === namespace) return true;
   return spec.secretName === secretName && isListed(spec, namespace);

@@ -9,7 +9,7 @@ import type { LateBus } from './record/late-bus.ts';
 import type { Spool } from './record/spool.ts';
 import type { Telemetry } from './telemetry.ts';
 
-type Parts = {
+type Deps = {
   leadership: Leadership;
   fitness: Fitness;
   leaseMs: number;
@@ -21,7 +21,7 @@ type Parts = {
 /** How long the spool may keep publishing during shutdown. Anything left stays on disk. */
 const FLUSH_MS = 2000;
 
-export function rotatorJobs({ leadership, fitness, leaseMs, bus, spool, telemetry }: Parts) {
+export function rotatorJobs({ leadership, fitness, leaseMs, bus, spool, telemetry }: Deps) {
   return {
     // Renews the Kubernetes Lease `tls-rotator`. Only the Lease holder changes the cluster.
     renewLease: {

@@ -23,13 +23,13 @@ function setUp(t: TestContext) {
     telemetry,
   });
   /** Advances the clock by `ms` and returns the names of all passes started so far. */
-  const begun = async (ms = 0): Promise<string> => {
+  const advanceAndListPasses = async (ms = 0): Promise<string> => {
     await nextTurn();
     t.mock.timers.tick(ms);
     await nextTurn();
     return passes.map(({ name }) => name).join('');
   };
-  return { jobs, passes, deleted, telemetry, begun };
+  return { jobs, passes, deleted, telemetry, begun: advanceAndListPasses };
 }
 
 test('runs four passes at once, and one more for changes made during a pass', async (t) => {

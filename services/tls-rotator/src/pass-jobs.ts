@@ -17,45 +17,45 @@ export type PassJobsParts = {
   telemetry: Pick<Telemetry, 'passFailed' | 'passTimed'>;
 };
 
-const PASSES_AT_ONCE = 4;
+const MAX_CONCURRENT_PASSES = 4;
 
 /** Keeps one job for each IngressTLS. The job of a deleted IngressTLS ends after one last pass. */
 export function createPassJobs({ runPass, exists, telemetry }: PassJobsParts): PassJobs {
   const jobs = new Map<string, RunningJob>();
-  const turns = fastq.promise((round: () => Promise<NextRound>) => round(), PASSES_AT_ONCE);
+  const queue = fastq.promise((round: () => Promise<NextRound>) => round(), MAX_CONCURRENT_PASSES);
   let isDisposed = false;
 
   const start = (name: string): RunningJob => {
     let failures = 0;
     // Handle failures here rather than in the service kit, so that a change can cut the backoff short.
-    const pauseAfter = (thrown: unknown): number => {
-      const error = toColonnadeError(thrown);
+    const recordFailure = (cause: unknown): number => {
+      const error = toColonnadeError(cause);
       // A conflict means that someone changed the object during the pass, and the watch will report that change.
       const isConflict = error.code === 'conflict';
       if (!isConflict) telemetry.passFailed({ name, error });
       failures += 1;
       return backoffMs(failures, { firstMs: isConflict ? 50 : 500, maxMs: 60_000, jitter: JITTER });
     };
-    const round = async (stop: AbortSignal): Promise<NextRound> => {
+    const runRound = async (stop: AbortSignal): Promise<NextRound> => {
       if (stop.aborted) return;
       const startMs = performance.now();
       const wasDeleted = !exists(name);
       try {
         const pauseMs = await runPass(name, stop);
         failures = 0;
-        if (wasDeleted && !exists(name)) end();
+        if (wasDeleted && !exists(name)) removeJob();
         return { pauseMs };
-      } catch (thrown) {
-        return { pauseMs: pauseAfter(thrown) };
+      } catch (error) {
+        return { pauseMs: recordFailure(error) };
       } finally {
         telemetry.passTimed(performance.now() - startMs);
       }
     };
-    const end = (): void => {
+    const removeJob = (): void => {
       jobs.delete(name);
       void job.stop();
     };
-    const job = startJob({ run: ({ signal }) => turns.push(() => round(signal)) });
+    const job = startJob({ run: ({ signal }) => queue.push(() => runRound(signal)) });
     return job;
   };
 

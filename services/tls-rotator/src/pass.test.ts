@@ -11,47 +11,50 @@ const ALLOWED: Allowed = {
   nodeAddresses: { check: () => true },
 };
 const ssh = { keySecretRef: { name: 'k' }, knownHostsSecretRef: { name: 'h' } };
-const ingress = (apiServerOIDC: object, generation = 1, more: object = {}): IngressTls => ({
+const buildIngress = (apiServerOIDC: object, generation = 1, overrides: object = {}): IngressTls => ({
   metadata: { name: 'common', uid: 'u', resourceVersion: '1', generation },
   spec: {
     sourceSecretRef: { namespace: 'ingress', name: 'tls' },
     namespaces: ['*'],
     apiServerOIDC,
-    ...more,
+    ...overrides,
   },
 });
-const row = (startedAt?: string, finishedAt?: string): NodeStatus => ({
+const buildRow = (startedAt?: string, finishedAt?: string): NodeStatus => ({
   name: 'n',
   address: 'a',
   phase: 'Unreachable',
   ...(startedAt === undefined ? {} : { startedAt }),
   ...(finishedAt === undefined ? {} : { finishedAt }),
 });
-const [ONE, TWO] = ['2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z'];
+const [EARLIER, LATER] = ['2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z'];
 
 describe('work in progress', () => {
   test('is detected from its timestamps, regardless of the phase', () => {
-    assert.deepEqual([row(), row(ONE), row(TWO, ONE), row(ONE, TWO), row(ONE, ONE)].map(isBegun), [
-      false,
-      true,
-      true,
-      false,
-      false,
-    ]);
+    assert.deepEqual(
+      [
+        buildRow(),
+        buildRow(EARLIER),
+        buildRow(LATER, EARLIER),
+        buildRow(EARLIER, LATER),
+        buildRow(EARLIER, EARLIER),
+      ].map(isBegun),
+      [false, true, true, false, false],
+    );
   });
 
   test('is finished after apiServerOIDC is disabled, if the nodes are still accessible', () => {
-    const left = (oidc: object, nodes = [row(ONE)]) =>
-      hasLeftoverNodeWork(parseSpec(ingress(oidc)), { nodes }, ALLOWED);
-    assert.equal(left({ ssh }), true);
-    assert.equal(left({ ssh }, [row(ONE, TWO)]), false);
-    assert.equal(left({ ssh, enabled: true }), false, 'then it is no leftover');
-    assert.equal(left({}), false);
-    assert.equal(left({ ssh, destCAPath: '/etc/passwd' }), false);
+    const hasLeftover = (oidc: object, nodes = [buildRow(EARLIER)]) =>
+      hasLeftoverNodeWork(parseSpec(buildIngress(oidc)), { nodes }, ALLOWED);
+    assert.equal(hasLeftover({ ssh }), true);
+    assert.equal(hasLeftover({ ssh }, [buildRow(EARLIER, LATER)]), false);
+    assert.equal(hasLeftover({ ssh, enabled: true }), false, 'then it is no leftover');
+    assert.equal(hasLeftover({}), false);
+    assert.equal(hasLeftover({ ssh, destCAPath: '/etc/passwd' }), false);
   });
 
   test('is superseded by a new source, or by a new spec that still gives access to the nodes', () => {
-    const first = ingress({ ssh, enabled: true });
+    const first = buildIngress({ ssh, enabled: true });
     const spec = parseSpec(first);
     let [latest, version]: [IngressTls | undefined, string] = [first, '1'];
     const watches = {
@@ -64,11 +67,11 @@ describe('work in progress', () => {
     assert.equal(isOutdated(), true);
     version = '1';
     for (const [next, expected] of [
-      [ingress({ ssh, enabled: true }, 2), true],
-      [ingress({ ssh }, 2), true],
-      [ingress({}, 2), false],
-      [ingress({ ssh, enabled: true, destCAPath: '/etc/passwd' }, 2), false],
-      [ingress({ ssh, enabled: true }, 2, { namespaces: [] }), false],
+      [buildIngress({ ssh, enabled: true }, 2), true],
+      [buildIngress({ ssh }, 2), true],
+      [buildIngress({}, 2), false],
+      [buildIngress({ ssh, enabled: true, destCAPath: '/etc/passwd' }, 2), false],
+      [buildIngress({ ssh, enabled: true }, 2, { namespaces: [] }), false],
       [undefined, false],
     ] as const) {
       latest = next;

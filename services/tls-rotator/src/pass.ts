@@ -53,14 +53,14 @@ export function watchChanges(
   { watches, allowed }: { watches: Watches; allowed: Allowed },
 ): () => boolean {
   const secrets = watches.secretsNamed(source.name);
-  const version = () => secrets.get(`${source.namespace}/${source.name}`)?.resourceVersion;
-  const generation = () => watches.ingresses.get(name)?.metadata.generation;
-  const began = { version: version(), generation: generation() };
-  const canGoOn = () => {
+  const getVersion = () => secrets.get(`${source.namespace}/${source.name}`)?.resourceVersion;
+  const getGeneration = () => watches.ingresses.get(name)?.metadata.generation;
+  const initial = { version: getVersion(), generation: getGeneration() };
+  const canContinue = () => {
     const latest = watches.ingresses.get(name);
     return latest !== undefined && judgeSpec(latest, allowed).spec?.apiServerOIDC.ssh !== undefined;
   };
-  return () => version() !== began.version || (generation() !== began.generation && canGoOn());
+  return () => getVersion() !== initial.version || (getGeneration() !== initial.generation && canContinue());
 }
 
 /** Returns when all Secrets were first seen to hold exactly this source, in epoch milliseconds. */
@@ -105,13 +105,13 @@ export async function syncJobFor(
   const secrets = watches.secretsNamed(secretName);
   try {
     await secrets.listed();
-  } catch (thrown) {
-    if (toColonnadeError(thrown).code !== 'forbidden') throw thrown;
+  } catch (error) {
+    if (toColonnadeError(error).code !== 'forbidden') throw error;
     return `tls-rotator is not allowed to list Secrets named ${secretName}: ${GRANT}`;
   }
   const namespaces = [...watches.namespaces.entries()].map(([, facts]) => facts);
   const labels = new Map(namespaces.map((facts) => [facts.name, facts.labels]));
-  const claims = [...watches.ingresses.entries()].flatMap(([, other]) => claimOf(other, allowed) ?? []);
+  const claims = [...watches.ingresses.entries()].flatMap(([, other]) => toSecretClaim(other, allowed) ?? []);
   const selection = selectNamespaces({ ...spec, source: spec.sourceSecretRef }, namespaces);
   // The spec may have changed during this pass, and a namespace that was removed from it must not receive the key.
   const latest = watches.ingresses.get(ingress.metadata.name)?.metadata;
@@ -127,7 +127,7 @@ export async function syncJobFor(
       const owner = ownerOf(claims, secretName, namespace, labels.get(namespace));
       return owner === ingress.metadata.name ? undefined : owner;
     },
-    whyKeep: guardHosts(ingress, source),
+    whyKeep: createHostGuard(ingress, source),
     retry: ingress.metadata.annotations?.[RETRY],
     targets: {
       get: (namespace) => secrets.get(`${namespace}/${secretName}`),
@@ -139,18 +139,22 @@ export async function syncJobFor(
 /**
  * Returns a check that protects a target's existing certificate, or undefined if an operator has confirmed the source.
  */
-function guardHosts({ metadata: { name, annotations } }: IngressTls, { facts }: Source): SyncJob['whyKeep'] {
-  const next = readLeaf(facts.crt);
-  if (next === undefined || isFingerprintOf(annotations?.[CONFIRM] ?? '', next.fingerprint)) return undefined;
-  const remedy = `Exclude the namespace, correct the source, or confirm it: ${confirmCommand(name, next.fingerprint)}`;
-  return (present) => {
-    const loss = findLoss([present], next);
+function createHostGuard(
+  { metadata: { name, annotations } }: IngressTls,
+  { facts }: Source,
+): SyncJob['whyKeep'] {
+  const nextLeaf = readLeaf(facts.crt);
+  if (nextLeaf === undefined || isFingerprintOf(annotations?.[CONFIRM] ?? '', nextLeaf.fingerprint))
+    return undefined;
+  const remedy = `Exclude the namespace, correct the source, or confirm it: ${confirmCommand(name, nextLeaf.fingerprint)}`;
+  return (currentLeaf) => {
+    const loss = findLoss([currentLeaf], nextLeaf);
     return loss && `${loss}. This Secret was not written. ${remedy}`;
   };
 }
 
 /** An IngressTLS that was rejected or is being deleted claims no Secrets. */
-function claimOf(ingress: IngressTls, allowed: Allowed) {
+function toSecretClaim(ingress: IngressTls, allowed: Allowed) {
   const { metadata } = ingress;
   if (metadata.deletionTimestamp !== undefined) return undefined;
   const { spec } = judgeSpec(ingress, allowed);

@@ -35,50 +35,55 @@ export async function reconcile(name: string, deps: PassDeps): Promise<number> {
   await Promise.all([watches.namespaces.synced, watches.ingresses.synced]);
   if (ingress.metadata.deletionTimestamp !== undefined) return cleanUp(ingress, deps);
   if (!ingress.metadata.finalizers?.includes(FINALIZER)) await addFinalizer(ingress, deps);
-  const draft = await pass(ingress, deps);
-  const status = await writeStatus(watches.ingresses.get(name) ?? ingress, draft, deps);
+  const passResult = await runPass(ingress, deps);
+  const status = await writeStatus(watches.ingresses.get(name) ?? ingress, passResult, deps);
   deps.telemetry.passEnded(name);
   // Dropping the old CA may be overdue by now.
   if (keepsOldCa((ingress.status ?? {}) as Status) && !keepsOldCa(status)) return SOON_MS;
-  return Math.min(draft.againMs ?? resyncMs, resyncMs);
+  return Math.min(passResult.againMs ?? resyncMs, resyncMs);
 }
 
-async function pass(ingress: IngressTls, deps: PassDeps): Promise<PassResult> {
+async function runPass(ingress: IngressTls, deps: PassDeps): Promise<PassResult> {
   const status = (ingress.status ?? {}) as Status;
   const { spec, refused } = judgeSpec(ingress, deps.allowed);
   if (refused !== undefined) return { refused };
-  const found = await readConfirmedSource(ingress, spec, deps);
-  const source = found.ok ? found.source : undefined;
-  const served = servedSince(status, source);
+  const sourceResult = await readConfirmedSource(ingress, spec, deps);
+  const source = sourceResult.ok ? sourceResult.source : undefined;
+  const servedSinceMs = servedSince(status, source);
   const isOutdated = watchChanges(ingress, spec, deps);
-  const nodes = await rollNodes(ingress, deps, { spec, found, source, status, isOutdated });
+  const nodes = await rollNodes(ingress, deps, { spec, found: sourceResult, source, status, isOutdated });
   const base: PassResult = {
     paused: spec.paused,
     verify: spec.verify,
-    source: found,
+    source: sourceResult,
     ...(nodes === undefined ? {} : { nodes, againMs: nodes.againMs }),
   };
   const { enabled } = spec.apiServerOIDC;
-  if (!found.ok && found.validAtMs !== undefined)
-    base.againMs = Math.min(base.againMs ?? deps.resyncMs, Math.max(SOON_MS, found.validAtMs - Date.now()));
-  if (!found.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
-  if (served === undefined && status.trust !== undefined) await forgetTrust(ingress, deps);
-  const job = await syncJobFor(ingress, spec, found.source, deps);
+  if (!sourceResult.ok && sourceResult.validAtMs !== undefined)
+    base.againMs = Math.min(
+      base.againMs ?? deps.resyncMs,
+      Math.max(SOON_MS, sourceResult.validAtMs - Date.now()),
+    );
+  if (!sourceResult.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
+  if (servedSinceMs === undefined && status.trust !== undefined) await clearTrust(ingress, deps);
+  const job = await syncJobFor(ingress, spec, sourceResult.source, deps);
   if (typeof job === 'string') return { ...base, denied: job };
   const secrets = await syncSecrets(ingress, spec, job, deps);
   const namespaces = job.selection.targets.filter((namespace) => job.rivalIn(namespace) === undefined);
-  const check = { spec, namespaces, expected: found.source.facts.leafFingerprint };
-  const proof = spec.verify.enabled ? deps.prover.latest(ingress, check) : undefined;
-  const trust = trustAfter(spec, found.source, secrets, served);
+  const check = { spec, namespaces, expected: sourceResult.source.facts.leafFingerprint };
+  const hostCheck = spec.verify.enabled ? deps.prover.latest(ingress, check) : undefined;
+  const trust = computeTrustStatus(spec, sourceResult.source, secrets, servedSinceMs);
   const retryMs =
     secrets.retryAtMs === undefined ? undefined : Math.max(SOON_MS, secrets.retryAtMs - Date.now());
-  const waits = [base.againMs, retryMs, trust?.againMs, proof?.againMs].filter((ms) => ms !== undefined);
+  const delaysMs = [base.againMs, retryMs, trust?.againMs, hostCheck?.againMs].filter(
+    (ms) => ms !== undefined,
+  );
   return {
     ...base,
     secrets,
-    served: proof?.served,
+    served: hostCheck?.served,
     ...(trust === undefined ? {} : { trust }),
-    ...(waits.length === 0 ? {} : { againMs: Math.min(...waits) }),
+    ...(delaysMs.length === 0 ? {} : { againMs: Math.min(...delaysMs) }),
   };
 }
 
@@ -130,8 +135,8 @@ async function syncSecrets(
   const result = await sync.run(job);
   await recorder.secretsChanged(ingress, secretName, result.written);
   if (spec.deletionPolicy === 'Delete') {
-    const kept = new Set([...job.selection.targets, ...job.selection.terminating]);
-    await deleteAllOurs(ingress, spec, (namespace) => !kept.has(namespace), deps);
+    const targetNamespaces = new Set([...job.selection.targets, ...job.selection.terminating]);
+    await deleteAllOurs(ingress, spec, (namespace) => !targetNamespaces.has(namespace), deps);
   }
   return result;
 }
@@ -141,7 +146,7 @@ async function syncSecrets(
  * on. Otherwise, if the source were reverted, it would appear to have been served all along, and the new certificate's
  * CA would be dropped immediately.
  */
-function forgetTrust(ingress: IngressTls, deps: PassDeps): Promise<void> {
+function clearTrust(ingress: IngressTls, deps: PassDeps): Promise<void> {
   return patchStatus(ingress, { trust: null }, deps);
 }
 
@@ -155,7 +160,7 @@ async function patchStatus(
   watches.ingresses.note(await client.request<IngressTls>('PATCH', path, { body, type: MERGE_PATCH }));
 }
 
-function trustAfter(
+function computeTrustStatus(
   spec: Spec,
   source: Source,
   secrets: SyncResult,
@@ -164,15 +169,24 @@ function trustAfter(
   const { failed, contested } = secrets.counts;
   // Keep the old CA while any Secret may still hold the old certificate.
   if (failed + contested > 0 && servedSinceMs === undefined) return undefined;
-  const since = servedSinceMs ?? Math.floor(Date.now() / 1000) * 1000;
+  const sinceMs = servedSinceMs ?? Math.floor(Date.now() / 1000) * 1000;
   const { enabled, dropOldCAAfterSeconds } = spec.apiServerOIDC;
-  const base = { fingerprint: trustFingerprint(source), servedSince: new Date(since).toISOString() };
+  const base = { fingerprint: trustFingerprint(source), servedSince: new Date(sinceMs).toISOString() };
   if (!enabled) return base;
   const nowMs = Date.now();
-  const at = dropAt({ source: '', servedSinceMs: since, dropAfterMs: dropOldCAAfterSeconds * 1000, nowMs });
+  const dropAtMs = dropAt({
+    source: '',
+    servedSinceMs: sinceMs,
+    dropAfterMs: dropOldCAAfterSeconds * 1000,
+    nowMs,
+  });
   // The drop is already due, so leave it to the next pass.
-  if (at === undefined) return servedSinceMs === undefined ? { ...base, againMs: SOON_MS } : base;
-  return { ...base, dropOldAt: new Date(at).toISOString(), againMs: Math.max(SOON_MS, at - nowMs) };
+  if (dropAtMs === undefined) return servedSinceMs === undefined ? { ...base, againMs: SOON_MS } : base;
+  return {
+    ...base,
+    dropOldAt: new Date(dropAtMs).toISOString(),
+    againMs: Math.max(SOON_MS, dropAtMs - nowMs),
+  };
 }
 
 async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassDeps): Promise<void> {
@@ -184,20 +198,21 @@ async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassD
 }
 
 /** Writes the status if it has changed, and emits events for the changes. */
-async function writeStatus(ingress: IngressTls, draft: PassResult, deps: PassDeps): Promise<Status> {
+async function writeStatus(ingress: IngressTls, passResult: PassResult, deps: PassDeps): Promise<Status> {
   const before = (ingress.status ?? {}) as Status;
   const generation = ingress.metadata.generation ?? 0;
-  const { fields, verdicts } = judge(before, draft);
-  const advised = withRemedy(verdicts, ingress, deps.namespace);
-  const conditions = nextConditions(before.conditions ?? [], advised, generation, nowInSeconds());
+  const { fields, verdicts } = judge(before, passResult);
+  const verdictsWithRemedy = withRemedy(verdicts, ingress, deps.namespace);
+  const conditions = nextConditions(before.conditions ?? [], verdictsWithRemedy, generation, nowInSeconds());
   const after: Status = { ...fields, observedGeneration: generation, conditions };
-  const stages = draft.source?.ok ? draft.source.source.facts.stages : undefined;
+  const stages = passResult.source?.ok ? passResult.source.source.facts.stages : undefined;
   deps.telemetry.statusIs({ name: ingress.metadata.name, status: after, stages });
   const isSame = sameStatus(before, after);
-  if (isSame && !draft.secrets?.written.length) return after;
+  if (isSame && !passResult.secrets?.written.length) return after;
   if (!isSame) await patchStatus(ingress, statusPatch(before, after), deps);
   // Events report the counts from this pass.
-  const told = draft.secrets === undefined ? after : { ...after, targets: draft.secrets.counts };
-  await deps.recorder.statusChanged(ingress, before, told);
+  const reportedStatus =
+    passResult.secrets === undefined ? after : { ...after, targets: passResult.secrets.counts };
+  await deps.recorder.statusChanged(ingress, before, reportedStatus);
   return after;
 }

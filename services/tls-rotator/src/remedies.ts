@@ -5,7 +5,7 @@ import type { ConditionType, Verdict } from './status.ts';
 type Verdicts = Record<ConditionType, Verdict>;
 
 /** Leaves room for the command in the 1,000 characters of an Event. */
-const MAX_CAUSE = 600;
+const MAX_CAUSE_CHARS = 600;
 
 /**
  * Appends the command that fixes the problem to the `Degraded` message.
@@ -16,7 +16,7 @@ export function withRemedy(verdicts: Verdicts, ingress: IngressTls, namespace: s
   // The message for an unconfirmed source already includes its command.
   if (Degraded.status !== 'True' || Degraded.reason === 'SourceUnconfirmed') return verdicts;
   const { reason } = Degraded.reason === 'TargetsNotEqual' ? SecretsSynced : Degraded;
-  const message = `${Degraded.message?.slice(0, MAX_CAUSE)}. ${remedyFor(reason, ingress, namespace)}`;
+  const message = `${Degraded.message?.slice(0, MAX_CAUSE_CHARS)}. ${describeRemedy(reason, ingress, namespace)}`;
   return { ...verdicts, Degraded: { ...Degraded, message } };
 }
 
@@ -25,57 +25,57 @@ export function confirmCommand(name: string, fingerprint: string): string {
   return `kubectl annotate ingresstls ${name} ${CONFIRM}=${fingerprint} --overwrite`;
 }
 
-function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, namespace: string): string {
+function describeRemedy(reason: string, { metadata: { name }, spec }: IngressTls, namespace: string): string {
   // The API server has filled in the defaults of the CRD.
   const { sourceSecretRef: source, secretName, apiServerOIDC: oidc } = spec as Partial<Spec>;
-  const retry = `kubectl annotate ingresstls ${name} ${RETRY}="$(date)" --overwrite`;
-  const edit = `kubectl edit ingresstls ${name}`;
-  const store = (ref: { name: string; key: string } | undefined) =>
+  const retryCommand = `kubectl annotate ingresstls ${name} ${RETRY}="$(date)" --overwrite`;
+  const editCommand = `kubectl edit ingresstls ${name}`;
+  const formatStoreCommand = (ref: { name: string; key: string } | undefined) =>
     `kubectl -n ${namespace} create secret generic ${ref?.name} --from-file=${ref?.key}=FILE --dry-run=client -o yaml | kubectl replace -f -`;
-  const create = `kubectl -n ${source?.namespace} create secret generic ${source?.name} --type=kubernetes.io/tls --from-file=tls.crt --from-file=tls.key --from-file=${oidc?.caKey ?? 'ca.crt'}`;
-  const replace = `${create} --dry-run=client -o yaml | kubectl replace -f -`;
+  const createCommand = `kubectl -n ${source?.namespace} create secret generic ${source?.name} --type=kubernetes.io/tls --from-file=tls.crt --from-file=tls.key --from-file=${oidc?.caKey ?? 'ca.crt'}`;
+  const replaceCommand = `${createCommand} --dry-run=client -o yaml | kubectl replace -f -`;
   switch (reason) {
     case 'SourceMissing':
-      return `Create it: ${create}`;
+      return `Create it: ${createCommand}`;
     case 'SourceIncomplete':
     case 'SourceInvalid':
     case 'SourceNotYetValid':
     case 'ExpiresSoon':
     case 'ChainMalformed':
     case 'CABundleExpired':
-      return `Have its issuer renew the source, or replace it: ${replace}`;
+      return `Have its issuer renew the source, or replace it: ${replaceCommand}`;
     case 'ChainIncomplete':
       // The cause already says which file to change.
-      return `Then update the source: ${replace}`;
+      return `Then update the source: ${replaceCommand}`;
     case 'SourceForbidden':
     case 'NotPermitted':
-      return `Add the name: kubectl edit clusterrole colonnade-tls-rotator && ${retry}`;
+      return `Add the name: kubectl edit clusterrole colonnade-tls-rotator && ${retryCommand}`;
     case 'NotAllowed':
-      return `Allow it (kubectl -n ${namespace} edit deployment/tls-rotator role/tls-rotator), or change the spec: ${edit}`;
+      return `Allow it (kubectl -n ${namespace} edit deployment/tls-rotator role/tls-rotator), or change the spec: ${editCommand}`;
     case 'SpecInvalid':
     case 'APIServerNameWrong':
-      return `Correct the spec: ${edit}`;
+      return `Correct the spec: ${editCommand}`;
     case 'Conflict':
-      return `Add the namespace to excludeNamespaces: ${edit}`;
+      return `Add the namespace to excludeNamespaces: ${editCommand}`;
     case 'Contested':
-      return `Stop the other writer, then run: ${retry}`;
+      return `Stop the other writer, then run: ${retryCommand}`;
     case 'TargetCAOutdated':
-      return `Update or remove that ca.crt, or dismiss this warning: ${retry}`;
+      return `Update or remove that ca.crt, or dismiss this warning: ${retryCommand}`;
     case 'OtherSecretType':
       return `If createIfMissing is set, just delete the Secret: kubectl -n NAMESPACE delete secret ${secretName}`;
     case 'OtherCertificate':
-      return `Nodes keep the old CA until this is fixed. Check the ingress controller's log, or restart it. Then run: ${retry}`;
+      return `Nodes keep the old CA until this is fixed. Check the ingress controller's log, or restart it. Then run: ${retryCommand}`;
     case 'HostNotNamed':
-      return `Reissue the source certificate to cover that host, or give its Ingress a different Secret. Then run: ${retry}`;
+      return `Reissue the source certificate to cover that host, or give its Ingress a different Secret. Then run: ${retryCommand}`;
     case 'HostKeyRefused':
-      return `Store the verified host keys of all nodes: ${store(oidc?.ssh?.knownHostsSecretRef)}`;
+      return `Store the verified host keys of all nodes: ${formatStoreCommand(oidc?.ssh?.knownHostsSecretRef)}`;
     case 'SSHKeyRefused':
-      return `Add the public key to authorized_keys on the node, or store a different key: ${store(oidc?.ssh?.keySecretRef)}`;
+      return `Add the public key to authorized_keys on the node, or store a different key: ${formatStoreCommand(oidc?.ssh?.keySecretRef)}`;
     case 'ForwardingRefused':
       return 'Set "AllowTcpForwarding local" in its sshd_config and add that address to any PermitOpen list, then run this on the node: systemctl reload sshd';
     case 'DowntimeNotAllowed':
       return `Allow it: kubectl patch ingresstls ${name} --type=merge -p '{"spec":{"apiServerOIDC":{"restart":{"allowDowntime":true}}}}'`;
     default:
-      return `Fix the cause, then run: ${retry}`;
+      return `Fix the cause, then run: ${retryCommand}`;
   }
 }

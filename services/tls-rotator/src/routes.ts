@@ -27,11 +27,16 @@ export function createRoutes(deps: RouteDeps): Route[] {
   return [
     route(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
       const { ingresses, outdated } = await readCurrentIngresses(client, watches.ingresses);
-      const found = ingresses.filter(({ metadata }) => name === undefined || metadata.name === name);
-      if (name !== undefined && found.length === 0)
-        throw outdated === undefined ? notFound(name) : new ColonnadeError('unavailable', outdated);
-      const items = found
-        .map((one) => ({ ...reportOf(one), ...(served ? { served: servedBy(one) } : {}) }))
+      const matches = ingresses.filter(({ metadata }) => name === undefined || metadata.name === name);
+      if (name !== undefined && matches.length === 0)
+        throw outdated === undefined
+          ? createNotFoundError(name)
+          : new ColonnadeError('unavailable', outdated);
+      const items = matches
+        .map((ingress) => ({
+          ...toTlsReport(ingress),
+          ...(served ? { served: listServedCertificates(ingress) } : {}),
+        }))
         .sort((a, b) => (a.name < b.name ? -1 : 1));
       if (outdated === undefined) return { leader: leader() ?? null, items };
       // The Lease cannot be confirmed either, and this keeps older callers from reporting success.
@@ -42,9 +47,9 @@ export function createRoutes(deps: RouteDeps): Route[] {
 }
 
 type PlanDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'>;
-type Found = Omit<TlsPlan, 'name' | 'steps_left_off'>;
+type PlanBody = Omit<TlsPlan, 'name' | 'steps_left_off'>;
 
-const NOTHING: Found = { blocked: null, steps: [], nodes_done: 0, targets: {}, failures: [] };
+const EMPTY_PLAN: PlanBody = { blocked: null, steps: [], nodes_done: 0, targets: {}, failures: [] };
 
 /**
  * Lists what a pass over an IngressTLS would do now, in order: nodes, Secrets, old CAs. It reads the same data as a
@@ -52,51 +57,54 @@ const NOTHING: Found = { blocked: null, steps: [], nodes_done: 0, targets: {}, f
  * @throws ColonnadeError such as `unavailable` if the plan cannot be computed
  */
 async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsPlan> {
-  const { steps, ...found } = await planAll(ingress, deps);
+  const { steps, ...plan } = await planAll(ingress, deps);
   return {
     name: ingress.metadata.name,
-    ...found,
+    ...plan,
     steps: steps.slice(0, TLS_PLAN_STEPS),
     steps_left_off: Math.max(0, steps.length - TLS_PLAN_STEPS),
   };
 }
 
-async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<Found> {
-  const blocked = (reason: string, message: string): Found => ({ ...NOTHING, blocked: { reason, message } });
+async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<PlanBody> {
+  const buildBlockedPlan = (reason: string, message: string): PlanBody => ({
+    ...EMPTY_PLAN,
+    blocked: { reason, message },
+  });
   if (ingress.metadata.deletionTimestamp !== undefined)
-    return blocked('Deleting', 'the IngressTLS is being deleted');
+    return buildBlockedPlan('Deleting', 'the IngressTLS is being deleted');
   const { spec, refused } = judgeSpec(ingress, deps.allowed);
-  if (refused !== undefined) return { ...NOTHING, blocked: refused };
-  const found = await readConfirmedSource(ingress, spec, deps);
-  if (!found.ok) return blocked(found.reason, found.message);
-  const { source } = found;
+  if (refused !== undefined) return { ...EMPTY_PLAN, blocked: refused };
+  const sourceResult = await readConfirmedSource(ingress, spec, deps);
+  if (!sourceResult.ok) return buildBlockedPlan(sourceResult.reason, sourceResult.message);
+  const { source } = sourceResult;
   const status = (ingress.status ?? {}) as Status;
   const nodes = await planNodes(ingress, deps, { spec, source, status });
   const job = await syncJobFor(ingress, spec, source, deps);
-  if (typeof job === 'string') return blocked('NotPermitted', job);
+  if (typeof job === 'string') return buildBlockedPlan('NotPermitted', job);
   const secrets = deps.sync.plan(job);
   const changes = secrets.changes.map(({ namespace, does }): TlsStep => {
-    const why = does === 'create' ? 'it does not exist' : 'its tls.crt or tls.key differs from the source';
-    return { kind: 'secret', name: namespace, does, why };
+    const reason = does === 'create' ? 'it does not exist' : 'its tls.crt or tls.key differs from the source';
+    return { kind: 'secret', name: namespace, does, why: reason };
   });
   return {
     blocked: spec.paused
       ? { reason: 'Paused', message: 'no new work starts while the IngressTLS is paused' }
       : nodes.blocked,
-    steps: [...nodes.steps, ...changes, ...dropOf(spec, source, status)],
+    steps: [...nodes.steps, ...changes, ...planOldCaDrop(spec, source, status)],
     nodes_done: nodes.done,
     targets: secrets.counts,
     failures: [...secrets.failures],
   };
 }
 
-type Nodes = { steps: readonly TlsStep[]; done: number; blocked: Found['blocked'] };
+type NodesPlan = { steps: readonly TlsStep[]; done: number; blocked: PlanBody['blocked'] };
 
 async function planNodes(
   ingress: IngressTls,
   { roller }: PlanDeps,
   { spec, source, status }: { spec: Spec; source: Source; status: Status },
-): Promise<Nodes> {
+): Promise<NodesPlan> {
   const { apiServerOIDC: oidc } = spec;
   if (!oidc.enabled) return { steps: [], done: 0, blocked: null };
   try {
@@ -105,31 +113,35 @@ async function planNodes(
     const rows = steps.flatMap(({ name, does, why }): TlsStep[] =>
       does === 'done' ? [] : [{ kind: 'node', name, does, why }],
     );
-    const held = rows.find(({ does }) => does === 'wait' || does === 'stop' || does === 'unreachable');
-    const why =
+    const blockingStep = rows.find(
+      ({ does }) => does === 'wait' || does === 'stop' || does === 'unreachable',
+    );
+    const message =
       stopped === undefined
-        ? held && `${held.name}: ${held.why}`
+        ? blockingStep && `${blockingStep.name}: ${blockingStep.why}`
         : `${stopped.node}: ${stopped.step}: ${stopped.output}`;
     const reason = stopped === undefined ? 'NodesWait' : 'RolloutStopped';
     const done = steps.length - rows.length;
-    return { steps: rows, done, blocked: why === undefined ? null : { reason, message: why } };
-  } catch (thrown) {
-    const error = toColonnadeError(thrown);
+    return { steps: rows, done, blocked: message === undefined ? null : { reason, message } };
+  } catch (cause) {
+    const error = toColonnadeError(cause);
     if (error.retryable || error.code === 'internal') throw error;
     const reason = error.code === 'forbidden' ? 'NotAllowed' : 'NodesNotReachable';
     return { steps: [], done: 0, blocked: { reason, message: error.message } };
   }
 }
 
-function dropOf({ apiServerOIDC: oidc }: Spec, source: Source, status: Status): TlsStep[] {
+function planOldCaDrop({ apiServerOIDC: oidc }: Spec, source: Source, status: Status): TlsStep[] {
   if (!oidc.enabled) return [];
   const seconds = oidc.dropOldCAAfterSeconds;
   const servedSinceMs = servedSince(status, source);
-  const step = (why: string): TlsStep[] => [{ kind: 'old-ca', name: 'every node', does: 'drop', why }];
-  if (servedSinceMs === undefined) return step(`${seconds} s after every Secret has changed`);
-  if (keepsOldCa(status)) return step('not while a host serves another certificate');
-  const at = dropAt({ source: '', servedSinceMs, dropAfterMs: seconds * 1000, nowMs: Date.now() });
-  return at === undefined ? [] : step(`at ${new Date(at).toISOString()}`);
+  const buildSteps = (reason: string): TlsStep[] => [
+    { kind: 'old-ca', name: 'every node', does: 'drop', why: reason },
+  ];
+  if (servedSinceMs === undefined) return buildSteps(`${seconds} s after every Secret has changed`);
+  if (keepsOldCa(status)) return buildSteps('not while a host serves another certificate');
+  const dropAtMs = dropAt({ source: '', servedSinceMs, dropAfterMs: seconds * 1000, nowMs: Date.now() });
+  return dropAtMs === undefined ? [] : buildSteps(`at ${new Date(dropAtMs).toISOString()}`);
 }
 
 /** @throws ColonnadeError `not_found`, or `unavailable` before the first list completes */
@@ -140,11 +152,11 @@ function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): Ingr
       'tls-rotator has not yet loaded its resources from the API server',
     );
   const found = watches.ingresses.get(name);
-  if (found === undefined) throw notFound(name);
+  if (found === undefined) throw createNotFoundError(name);
   return found;
 }
 
-function notFound(name: string): ColonnadeError {
+function createNotFoundError(name: string): ColonnadeError {
   return new ColonnadeError('not_found', `there is no IngressTLS ${name}`);
 }
 
@@ -152,7 +164,7 @@ function notFound(name: string): ColonnadeError {
  * Formats an IngressTLS's status for callers on the bus. Anything that the API server accepted is used without
  * validation.
  */
-function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
+function toTlsReport({ metadata, spec, status = {} }: IngressTls): TlsReport {
   const { sourceSecretRef, paused = false } = spec as {
     sourceSecretRef: { namespace: string; name: string };
     paused?: boolean;
@@ -176,9 +188,9 @@ function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
       name: sourceSecretRef.name,
       ...(source === undefined ? {} : { fingerprint: source.fingerprint, not_after: source.notAfter }),
     },
-    conditions: conditions.map(({ type, status: is, reason, message, lastTransitionTime }) => ({
+    conditions: conditions.map(({ type, status: conditionStatus, reason, message, lastTransitionTime }) => ({
       type,
-      status: is,
+      status: conditionStatus,
       reason,
       message,
       since: lastTransitionTime,
@@ -198,7 +210,7 @@ function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
 }
 
 /** Lists the certificates that the ingress hosts and the API servers presented. */
-function servedBy({ status = {} }: IngressTls): NonNullable<TlsReport['served']> {
+function listServedCertificates({ status = {} }: IngressTls): NonNullable<TlsReport['served']> {
   const { served, nodes = [] } = status as Status;
   const { hosts = [], matching = 0, other = 0, unreachable = 0 } = served ?? {};
   return {

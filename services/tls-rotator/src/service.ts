@@ -49,29 +49,29 @@ export async function createTlsRotator(
 ): Promise<TlsRotator> {
   const metrics = createMetrics('tls-rotator');
   const telemetry = createTelemetry(logger, metrics);
-  await using started = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
-  const ops = started.use(await createOpsServer({ host, port, health, metrics, logger }));
-  const client = started.use(createKubeClient(config.kubeconfigFile));
-  const bus = started.use(createLateBus(config, logger, metrics));
+  const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
+  const client = resources.use(createKubeClient(config.kubeconfigFile));
+  const bus = resources.use(createLateBus(config, logger, metrics));
   const spool: Spool = await openSpool(config.spoolDir, bus.publish, telemetry, () =>
     jobs.publishSpool.wake(),
   );
-  const recorder = openRecorder(config, { spool, client, telemetry, logger, metrics, started });
+  const recorder = openRecorder(config, { spool, client, telemetry, logger, metrics, started: resources });
   const allowed: Allowed = {
     sourceNamespaces: config.sourceNamespaces,
     pathPrefixes: config.pathPrefixes,
     nodeAddresses: config.nodeAddresses ?? { check: () => false },
   };
   let controller: Controller | undefined;
-  const leadership = leadershipOf(config, client, telemetry, () => controller?.kick());
+  const leadership = setUpLeadership(config, client, telemetry, () => controller?.kick());
   const checkWatches = (): void => {
     if (controller?.isSynced() !== true)
       throw new Error('tls-rotator has not yet loaded its resources from the API server');
   };
   const checks = { watches: checkWatches };
-  const fitness = started.use(
+  const fitness = resources.use(
     startFitness({
       service: SERVICE.name,
       hostName: config.hostName,
@@ -81,12 +81,12 @@ export async function createTlsRotator(
       logger,
     }),
   );
-  const jobs = started.use(
+  const jobs = resources.use(
     startJobs(rotatorJobs({ leadership, fitness, leaseMs: config.leaseMs, bus, spool, telemetry }), metrics),
   );
   const isLeader = () => leadership.isLeader();
   const { namespace, nodePollMs, resyncMs } = config;
-  const roller = started.use(
+  const roller = resources.use(
     createNodeRoller({
       client,
       allowed,
@@ -99,7 +99,7 @@ export async function createTlsRotator(
     }),
   );
   const sync = createSecretSync(client, telemetry, config.writers);
-  controller = started.use(
+  controller = resources.use(
     startController({
       client,
       allowed,
@@ -116,14 +116,14 @@ export async function createTlsRotator(
   const { watches } = controller;
   const routes = createRoutes({ client, watches, allowed, sync, roller, leader: () => leadership.holder() });
   const readVitals = withReadiness(health, async () => ({ expiry_stages: telemetry.listExpiryStages() }));
-  started.use(bus.serve({ ...SERVICE, readVitals, fitness, onHandled: telemetry.handled }, routes));
+  resources.use(bus.serve({ ...SERVICE, readVitals, fitness, onHandled: telemetry.handled }, routes));
   health.addCheck('watches', checkWatches);
-  started.defer(() => health.setDraining());
-  const running = started.move();
+  resources.defer(() => health.setDraining());
+  const running = resources.move();
   return { url: ops.url, announce: { url: ops.url }, [Symbol.asyncDispose]: () => running.disposeAsync() };
 }
 
-type Parts = {
+type Deps = {
   spool: Spool;
   client: KubeClient;
   telemetry: Telemetry;
@@ -134,10 +134,10 @@ type Parts = {
 
 function openRecorder(
   config: TlsRotatorConfig,
-  { spool, client, telemetry, logger, metrics, started }: Parts,
+  { spool, client, telemetry, logger, metrics, started }: Deps,
 ): Recorder {
   // A record counts as stored once it is in the spool, which delivers it to NATS later.
-  const kept = {
+  const spoolBus = {
     publishDurable: async (item: SpoolItem) => {
       await spool.put([item]);
       return { seq: 0, duplicate: false };
@@ -145,13 +145,13 @@ function openRecorder(
     isConnected: () => true,
   };
   const { auditor } = started.use(
-    openAuditor({ bus: kept, service: 'tls-rotator', config, logger, metrics }),
+    openAuditor({ bus: spoolBus, service: 'tls-rotator', config, logger, metrics }),
   );
   const username = `system:serviceaccount:${config.namespace}:tls-rotator`;
   return createRecorder({ client, spool, auditor, username, failed: telemetry.recordingFailed });
 }
 
-function leadershipOf(
+function setUpLeadership(
   config: TlsRotatorConfig,
   client: KubeClient,
   telemetry: Telemetry,

@@ -31,60 +31,74 @@ export type SourceResult =
  */
 export async function readSource(client: KubeClient, spec: Spec): Promise<SourceResult> {
   const { namespace, name } = spec.sourceSecretRef;
-  const where = `${namespace}/${name}`;
-  const secret = await client.request<Secret>('GET', secretPath(namespace, name)).catch((thrown) => {
-    return toColonnadeError(thrown).code === 'forbidden' ? 'forbidden' : undefinedIfNotFound(thrown);
+  const secretRef = `${namespace}/${name}`;
+  const secret = await client.request<Secret>('GET', secretPath(namespace, name)).catch((error) => {
+    return toColonnadeError(error).code === 'forbidden' ? 'forbidden' : undefinedIfNotFound(error);
   });
   if (secret === 'forbidden')
     return {
       ok: false,
       reason: 'SourceForbidden',
-      message: `tls-rotator is not allowed to read ${where}: ${GRANT}`,
+      message: `tls-rotator is not allowed to read ${secretRef}: ${GRANT}`,
     };
   if (secret === undefined || secret.metadata.deletionTimestamp !== undefined)
-    return { ok: false, reason: 'SourceMissing', message: `there is no Secret ${where}` };
-  return judge(secret, spec, where);
+    return { ok: false, reason: 'SourceMissing', message: `there is no Secret ${secretRef}` };
+  return validateSourceSecret(secret, spec, secretRef);
 }
 
 /** The advice to give when the API server denies access to a Secret. */
 export const GRANT = "add that Secret to tls-rotator's ClusterRole (rbac.yaml)";
 
-function judge({ data = {} }: Secret, { apiServerOIDC }: Spec, where: string): SourceResult {
+function validateSourceSecret(
+  { data = {} }: Secret,
+  { apiServerOIDC }: Spec,
+  secretRef: string,
+): SourceResult {
   const { enabled, caKey, writeKey } = apiServerOIDC;
-  const wanted = [
+  const requiredKeys = [
     'tls.crt',
     'tls.key',
     ...(enabled ? [caKey] : []),
     ...(enabled && writeKey.enabled ? [writeKey.key] : []),
   ];
-  const absent = wanted.filter((key) => !data[key]);
-  if (absent.length > 0)
-    return { ok: false, reason: 'SourceIncomplete', message: `${where} has no ${absent.join(', ')}` };
-  const text = (key: string) => Buffer.from(data[key] ?? '', 'base64').toString('utf8');
-  const bundle = enabled ? { ca: text(caKey) } : { unusedCa: text(caKey) };
-  const extraKey = enabled && writeKey.enabled ? text(writeKey.key) : undefined;
-  const material = { crt: text('tls.crt'), key: text('tls.key'), ...bundle, extraKey };
+  const missingKeys = requiredKeys.filter((key) => !data[key]);
+  if (missingKeys.length > 0)
+    return {
+      ok: false,
+      reason: 'SourceIncomplete',
+      message: `${secretRef} has no ${missingKeys.join(', ')}`,
+    };
+  const decodeField = (key: string) => Buffer.from(data[key] ?? '', 'base64').toString('utf8');
+  const bundle = enabled ? { ca: decodeField(caKey) } : { unusedCa: decodeField(caKey) };
+  const extraKey = enabled && writeKey.enabled ? decodeField(writeKey.key) : undefined;
+  const material = { crt: decodeField('tls.crt'), key: decodeField('tls.key'), ...bundle, extraKey };
   const verdict = checkSource(material, Date.now());
-  if (verdict.ok) return { ok: true, source: sourceOf(verdict.facts) };
-  const message = describeFaults(verdict.faults);
-  const validAtMs = Math.max(...verdict.faults.map((fault) => fault.untilMs ?? Number.POSITIVE_INFINITY));
+  if (verdict.ok) return { ok: true, source: buildSource(verdict.facts) };
+  const message = describeProblems(verdict.faults);
+  const validAtMs = Math.max(...verdict.faults.map((problem) => problem.untilMs ?? Number.POSITIVE_INFINITY));
   if (!Number.isFinite(validAtMs)) return { ok: false, reason: 'SourceInvalid', message };
-  const later = checkSource(material, validAtMs);
-  if (!later.ok)
+  const futureVerdict = checkSource(material, validAtMs);
+  if (!futureVerdict.ok)
     return {
       ok: false,
       reason: 'SourceInvalid',
-      message: `${message}. By then: ${describeFaults(later.faults)}`,
+      message: `${message}. By then: ${describeProblems(futureVerdict.faults)}`,
     };
-  return { ok: false, reason: 'SourceNotYetValid', message, validAtMs, coming: sourceOf(later.facts) };
+  return {
+    ok: false,
+    reason: 'SourceNotYetValid',
+    message,
+    validAtMs,
+    coming: buildSource(futureVerdict.facts),
+  };
 }
 
-function describeFaults(faults: readonly Fault[]): string {
-  return faults.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
+function describeProblems(problems: readonly Fault[]): string {
+  return problems.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
 }
 
-function sourceOf(facts: SourceFacts): Source {
-  const encode = (written: string) => Buffer.from(written).toString('base64');
+function buildSource(facts: SourceFacts): Source {
+  const encode = (text: string) => Buffer.from(text).toString('base64');
   const targets = { 'tls.crt': encode(facts.crt), 'tls.key': encode(facts.key) };
   return { facts, data: targets, caKey: facts.extraKey };
 }

@@ -76,16 +76,20 @@ const RULES = [
   'required',
 ];
 
-function compare(ours: Schema, crd: Schema | undefined, where: string): void {
-  const fieldsOf = (schema?: Schema) => Object.keys(schema?.properties ?? {}).sort();
-  assert.deepEqual(fieldsOf(ours), fieldsOf(crd), `${where}: fields`);
-  for (const rule of RULES.filter((one) => one in ours))
-    assert.equal(String(ours[rule]).replaceAll('\\/', '/'), String(crd?.[rule]), `${where}: ${rule}`);
-  if (ours.type !== 'object' && ours.type !== 'array')
-    assert.equal(ours.default, crd?.default, `${where}: default`);
-  if (ours.items !== undefined) compare(ours.items, crd?.items, `${where}[]`);
-  for (const [name, field] of Object.entries(ours.properties ?? {}))
-    compare(field, crd?.properties?.[name], `${where}.${name}`);
+function compare(zodSchema: Schema, crd: Schema | undefined, fieldPath: string): void {
+  const listFields = (schema?: Schema) => Object.keys(schema?.properties ?? {}).sort();
+  assert.deepEqual(listFields(zodSchema), listFields(crd), `${fieldPath}: fields`);
+  for (const rule of RULES.filter((keyword) => keyword in zodSchema))
+    assert.equal(
+      String(zodSchema[rule]).replaceAll('\\/', '/'),
+      String(crd?.[rule]),
+      `${fieldPath}: ${rule}`,
+    );
+  if (zodSchema.type !== 'object' && zodSchema.type !== 'array')
+    assert.equal(zodSchema.default, crd?.default, `${fieldPath}: default`);
+  if (zodSchema.items !== undefined) compare(zodSchema.items, crd?.items, `${fieldPath}[]`);
+  for (const [name, field] of Object.entries(zodSchema.properties ?? {}))
+    compare(field, crd?.properties?.[name], `${fieldPath}.${name}`);
 }
 
 test('crd.yaml has exactly the fields, defaults and limits of the spec', async () => {

@@ -148,7 +148,7 @@ export function readSpec(object: IngressTls, allowed: Allowed): Spec {
   const { namespace } = spec.sourceSecretRef;
   if (!allowed.sourceNamespaces.includes(namespace))
     throw new ColonnadeError('forbidden', `ALLOWED_SOURCE_NAMESPACES does not list ${namespace}`);
-  if (spec.apiServerOIDC.enabled) requireNodeWork(spec.apiServerOIDC, allowed);
+  if (spec.apiServerOIDC.enabled) assertNodeWorkAllowed(spec.apiServerOIDC, allowed);
   return spec;
 }
 
@@ -162,8 +162,8 @@ export function judgeSpec(
 ): { spec: Spec; refused?: undefined } | { spec?: undefined; refused: Refusal } {
   try {
     return { spec: readSpec(object, allowed) };
-  } catch (thrown) {
-    const { code, message } = toColonnadeError(thrown);
+  } catch (error) {
+    const { code, message } = toColonnadeError(error);
     return { refused: { reason: code === 'forbidden' ? 'NotAllowed' : 'SpecInvalid', message } };
   }
 }
@@ -175,10 +175,10 @@ export function judgeSpec(
 export function parseSpec(object: IngressTls): Spec {
   const result = zSpec.safeParse(object.spec);
   if (!result.success) {
-    const faults = result.error.issues
+    const problems = result.error.issues
       .slice(0, 10)
       .map(({ path, message }) => `spec.${path.join('.')}: ${message}`);
-    throw new ColonnadeError('unprocessable', faults.join('; '));
+    throw new ColonnadeError('unprocessable', problems.join('; '));
   }
   return result.data;
 }
@@ -187,24 +187,24 @@ export function parseSpec(object: IngressTls): Spec {
  * Checks that the spec's node paths and addresses are allowed.
  * @throws ColonnadeError `unprocessable`, `forbidden`
  */
-function requireNodeWork(oidc: OidcSpec, allowed: Allowed): void {
+function assertNodeWorkAllowed(oidc: OidcSpec, allowed: Allowed): void {
   const { writeKey, restart, nodes } = oidc;
   const file = caFileOf(oidc);
-  const written = writeKey.enabled ? [file, writeKey.path] : [file];
-  for (const path of [...written, restart.manifestPath]) requirePath(path, allowed);
+  const writtenPaths = writeKey.enabled ? [file, writeKey.path] : [file];
+  for (const path of [...writtenPaths, restart.manifestPath]) assertPathAllowed(path, allowed);
   if (writeKey.enabled && writeKey.path === file)
     throw new ColonnadeError(
       'unprocessable',
       'spec.apiServerOIDC.writeKey.path is the same as the CA file: choose another path',
     );
-  for (const path of written) requireApart(path, restart.manifestPath);
+  for (const path of writtenPaths) assertPathNotReserved(path, restart.manifestPath);
   for (const { address } of nodes.list ?? []) requireAddress(address, allowed);
 }
 
-/** Whether `requireNodeWork` would pass. */
+/** Whether `assertNodeWorkAllowed` would pass. */
 export function mayWorkOnNodes(oidc: OidcSpec, allowed: Allowed): boolean {
   try {
-    requireNodeWork(oidc, allowed);
+    assertNodeWorkAllowed(oidc, allowed);
     return true;
   } catch {
     return false;
@@ -212,10 +212,10 @@ export function mayWorkOnNodes(oidc: OidcSpec, allowed: Allowed): boolean {
 }
 
 /** Rejects paths in the manifest folder, whose files the kubelet runs as root, and in our own working folder. */
-function requireApart(path: string, manifestPath: string): void {
-  const manifests = posix.dirname(manifestPath);
-  const ours = posix.join(posix.dirname(manifests), 'colonnade-tls');
-  if (![manifests, ours].some((folder) => path.startsWith(`${folder}/`))) return;
+function assertPathNotReserved(path: string, manifestPath: string): void {
+  const manifestDir = posix.dirname(manifestPath);
+  const workDir = posix.join(posix.dirname(manifestDir), 'colonnade-tls');
+  if (![manifestDir, workDir].some((folder) => path.startsWith(`${folder}/`))) return;
   throw new ColonnadeError(
     'unprocessable',
     `spec.apiServerOIDC: ${path} is in the folder of the manifest or in colonnade-tls. Both are reserved: choose another path`,
@@ -232,7 +232,7 @@ export function isAllowedFile(path: string, { pathPrefixes }: Allowed): boolean 
   return zNodePath.safeParse(path).success && pathPrefixes.some((prefix) => path.startsWith(prefix));
 }
 
-function requirePath(path: string, { pathPrefixes }: Allowed): void {
+function assertPathAllowed(path: string, { pathPrefixes }: Allowed): void {
   if (pathPrefixes.some((prefix) => path.startsWith(prefix))) return;
   throw new ColonnadeError('forbidden', `ALLOWED_NODE_PATHS does not allow ${path}`);
 }

@@ -91,8 +91,8 @@ export function nextConditions(
 ): Condition[] {
   return CONDITIONS.map((type) => {
     const { status, reason, message = '' } = verdicts[type];
-    const old = before.find((c) => c.type === type);
-    const lastTransitionTime = old?.status === status ? old.lastTransitionTime : now;
+    const previous = before.find((condition) => condition.type === type);
+    const lastTransitionTime = previous?.status === status ? previous.lastTransitionTime : now;
     return {
       type,
       status,
@@ -106,34 +106,34 @@ export function nextConditions(
 
 /** Compares two statuses, treating undefined fields as absent. */
 export function sameStatus(a: Status, b: Status): boolean {
-  return canonical(a) === canonical(b);
+  return toCanonicalJson(a) === toCanonicalJson(b);
 }
 
-function canonical(x: unknown): string {
-  return JSON.stringify(x, (_key, value: unknown) => {
+function toCanonicalJson(input: unknown): string {
+  return JSON.stringify(input, (_key, value: unknown) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
-    return Object.fromEntries(Object.entries(value).sort(([m], [n]) => (m < n ? -1 : 1)));
+    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
   });
 }
 
 /** Builds a merge patch that turns `before` into `after`. Removed fields become null, and arrays are replaced whole. */
 export function statusPatch(before: Status, after: Status): Record<string, unknown> {
-  const gone = Object.keys(before).filter((key) => after[key as keyof Status] === undefined);
-  return { ...withoutStale(before, after), ...Object.fromEntries(gone.map((key) => [key, null])) };
+  const removedKeys = Object.keys(before).filter((key) => after[key as keyof Status] === undefined);
+  return { ...nullRemovedKeys(before, after), ...Object.fromEntries(removedKeys.map((key) => [key, null])) };
 }
 
 /** Nested objects are merged key by key, so their removed keys must be set to null too. */
-function withoutStale(before: object, after: object): Record<string, unknown> {
+function nullRemovedKeys(before: object, after: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(after).map(([key, value]: [string, unknown]) => {
-      const old = (before as Record<string, unknown>)[key];
-      if (!isPlain(value) || !isPlain(old)) return [key, value];
-      const nulls = Object.keys(old).filter((k) => value[k] === undefined);
-      return [key, { ...value, ...Object.fromEntries(nulls.map((k) => [k, null])) }];
+      const previous = (before as Record<string, unknown>)[key];
+      if (!isPlainObject(value) || !isPlainObject(previous)) return [key, value];
+      const removedKeys = Object.keys(previous).filter((nestedKey) => value[nestedKey] === undefined);
+      return [key, { ...value, ...Object.fromEntries(removedKeys.map((nestedKey) => [nestedKey, null])) }];
     }),
   );
 }
 
-function isPlain(x: unknown): x is Record<string, unknown> {
-  return typeof x === 'object' && x !== null && !Array.isArray(x);
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

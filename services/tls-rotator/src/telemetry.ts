@@ -13,108 +13,110 @@ const PASS_RETRY_MS = 60_000;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
-    ...watchEvents(logger, metrics),
-    ...secretEvents(logger, metrics),
-    ...nodeEvents(logger, metrics),
-    ...recordEvents(logger, metrics),
-    ...passEvents(logger, metrics),
-    ...busEvents(metrics),
+    ...createWatchTelemetry(logger, metrics),
+    ...createSecretTelemetry(logger, metrics),
+    ...createNodeTelemetry(logger, metrics),
+    ...createSpoolTelemetry(logger, metrics),
+    ...createPassTelemetry(logger, metrics),
+    ...createBusTelemetry(metrics),
   };
 }
 
-function watchEvents(
+function createWatchTelemetry(
   logger: Logger,
   metrics: Metrics,
-): ReflectorWatcher & { leaderIs(is: boolean): void; leaseFailed(error: ColonnadeError): void } {
+): ReflectorWatcher & { leaderIs(isLeader: boolean): void; leaseFailed(error: ColonnadeError): void } {
   const relists = metrics.counter('tls_relists_total', 'Full lists of Kubernetes objects requested.', []);
-  const broken = metrics.counter('tls_watches_broken_total', 'Watches that failed or went silent.', ['why']);
+  const brokenWatches = metrics.counter('tls_watches_broken_total', 'Watches that failed or went silent.', [
+    'why',
+  ]);
   const leader = metrics.gauge('tls_leader', 'Whether this replica is the leader.', []);
   return {
     relisted: () => relists.inc(),
     watchSilent(path) {
-      broken.inc({ why: 'silent' });
+      brokenWatches.inc({ why: 'silent' });
       logger.warn({ path }, 'watch fell silent');
     },
     watchFailed(path, error) {
-      broken.inc({ why: error.code });
+      brokenWatches.inc({ why: error.code });
       metrics.flow('job', 'watchKubernetes').failed(error, WATCH_RETRY_MS);
       logger.warn({ path, code: error.code, err: error }, 'watch failed');
     },
-    leaderIs(is) {
-      leader.set(is ? 1 : 0);
-      logger.info({ leader: is }, 'leadership');
+    leaderIs(isLeader) {
+      leader.set(isLeader ? 1 : 0);
+      logger.info({ leader: isLeader }, 'leadership');
     },
     leaseFailed: (error) => logger.warn({ code: error.code, err: error }, 'lease not renewed'),
   };
 }
 
-function secretEvents(logger: Logger, metrics: Metrics): SyncWatcher {
+function createSecretTelemetry(logger: Logger, metrics: Metrics): SyncWatcher {
   const writes = metrics.counter('tls_secret_writes_total', 'Attempts to write a Secret, by outcome.', [
     'outcome',
   ]);
   return {
-    targetMissing: (facts) => logger.debug(facts, 'target missing'),
-    targetWritten(facts) {
-      writes.inc({ outcome: facts.outcome });
-      logger.info(facts, 'target written');
+    targetMissing: (fields) => logger.debug(fields, 'target missing'),
+    targetWritten(fields) {
+      writes.inc({ outcome: fields.outcome });
+      logger.info(fields, 'target written');
     },
-    targetFailed(facts) {
+    targetFailed(fields) {
       writes.inc({ outcome: 'failed' });
-      logger.warn(facts, 'target failed');
+      logger.warn(fields, 'target failed');
     },
-    targetContested(facts) {
+    targetContested(fields) {
       writes.inc({ outcome: 'contested' });
-      logger.warn(facts, 'target contested');
+      logger.warn(fields, 'target contested');
     },
   };
 }
 
-function nodeEvents(logger: Logger, metrics: Metrics) {
+function createNodeTelemetry(logger: Logger, metrics: Metrics) {
   const steps = metrics.counter(
     'tls_node_steps_total',
     'Steps on control-plane nodes, by step and outcome.',
     ['step', 'outcome'],
   );
   return {
-    nodeStep(facts: { node: string; step: string; ms: number }) {
-      steps.inc({ step: facts.step, outcome: 'ok' });
-      logger.info(facts, 'node step');
+    nodeStep(fields: { node: string; step: string; ms: number }) {
+      steps.inc({ step: fields.step, outcome: 'ok' });
+      logger.info(fields, 'node step');
     },
-    nodeStepFailed(facts: { node: string; step: string; error: ColonnadeError }) {
-      const { node, step, error } = facts;
+    nodeStepFailed(fields: { node: string; step: string; error: ColonnadeError }) {
+      const { node, step, error } = fields;
       steps.inc({ step, outcome: error.code });
       logger.warn({ node, step, code: error.code, err: error }, 'node step failed');
     },
-    rollingBack: (facts: { node: string; reason: string }) => logger.warn(facts, 'rolling back'),
-    rolloutStopped: (facts: { ingresstls: string; node: string; step: string; output: string }) =>
-      logger.error(facts, 'rollout stopped'),
+    rollingBack: (fields: { node: string; reason: string }) => logger.warn(fields, 'rolling back'),
+    rolloutStopped: (fields: { ingresstls: string; node: string; step: string; output: string }) =>
+      logger.error(fields, 'rollout stopped'),
   };
 }
 
-function recordEvents(logger: Logger, metrics: Metrics) {
-  const waiting = metrics.gauge(
+function createSpoolTelemetry(logger: Logger, metrics: Metrics) {
+  const pendingGauge = metrics.gauge(
     'tls_spool_pending',
     'Audit records and events that NATS has not accepted yet.',
     [],
   );
-  const gone = metrics.counter('tls_spool_lost_total', 'Audit records and events dropped.', []);
+  const lostCounter = metrics.counter('tls_spool_lost_total', 'Audit records and events dropped.', []);
   const spool = metrics.flow('audit_queue');
-  let away = false;
+  let isBusDown = false;
   return {
     pending(count: number) {
-      waiting.set(count);
+      pendingGauge.set(count);
       spool.waiting(count);
-      if (count === 0) away = false;
+      if (count === 0) isBusDown = false;
     },
     lost(count: number, error?: unknown) {
-      gone.inc(count);
+      lostCounter.inc(count);
       spool.dropped(count, 'the spool was full');
       if (error !== undefined) spool.failed(error);
       logger.error({ count, err: error }, 'could not save a record to the spool');
     },
     publishFailed(error: ColonnadeError) {
-      if (!away) logger.warn({ code: error.code, err: error }, 'records are waiting for NATS');
-      away = true;
+      if (!isBusDown) logger.warn({ code: error.code, err: error }, 'records are waiting for NATS');
+      isBusDown = true;
     },
     busUnreachable: (error: unknown) =>
       logger.warn({ err: error }, 'NATS is unreachable: keeping records and events until it is back'),
@@ -124,7 +126,7 @@ function recordEvents(logger: Logger, metrics: Metrics) {
   };
 }
 
-function busEvents(metrics: Metrics) {
+function createBusTelemetry(metrics: Metrics) {
   const requests = metrics.counter('tls_requests_total', 'Requests over the bus, by endpoint and outcome.', [
     'endpoint',
     'code',
@@ -134,7 +136,7 @@ function busEvents(metrics: Metrics) {
   };
 }
 
-function passEvents(logger: Logger, metrics: Metrics) {
+function createPassTelemetry(logger: Logger, metrics: Metrics) {
   const passes = metrics.counter('tls_passes_total', 'Passes over an IngressTLS, by outcome.', ['outcome']);
   const seconds = metrics.histogram('tls_pass_seconds', 'Duration of a pass.', []);
   const targets = metrics.gauge('tls_targets', 'Secrets of an IngressTLS after its last pass.', [
@@ -157,7 +159,7 @@ function passEvents(logger: Logger, metrics: Metrics) {
     ['ingresstls'],
   );
   /** The stages of each IngressTLS's last accepted source. */
-  const accepted = new Map<string, ExpiryStages>();
+  const acceptedStages = new Map<string, ExpiryStages>();
   const condition = metrics.gauge('tls_condition', '1 if the condition is True.', ['ingresstls', 'type']);
   return {
     passTimed: (ms: number) => seconds.observe(ms / 1000),
@@ -168,27 +170,27 @@ function passEvents(logger: Logger, metrics: Metrics) {
     statusIs({ name, status, stages }: { name: string; status: Status; stages: ExpiryStages | undefined }) {
       for (const [state, count] of Object.entries(status.targets ?? {}))
         targets.set({ ingresstls: name, state }, count);
-      for (const { type, status: is } of status.conditions ?? [])
-        condition.set({ ingresstls: name, type }, is === 'True' ? 1 : 0);
+      for (const { type, status: conditionStatus } of status.conditions ?? [])
+        condition.set({ ingresstls: name, type }, conditionStatus === 'True' ? 1 : 0);
       const isExpiring = status.conditions?.some(({ reason }) => reason === 'ExpiresSoon');
       if (stages !== undefined && isExpiring) urgent.set({ ingresstls: name }, stages.urgentAtMs / 1000);
       else urgent.remove({ ingresstls: name });
       if (status.source === undefined) return;
       expiry.set({ ingresstls: name }, Date.parse(status.source.notAfter) / 1000);
       if (stages === undefined) return;
-      accepted.set(name, stages);
+      acceptedStages.set(name, stages);
       warning.set({ ingresstls: name }, stages.warnAtMs / 1000);
       if (stages.warnAtMs <= Date.now())
         logger.warn({ ingresstls: name, notAfter: status.source.notAfter }, 'source expires soon');
     },
     listExpiryStages: () =>
-      Array.from(accepted, ([name, one]) => ({
+      Array.from(acceptedStages, ([name, stages]) => ({
         name,
-        warn_at_ms: one.warnAtMs,
-        urgent_at_ms: one.urgentAtMs,
+        warn_at_ms: stages.warnAtMs,
+        urgent_at_ms: stages.urgentAtMs,
       })),
-    deletionWaits: (facts: { name: string; message: string }) =>
-      logger.warn(facts, 'deletion is waiting for work on a node to finish'),
+    deletionWaits: (fields: { name: string; message: string }) =>
+      logger.warn(fields, 'deletion is waiting for work on a node to finish'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
       passes.inc({ outcome: error.code });
       metrics.flow('rotations', name).failed(error, PASS_RETRY_MS);
@@ -197,10 +199,10 @@ function passEvents(logger: Logger, metrics: Metrics) {
     /** Clears the gauges that this process set as leader, so that stale values do not trigger alerts. */
     notLeading() {
       for (const gauge of [targets, expiry, warning, urgent, condition]) gauge.reset();
-      accepted.clear();
+      acceptedStages.clear();
     },
     gone(name: string) {
-      accepted.delete(name);
+      acceptedStages.delete(name);
       for (const gauge of [expiry, warning, urgent]) gauge.remove({ ingresstls: name });
       for (const state of COUNTED) targets.remove({ ingresstls: name, state });
       for (const type of CONDITIONS) condition.remove({ ingresstls: name, type });

@@ -11,7 +11,7 @@ import { judge, type PassResult } from './verdicts.ts';
 const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 };
 
 /** Returns the result of a pass that synced every Secret. */
-function draftOf(
+function buildPassResult(
   warnings: readonly Fault[],
   otherType: SyncResult['otherType'],
   outdatedCa: string[] = [],
@@ -27,22 +27,28 @@ function draftOf(
 }
 
 test('a source that only some clients or controllers accept is Ready, and Degraded gives the fix', () => {
-  for (const [draft, reason] of [
-    [draftOf([], []), 'AsExpected'],
-    [draftOf([{ check: 'chain', reason: 'tls.crt may be missing an intermediate' }], []), 'ChainIncomplete'],
-    [draftOf([{ check: 'encoding', reason: 'Go programs cannot parse it' }], []), 'ChainMalformed'],
-    [draftOf([{ check: 'dates', reason: 'certificate 1 of the CA bundle expired' }], []), 'CABundleExpired'],
-    [draftOf([], [{ namespace: 'team', type: 'Opaque' }]), 'OtherSecretType'],
-    [draftOf([], [], ['team']), 'TargetCAOutdated'],
+  for (const [passResult, reason] of [
+    [buildPassResult([], []), 'AsExpected'],
+    [
+      buildPassResult([{ check: 'chain', reason: 'tls.crt may be missing an intermediate' }], []),
+      'ChainIncomplete',
+    ],
+    [buildPassResult([{ check: 'encoding', reason: 'Go programs cannot parse it' }], []), 'ChainMalformed'],
+    [
+      buildPassResult([{ check: 'dates', reason: 'certificate 1 of the CA bundle expired' }], []),
+      'CABundleExpired',
+    ],
+    [buildPassResult([], [{ namespace: 'team', type: 'Opaque' }]), 'OtherSecretType'],
+    [buildPassResult([], [], ['team']), 'TargetCAOutdated'],
   ] as const) {
-    const { Ready, Degraded } = judge({}, draft).verdicts;
+    const { Ready, Degraded } = judge({}, passResult).verdicts;
     assert.deepEqual([Ready.status, Degraded.reason], ['True', reason]);
     assert.equal(Degraded.status, reason === 'AsExpected' ? 'False' : 'True');
   }
 });
 
 test('the remedy for an incomplete chain is to store the corrected files, not to renew', () => {
-  const { verdicts } = judge({}, draftOf([{ check: 'chain', reason: 'append it' }], []));
+  const { verdicts } = judge({}, buildPassResult([{ check: 'chain', reason: 'append it' }], []));
   const spec = { sourceSecretRef: { namespace: 'ingress', name: 'tls' } };
   const ingress = { metadata: { name: 'common' }, spec } as unknown as IngressTls;
   assert.match(
@@ -52,35 +58,35 @@ test('the remedy for an incomplete chain is to store the corrected files, not to
 });
 
 test('targets are counted for the current source', () => {
-  const quiet = draftOf([], []);
+  const cleanPass = buildPassResult([], []);
   const written = { ...counts, updated: 1, unchanged: 0 };
-  const of = (fingerprint: string) => ({ source: { fingerprint, notAfter: '' }, targets: written });
-  assert.deepEqual(judge(of('a'), quiet).fields.targets, written);
-  assert.deepEqual(judge(of('earlier'), quiet).fields.targets, counts);
-  const { secrets: _, ...stopped } = quiet;
-  assert.equal(judge(of('earlier'), stopped).fields.targets?.updated, 0);
+  const buildStatus = (fingerprint: string) => ({ source: { fingerprint, notAfter: '' }, targets: written });
+  assert.deepEqual(judge(buildStatus('a'), cleanPass).fields.targets, written);
+  assert.deepEqual(judge(buildStatus('earlier'), cleanPass).fields.targets, counts);
+  const { secrets: _, ...stopped } = cleanPass;
+  assert.equal(judge(buildStatus('earlier'), stopped).fields.targets?.updated, 0);
   const source = { ok: false, reason: 'SourceUnconfirmed', message: '' } as const;
-  assert.equal(judge(of('a'), { source }).fields.targets?.updated, 0);
+  assert.equal(judge(buildStatus('a'), { source }).fields.targets?.updated, 0);
 });
 
 test('a source that becomes valid after the current certificate expires needs an operator', () => {
   const early = { ok: false, reason: 'SourceNotYetValid', message: 'dates', validAtMs: 60_000 } as const;
-  const verdictsFor = (...ends: number[]) =>
+  const computeVerdicts = (...expiries: number[]) =>
     judge(
       {},
       {
         source: judgeWait(
           early,
-          ends.map((notAfterMs) => ({ notAfterMs })),
+          expiries.map((notAfterMs) => ({ notAfterMs })),
         ),
       },
     ).verdicts;
-  assert.deepEqual(verdictsFor(90_000, 5000).Degraded, {
+  assert.deepEqual(computeVerdicts(90_000, 5000).Degraded, {
     status: 'True',
     reason: 'SourceNotYetValid',
     message: 'dates. The current certificate expires before that, at 1970-01-01T00:00:05.000Z',
   });
-  for (const { Ready, Degraded } of [verdictsFor(), verdictsFor(59_000), verdictsFor(90_000)]) {
+  for (const { Ready, Degraded } of [computeVerdicts(), computeVerdicts(59_000), computeVerdicts(90_000)]) {
     assert.equal(Degraded.status, 'False');
     assert.match(Ready.message ?? '', /No action is needed/u);
   }

@@ -25,13 +25,13 @@ export type PassResult = {
 type Verdicts = Record<ConditionType, Verdict>;
 
 /** Computes the status and conditions after a pass. Fields that the pass did not reach keep their old values. */
-export function judge(before: Status, draft: PassResult): { fields: Status; verdicts: Verdicts } {
-  const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
+export function judge(before: Status, passResult: PassResult): { fields: Status; verdicts: Verdicts } {
+  const { refused, source, nodes, secrets, trust, verify, served = before.served } = passResult;
   const facts = source?.ok ? source.source.facts : undefined;
   const isNew = facts !== undefined && facts.leafFingerprint !== before.source?.fingerprint;
   // Reset the counts, because no Secret has been written yet for a source that is new or held back.
-  const startsOver = isNew || source?.ok === false;
-  const counted = startsOver ? undefined : before.targets;
+  const shouldResetCounts = isNew || source?.ok === false;
+  const previousCounts = shouldResetCounts ? undefined : before.targets;
   const fields: Status = {
     ...pick(before, ['source', 'targets', 'failures', 'nodes', 'trust']),
     ...(facts === undefined
@@ -39,30 +39,33 @@ export function judge(before: Status, draft: PassResult): { fields: Status; verd
       : {
           source: { fingerprint: facts.leafFingerprint, notAfter: new Date(facts.notAfterMs).toISOString() },
         }),
-    ...(startsOver && before.targets !== undefined ? { targets: NO_TARGETS, failures: [] } : {}),
+    ...(shouldResetCounts && before.targets !== undefined ? { targets: NO_TARGETS, failures: [] } : {}),
     ...(secrets === undefined
       ? {}
-      : { targets: addCounts(counted, secrets.counts), failures: secrets.failures }),
+      : { targets: addCounts(previousCounts, secrets.counts), failures: secrets.failures }),
     ...(nodes === undefined ? {} : { nodes: nodes.nodes }),
     ...(nodes?.stopped === undefined ? {} : { stopped: nodes.stopped }),
   };
   if (trust !== undefined) {
-    const { againMs: _, ...kept } = trust;
-    fields.trust = kept;
+    const { againMs: _, ...trustFields } = trust;
+    fields.trust = trustFields;
   }
   if (refused === undefined && nodes === undefined && source !== undefined) delete fields.nodes;
   if (served !== undefined && verify?.enabled !== false) fields.served = served;
-  const proof = servedVerdict(fields);
-  const synced = secretsVerdict(draft);
-  const rotated = nodesVerdict(draft);
+  const servedCondition = servedVerdict(fields);
+  const synced = evaluateSecretsSynced(passResult);
+  const rotated = evaluateNodesRotated(passResult);
   return {
     fields,
     verdicts: {
-      Ready: readyVerdict(draft, synced, rotated),
+      Ready: evaluateReady(passResult, synced, rotated),
       SecretsSynced: synced,
       APIServersRotated: rotated,
-      Degraded: degradedVerdict(draft, verify && overdueVerdict(before, proof, verify.graceSeconds)),
-      Served: proof,
+      Degraded: evaluateDegraded(
+        passResult,
+        verify && overdueVerdict(before, servedCondition, verify.graceSeconds),
+      ),
+      Served: servedCondition,
     },
   };
 }
@@ -84,20 +87,20 @@ function pick(status: Status, keys: readonly (keyof Status)[]): Status {
   return Object.fromEntries(keys.filter((key) => status[key] !== undefined).map((key) => [key, status[key]]));
 }
 
-function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: PassResult): Verdict {
+function evaluateSecretsSynced({ refused, paused, source, nodes, secrets, denied }: PassResult): Verdict {
   if (refused !== undefined) return { status: 'False', ...refused };
   if (source !== undefined && !source.ok)
     return { status: 'False', reason: source.reason, message: source.message };
   if (paused) return { status: 'Unknown', reason: 'Paused' };
   if (denied !== undefined) return { status: 'False', reason: 'NotPermitted', message: denied };
   if (secrets === undefined) {
-    const why =
+    const waitMessage =
       nodes?.state === 'stopped' ? 'the CA rollout has stopped' : 'the nodes have to trust the new CA first';
-    return { status: 'False', reason: 'WaitingForNodes', message: why };
+    return { status: 'False', reason: 'WaitingForNodes', message: waitMessage };
   }
   const { failed, contested, conflict } = secrets.counts;
-  const [first] = secrets.failures;
-  const message = first === undefined ? '' : `${first.namespace}: ${first.reason}`;
+  const [firstFailure] = secrets.failures;
+  const message = firstFailure === undefined ? '' : `${firstFailure.namespace}: ${firstFailure.reason}`;
   if (secrets.needsConfirmation) return { status: 'False', reason: 'SourceUnconfirmed', message };
   if (failed > 0) return { status: 'False', reason: 'TargetsFailed', message };
   if (contested > 0) return { status: 'False', reason: 'Contested', message };
@@ -105,7 +108,7 @@ function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: Pas
   return { status: 'True', reason: 'Synced' };
 }
 
-function nodesVerdict({ refused, source, nodes, paused }: PassResult): Verdict {
+function evaluateNodesRotated({ refused, source, nodes, paused }: PassResult): Verdict {
   if (refused !== undefined) return { status: 'Unknown', ...refused };
   if (nodes !== undefined) {
     const { state, reason, message } = nodes;
@@ -116,17 +119,17 @@ function nodesVerdict({ refused, source, nodes, paused }: PassResult): Verdict {
   return { status: paused ? 'Unknown' : 'True', reason: paused ? 'Paused' : 'NotAskedFor' };
 }
 
-function readyVerdict({ paused }: PassResult, synced: Verdict, rotated: Verdict): Verdict {
+function evaluateReady({ paused }: PassResult, synced: Verdict, rotated: Verdict): Verdict {
   if (paused) return { status: 'False', reason: 'Paused' };
-  const wrong = [rotated, synced].find(({ status }) => status !== 'True');
-  if (wrong === undefined) return { status: 'True', reason: 'Rotated' };
-  return { ...wrong, status: 'False' };
+  const unmet = [rotated, synced].find(({ status }) => status !== 'True');
+  if (unmet === undefined) return { status: 'True', reason: 'Rotated' };
+  return { ...unmet, status: 'False' };
 }
 
 /** `Degraded` marks problems that need an operator, as opposed to those that only need time. */
-function degradedVerdict(
+function evaluateDegraded(
   { refused, source, nodes, secrets, denied }: PassResult,
-  unserved: Verdict | undefined,
+  overdueVerdict: Verdict | undefined,
 ): Verdict {
   if (refused !== undefined) return { status: 'True', ...refused };
   if (source !== undefined && !source.ok && (source.validAtMs === undefined || source.leavesGap))
@@ -141,14 +144,14 @@ function degradedVerdict(
       reason: secrets?.needsConfirmation ? 'SourceUnconfirmed' : 'TargetsNotEqual',
       message: `${secrets?.failures[0]?.namespace}: ${secrets?.failures[0]?.reason}`,
     };
-  if (unserved !== undefined) return unserved;
+  if (overdueVerdict !== undefined) return overdueVerdict;
   if (source?.ok && source.source.facts.stages.warnAtMs <= Date.now())
     return {
       status: 'True',
       reason: 'ExpiresSoon',
       message: `one of the source's certificates expires at ${new Date(source.source.facts.notAfterMs).toISOString()}`,
     };
-  return warningOf(source, secrets) ?? { status: 'False', reason: 'AsExpected' };
+  return findWarning(source, secrets) ?? { status: 'False', reason: 'AsExpected' };
 }
 
 const WARNING_REASONS: Partial<Record<CheckName, string>> = {
@@ -157,20 +160,20 @@ const WARNING_REASONS: Partial<Record<CheckName, string>> = {
 };
 
 /** Finds a problem that does not stop the rotation but breaks some clients. */
-function warningOf(source: PassResult['source'], secrets: PassResult['secrets']): Verdict | undefined {
+function findWarning(source: PassResult['source'], secrets: PassResult['secrets']): Verdict | undefined {
   const [warning] = source?.ok ? source.source.facts.warnings : [];
   if (warning !== undefined) {
     const reason = WARNING_REASONS[warning.check] ?? 'CABundleExpired';
     return { status: 'True', reason, message: warning.reason };
   }
-  const [outdated, ...more] = secrets?.outdatedCa ?? [];
+  const [outdated, ...otherOutdated] = secrets?.outdatedCa ?? [];
   if (outdated !== undefined) {
-    const where = more.length === 0 ? outdated : `${outdated} and ${more.length} more`;
-    const message = `${where}: the Secret's own ca.crt is not rotated, and does not trust the new certificate`;
+    const namespaces = otherOutdated.length === 0 ? outdated : `${outdated} and ${otherOutdated.length} more`;
+    const message = `${namespaces}: the Secret's own ca.crt is not rotated, and does not trust the new certificate`;
     return { status: 'True', reason: 'TargetCAOutdated', message };
   }
-  const [other] = secrets?.otherType ?? [];
-  if (other === undefined) return undefined;
-  const message = `${other.namespace}: the Secret has the type ${other.type}, which some ingress controllers ignore: delete it, and create it as kubernetes.io/tls`;
+  const [nonTlsTarget] = secrets?.otherType ?? [];
+  if (nonTlsTarget === undefined) return undefined;
+  const message = `${nonTlsTarget.namespace}: the Secret has the type ${nonTlsTarget.type}, which some ingress controllers ignore: delete it, and create it as kubernetes.io/tls`;
   return { status: 'True', reason: 'OtherSecretType', message };
 }

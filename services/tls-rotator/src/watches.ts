@@ -38,7 +38,7 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
   const { relistMs, silenceMs, watcher } = options;
   const common = { relistMs, silenceMs, watcher };
   const secrets = new Map<string, Reflector<TargetView>>();
-  const ingresses = startIngresses(client, common, options.onIngress);
+  const ingresses = startIngressWatch(client, common, options.onIngress);
   const namespaces = startReflector<NamespaceFacts>(client, {
     ...common,
     path: '/api/v1/namespaces',
@@ -55,8 +55,8 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
     ingresses,
     namespaces,
     secretsNamed(name) {
-      const there = secrets.get(name);
-      if (there !== undefined) return there;
+      const existing = secrets.get(name);
+      if (existing !== undefined) return existing;
       const reflector = startReflector<TargetView>(client, {
         ...common,
         path: '/api/v1/secrets',
@@ -73,37 +73,37 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
       await Promise.all(idle.map(([, reflector]) => reflector[Symbol.asyncDispose]()));
     },
     async [Symbol.asyncDispose]() {
-      const all = [ingresses, namespaces, ...secrets.values()];
-      await Promise.all(all.map((reflector) => reflector[Symbol.asyncDispose]()));
+      const reflectors = [ingresses, namespaces, ...secrets.values()];
+      await Promise.all(reflectors.map((reflector) => reflector[Symbol.asyncDispose]()));
     },
   };
 }
 
-type Common = Pick<WatchesOptions, 'relistMs' | 'silenceMs' | 'watcher'>;
+type CommonOptions = Pick<WatchesOptions, 'relistMs' | 'silenceMs' | 'watcher'>;
 
 /** Watches IngressTLS resources, but ignores our own status updates. */
-function startIngresses(
+function startIngressWatch(
   client: KubeClient,
-  common: Common,
+  common: CommonOptions,
   onIngress: (name: string) => void,
 ): Reflector<IngressTls> {
-  const known = new Map<string, string>();
+  const signatures = new Map<string, string>();
   const reflector: Reflector<IngressTls> = startReflector<IngressTls>(client, {
     ...common,
     path: INGRESS_TLS_PATH,
     keep: (object) => object as IngressTls,
     onChange: (name) => {
       const object = reflector.get(name);
-      const sign = object === undefined ? '' : signOf(object);
-      if (known.get(name) === sign) return;
-      known.set(name, sign);
+      const signature = object === undefined ? '' : computeSignature(object);
+      if (signatures.get(name) === signature) return;
+      signatures.set(name, signature);
       onIngress(name);
     },
   });
   return reflector;
 }
 
-function signOf({ metadata }: KubeObject): string {
+function computeSignature({ metadata }: KubeObject): string {
   const { uid, generation, deletionTimestamp, finalizers, annotations } = metadata;
   return JSON.stringify([
     uid,

@@ -30,16 +30,16 @@ export type ControlPlane = AsyncDisposable & {
   newMaterial(name: string, serial?: string): Material;
   first: Material;
   env: Readonly<Record<string, string>>;
-  spec: (oidc?: Json, more?: Json) => Json;
+  spec: (oidc?: Json, overrides?: Json) => Json;
   isReady(node: TestNode): Promise<boolean>;
   /** Sends a request to one node's API server as the administrator. */
-  ask(node: TestNode, where: string): Promise<unknown>;
+  ask(node: TestNode, apiPath: string): Promise<unknown>;
   /** Whether an API server accepts a token signed with a key that it cannot have cached yet. */
   takesFreshToken(node: TestNode): Promise<boolean>;
   caOn(node: TestNode): Promise<string>;
 };
 
-const LIMIT = { limitMs: 120_000, everyMs: 200 };
+const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 200 };
 
 export type PlaneOptions = {
   count?: number;
@@ -57,29 +57,31 @@ export type PlaneOptions = {
 export const CONFIG_PATH = '/etc/kubernetes/pki/authentication.yaml';
 
 export async function startControlPlane(options: PlaneOptions = {}): Promise<ControlPlane> {
-  await using started = new AsyncDisposableStack();
-  const { path: dir } = started.use(await tempDir('plane'));
+  await using resources = new AsyncDisposableStack();
+  const { path: dir } = resources.use(await tempDir('plane'));
   const authority = makeCa(dir, 'first');
   let issuer: OidcIssuer | undefined;
-  const { reload = false, ...sizes } = options;
-  const plane = started.use(
+  const { reload = false, ...nodeOptions } = options;
+  const plane = resources.use(
     await startNodes({
-      ...sizes,
+      ...nodeOptions,
       pki: reload
         ? (url) => ({ 'authentication.yaml': authenticationConfig(url, authority.cert) })
         : { 'ingress-ca.crt': authority.cert },
-      flags: reload ? () => [`--authentication-config=${CONFIG_PATH}`] : oidcFlags,
+      flags: reload ? () => [`--authentication-config=${CONFIG_PATH}`] : buildOidcFlags,
       async before(gateway) {
         const leaf = authority.issue('issuer', { names: [`IP:${gateway}`] });
-        issuer = started.use(await startOidcIssuer(gateway, leaf));
+        issuer = resources.use(await startOidcIssuer(gateway, leaf));
         return issuer.url;
       },
     }),
   );
   const caFile = path.join(dir, 'cluster-ca.crt');
   await writeFile(caFile, plane.ca);
-  const api = options.standIn ? started.use(await startKube()) : await balanceNodes(plane, caFile, started);
-  return await finish(started, {
+  const api = options.standIn
+    ? resources.use(await startKube())
+    : await balanceNodes(plane, caFile, resources);
+  return await finishSetup(resources, {
     plane,
     dir,
     issuer: issuer as unknown as OidcIssuer,
@@ -89,7 +91,7 @@ export async function startControlPlane(options: PlaneOptions = {}): Promise<Con
   });
 }
 
-function oidcFlags(issuer: string): string[] {
+function buildOidcFlags(issuer: string): string[] {
   return [
     `--oidc-issuer-url=${issuer}`,
     '--oidc-client-id=colonnade-test',
@@ -124,12 +126,16 @@ async function balanceNodes(
   const targets = plane.nodes.map(({ address }) => ({ host: address, port: 6443 }));
   const url = `https://127.0.0.1:${owner.use(await startBalancer(targets)).port}`;
   // An API server that is shutting down still accepts connections and then drops them, so retry.
-  const call: Call = (method, where, how = {}) =>
-    waitFor(`${method} ${where}`, () => sendToKube(`${url}${where}`, caFile, method, how), LIMIT);
+  const call: Call = (method, apiPath, options = {}) =>
+    waitFor(
+      `${method} ${apiPath}`,
+      () => sendToKube(`${url}${apiPath}`, caFile, method, options),
+      WAIT_OPTIONS,
+    );
   return { url, ca: plane.ca, call };
 }
 
-type Parts = {
+type Deps = {
   plane: TestNodes;
   dir: string;
   issuer: OidcIssuer;
@@ -139,30 +145,30 @@ type Parts = {
   caFile: string;
 };
 
-async function finish(
-  started: AsyncDisposableStack,
-  { plane, dir, issuer, authority, api, caFile }: Parts,
+async function finishSetup(
+  resources: AsyncDisposableStack,
+  { plane, dir, issuer, authority, api, caFile }: Deps,
 ): Promise<ControlPlane> {
   const { call } = api;
-  const direct = (node: TestNode, where: string, token: string | null) =>
-    sendToKube(`https://${node.address}:6443${where}`, caFile, 'GET', { token });
+  const sendToNode = (node: TestNode, apiPath: string, token: string | null) =>
+    sendToKube(`https://${node.address}:6443${apiPath}`, caFile, 'GET', { token });
   const isReady = async (node: TestNode) =>
-    (await direct(node, '/readyz', null).catch(() => undefined))?.status === 200;
+    (await sendToNode(node, '/readyz', null).catch(() => undefined))?.status === 200;
   for (const node of plane.nodes)
-    await waitFor(`${node.name} to be ready`, () => isReady(node), { ...LIMIT, limitMs: 240_000 });
+    await waitFor(`${node.name} to be ready`, () => isReady(node), { ...WAIT_OPTIONS, limitMs: 240_000 });
   const cluster = createCluster(call);
   await applyManifests(call);
-  const materialOf = (ca: Authority): Material => {
-    const middle = ca.intermediate('middle');
-    const leaf = middle.issue('ingress', { names: [`IP:${plane.network.gateway}`] });
-    return { 'tls.crt': leaf.cert + middle.cert, 'tls.key': leaf.key, 'ca.crt': ca.cert };
+  const issueMaterial = (ca: Authority): Material => {
+    const intermediate = ca.intermediate('middle');
+    const leaf = intermediate.issue('ingress', { names: [`IP:${plane.network.gateway}`] });
+    return { 'tls.crt': leaf.cert + intermediate.cert, 'tls.key': leaf.key, 'ca.crt': ca.cert };
   };
-  const first = materialOf(authority);
+  const first = issueMaterial(authority);
   await setUp(cluster, call, plane, first);
-  started.use(followIngress(cluster, issuer, first));
+  resources.use(followIngress(cluster, issuer, first));
   // tls-rotator also uses its kubeconfig's CAs to verify the nodes' API servers.
   const kubeconfig = await restrictedKubeconfig({ ...api, ca: api.ca + plane.ca }, dir);
-  const owned = started.move();
+  const owned = resources.move();
   return {
     plane,
     call,
@@ -171,13 +177,16 @@ async function finish(
     kubeconfig,
     first,
     isReady,
-    newMaterial: (name, serial) => materialOf(makeCa(dir, name, serial)),
+    newMaterial: (name, serial) => issueMaterial(makeCa(dir, name, serial)),
     env: { ALLOWED_NODE_ADDRESSES: `${plane.network.gateway}/24`, WATCH_SILENCE_MS: '70000' },
-    spec: (oidc = {}, more = {}) => specFor(oidc, more),
-    ask: async (node, where) => (await direct(node, where, 'admin-token')).value,
+    spec: (oidc = {}, overrides = {}) => buildSpec(oidc, overrides),
+    ask: async (node, apiPath) => (await sendToNode(node, apiPath, 'admin-token')).value,
     takesFreshToken: async (node) =>
-      (await direct(node, '/api/v1/namespaces/default', issuer.freshToken('someone')).catch(() => undefined))
-        ?.status === 403,
+      (
+        await sendToNode(node, '/api/v1/namespaces/default', issuer.freshToken('someone')).catch(
+          () => undefined,
+        )
+      )?.status === 403,
     caOn: (node) => readFile(node.file('etc/kubernetes/pki/ingress-ca.crt'), 'utf8'),
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
@@ -209,11 +218,11 @@ async function setUp(cluster: Cluster, call: Call, plane: TestNodes, first: Mate
   }
 }
 
-function specFor(oidc: Json, more: Json): Json {
+function buildSpec(oidc: Json, overrides: Json): Json {
   return {
     sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' },
     namespaces: ['dex', 'shop'],
-    ...more,
+    ...overrides,
     apiServerOIDC: {
       enabled: true,
       dropOldCAAfterSeconds: 3600,
@@ -229,24 +238,24 @@ function specFor(oidc: Json, more: Json): Json {
 
 /** Simulates the ingress in front of the issuer, which serves the certificate from its namespace's Secret. */
 export function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): AsyncDisposable {
-  const serve = (m: Pick<Material, 'tls.crt' | 'tls.key'>) =>
-    issuer.serve({ cert: m['tls.crt'], key: m['tls.key'] });
+  const serve = (material: Pick<Material, 'tls.crt' | 'tls.key'>) =>
+    issuer.serve({ cert: material['tls.crt'], key: material['tls.key'] });
   serve(first);
   let served = first['tls.crt'];
-  let ended = false;
+  let isStopped = false;
   const loop = (async () => {
-    while (!ended) {
-      const now = await cluster.textsOf('dex').catch(() => undefined);
-      if (now?.['tls.crt'] !== undefined && now['tls.crt'] !== served) {
-        served = now['tls.crt'];
-        serve(now as Material);
+    while (!isStopped) {
+      const current = await cluster.textsOf('dex').catch(() => undefined);
+      if (current?.['tls.crt'] !== undefined && current['tls.crt'] !== served) {
+        served = current['tls.crt'];
+        serve(current as Material);
       }
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
   })();
   return {
     async [Symbol.asyncDispose]() {
-      ended = true;
+      isStopped = true;
       await loop;
     },
   };
@@ -261,7 +270,7 @@ export async function rotateTo(plane: ControlPlane, next: Material): Promise<voi
 /** Waits until the Secrets hold this certificate, and the IngressTLS `common` is ready. */
 export async function untilRotated({ cluster }: ControlPlane, next: Material): Promise<void> {
   const hasArrived = async () => (await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'];
-  await waitFor('the Secret', hasArrived, { ...LIMIT, limitMs: 240_000 });
+  await waitFor('the Secret', hasArrived, { ...WAIT_OPTIONS, limitMs: 240_000 });
   await cluster.until('common', 'Ready', 'True Rotated');
 }
 
@@ -269,7 +278,7 @@ export async function untilRotated({ cluster }: ControlPlane, next: Material): P
 export async function allTakeFreshTokens({ plane, takesFreshToken }: ControlPlane): Promise<void> {
   for (const node of plane.nodes)
     await waitFor(`${node.name} to take a token with a new key`, () => takesFreshToken(node), {
-      ...LIMIT,
+      ...WAIT_OPTIONS,
       everyMs: 500,
     });
 }

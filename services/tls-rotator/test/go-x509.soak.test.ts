@@ -21,16 +21,16 @@ const program = skip ? '' : await buildGo(path.join(import.meta.dirname, 'go-x50
 function compare(certificates: readonly Buffer[]): number {
   const lines = certificates.map((der) => der.toString('base64'));
   const output = execFileSync(program, { input: `${lines.join('\n')}\n`, maxBuffer: 2 ** 26 });
-  const theirs = output.toString().trim().split('\n');
-  assert.equal(theirs.length, certificates.length);
+  const goResults = output.toString().trim().split('\n');
+  assert.equal(goResults.length, certificates.length);
   const differences = certificates.flatMap((der, index) => {
-    const ours = whyGoRefuses(der) ?? 'ok';
-    return (ours === 'ok') === (theirs[index] === 'ok')
+    const ourResult = whyGoRefuses(der) ?? 'ok';
+    return (ourResult === 'ok') === (goResults[index] === 'ok')
       ? []
-      : [{ ours, go: theirs[index], der: lines[index] }];
+      : [{ ours: ourResult, go: goResults[index], der: lines[index] }];
   });
   assert.deepEqual(differences.slice(0, 5), []);
-  return theirs.filter((answer) => answer === 'ok').length;
+  return goResults.filter((result) => result === 'ok').length;
 }
 
 describe(`the rules for certificates against Go, seed ${seed}`, { skip }, () => {

@@ -14,18 +14,18 @@ import { makeCa } from './pki.ts';
 import { createCluster } from './support.ts';
 
 const COLONNADE = `${process.execPath} packages/cli/src/main.ts`;
-const LIMIT = { limitMs: 120_000, everyMs: 500 };
+const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 500 };
 const skip = skipWithoutImage() || (await skipWithoutKube());
 
 /**
  * Derives a container from the Deployment as a kubelet would: command, user, variables, volumes and service account.
  */
-async function containerOf(kube: Kube, shell: Shell) {
+async function buildContainer(kube: Kube, shell: Shell) {
   const { spec } = JSON.parse(await shell('kubectl -n colonnade get deployment tls-rotator -o json')).spec
     .template;
   const [{ command, env: variables, volumeMounts, livenessProbe, readinessProbe }] = spec.containers;
   const user = `${spec.securityContext.runAsUser}:${spec.securityContext.fsGroup}`;
-  const secret = async (name: string, key: string) =>
+  const readSecret = async (name: string, key: string) =>
     (await createCluster(kube.call).textsOf('colonnade', name))?.[key] ?? '';
   const fields: Record<string, string> = {
     'metadata.name': 'tls-rotator-1',
@@ -35,23 +35,23 @@ async function containerOf(kube: Kube, shell: Shell) {
     KUBERNETES_SERVICE_HOST: '127.0.0.1',
     KUBERNETES_SERVICE_PORT: new URL(kube.url).port,
   };
-  for (const { name, value, valueFrom: from } of variables)
+  for (const { name, value, valueFrom } of variables)
     env[name] =
       value ??
-      fields[from.fieldRef?.fieldPath] ??
-      (await secret(from.secretKeyRef.name, from.secretKeyRef.key));
+      fields[valueFrom.fieldRef?.fieldPath] ??
+      (await readSecret(valueFrom.secretKeyRef.name, valueFrom.secretKeyRef.key));
   const mounts: Record<string, string> = {};
-  const mount = async (at: string, files: Record<string, string>) => {
+  const mount = async (targetPath: string, files: Record<string, string>) => {
     const dir = await mkdtemp(path.join(kube.dir, 'volume-'));
     for (const [name, text] of Object.entries(files)) await writeFile(path.join(dir, name), text);
     await shell(`chown -R ${user} ${dir}`);
-    mounts[at] = dir;
+    mounts[targetPath] = dir;
   };
   for (const { name, mountPath } of volumeMounts) {
     const { secretName, items = [] } =
-      spec.volumes.find((one: { name: string }) => one.name === name).secret ?? {};
+      spec.volumes.find((volume: { name: string }) => volume.name === name).secret ?? {};
     const files: Record<string, string> = {};
-    for (const item of items) files[item.path] = await secret(secretName, item.key);
+    for (const item of items) files[item.path] = await readSecret(secretName, item.key);
     await mount(mountPath, files);
   }
   const token = (await shell(`kubectl -n colonnade create token ${spec.serviceAccountName}`)).trim();
@@ -80,7 +80,7 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
     dir,
     configText,
   });
-  const container = await containerOf(kube, shell);
+  const container = await buildContainer(kube, shell);
   const port = await freePort();
   // The container shares the host's network, so every address is on loopback.
   Object.assign(container.env, { NATS_URL: nats.url, OPS_HOST: '127.0.0.1', OPS_PORT: `${port}` });
@@ -88,7 +88,7 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
   await using _pod = await startChild({ ...image.container(container), logFile });
   for (const probe of container.probes) {
     const isUp = async () => (await fetch(`http://127.0.0.1:${port}${probe}`)).ok;
-    await waitFor(probe, isUp, LIMIT).catch(async () => assert.fail(await readFile(logFile, 'utf8')));
+    await waitFor(probe, isUp, WAIT_OPTIONS).catch(async () => assert.fail(await readFile(logFile, 'utf8')));
   }
   await cluster.namespace('dapp-ingress');
   await cluster.secret('dapp-ingress', { 'tls.crt': leaf.cert, 'tls.key': leaf.key });
@@ -98,7 +98,7 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
   assert.equal((await cluster.textsOf('default'))?.['tls.crt'], leaf.cert);
   const operator = `COLONNADE_NATS_URL=${nats.url} COLONNADE_NATS_NKEY_FILE=${dir}/operator.nk COLONNADE_NATS_CA_FILE=${ca.certFile}`;
   assert.match(
-    await waitFor('its status', () => shell(`${operator} ${COLONNADE} tls status`), LIMIT),
+    await waitFor('its status', () => shell(`${operator} ${COLONNADE} tls status`), WAIT_OPTIONS),
     /common +True/u,
   );
 });

@@ -45,9 +45,9 @@ test('the generated files cover several verdicts', { skip }, () =>
 /** No port is opened, because sshd is reached through a pipe. */
 async function compareFiles(batchSeed: number, count: number): Promise<void> {
   await using dir = await tempDir('known-hosts-cases');
-  const at = (name: string) => path.join(dir.path, name);
-  const lineOf = (name: string) =>
-    readFileSync(at(`${name}.pub`), 'utf8')
+  const tempPath = (name: string) => path.join(dir.path, name);
+  const readPublicKey = (name: string) =>
+    readFileSync(tempPath(`${name}.pub`), 'utf8')
       .split(' ')
       .slice(0, 2)
       .join(' ');
@@ -57,14 +57,26 @@ async function compareFiles(batchSeed: number, count: number): Promise<void> {
     ['ecdsa', 'ecdsa'],
     ['rsa', 'rsa'],
   ] as const)
-    runTool('ssh-keygen', '-q', '-t', type, '-N', '', '-f', at(name));
+    runTool('ssh-keygen', '-q', '-t', type, '-N', '', '-f', tempPath(name));
   mkdirSync('/run/sshd', { recursive: true });
-  const config = [`HostKey ${at('shown')}`, 'UsePAM no', 'PidFile none', 'AuthorizedKeysFile none'];
-  writeFileSync(at('sshd_config'), [...config, 'PasswordAuthentication no', ''].join('\n'));
-  const key = Buffer.from(lineOf('shown').split(' ')[1] as string, 'base64');
-  const shown = lineOf('shown');
-  const keys = [shown, shown, shown, lineOf('other'), lineOf('ecdsa'), lineOf('rsa')];
-  const broken = [shown.slice(0, -4), `${shown}=`, shown.slice(0, -1), shown.replace('ed25519', 'rsa')];
+  const config = [`HostKey ${tempPath('shown')}`, 'UsePAM no', 'PidFile none', 'AuthorizedKeysFile none'];
+  writeFileSync(tempPath('sshd_config'), [...config, 'PasswordAuthentication no', ''].join('\n'));
+  const key = Buffer.from(readPublicKey('shown').split(' ')[1] as string, 'base64');
+  const presentedKey = readPublicKey('shown');
+  const keys = [
+    presentedKey,
+    presentedKey,
+    presentedKey,
+    readPublicKey('other'),
+    readPublicKey('ecdsa'),
+    readPublicKey('rsa'),
+  ];
+  const broken = [
+    presentedKey.slice(0, -4),
+    `${presentedKey}=`,
+    presentedKey.slice(0, -1),
+    presentedKey.replace('ed25519', 'rsa'),
+  ];
   const { pick, chance, below } = createRandom(batchSeed);
   const line = () => {
     const marker = chance(0.15) ? pick(['@revoked ', '@cert-authority ', '@other ']) : '';
@@ -72,28 +84,28 @@ async function compareFiles(batchSeed: number, count: number): Promise<void> {
   };
   for (let file = 0; file < count; file += 1) {
     const text = Array.from({ length: 1 + below(4) }, line).join('');
-    writeFileSync(at('known_hosts'), text);
-    if (chance(0.2)) spawnSync(KEYGEN, ['-q', '-H', '-f', at('known_hosts')]);
+    writeFileSync(tempPath('known_hosts'), text);
+    if (chance(0.2)) spawnSync(KEYGEN, ['-q', '-H', '-f', tempPath('known_hosts')]);
     const [host, port] = [pick(HOSTS), pick([22, 2222])];
-    const theirs = askSsh(dir.path, host, port);
-    const known = parseKnownHosts(readFileSync(at('known_hosts'), 'utf8'));
-    const ours = checkHostKey(known, { host, port, key });
-    assert.equal(ours.ok ? 'ok' : ours.why, theirs, `${host} ${port}\n${text}`);
-    seen.add(theirs);
+    const expected = getOpenSshVerdict(dir.path, host, port);
+    const knownHosts = parseKnownHosts(readFileSync(tempPath('known_hosts'), 'utf8'));
+    const actual = checkHostKey(knownHosts, { host, port, key });
+    assert.equal(actual.ok ? 'ok' : actual.why, expected, `${host} ${port}\n${text}`);
+    seen.add(expected);
   }
 }
 
-function askSsh(dir: string, host: string, port: number): string {
+function getOpenSshVerdict(dir: string, host: string, port: number): string {
   const options = [
     ...['BatchMode=yes', 'StrictHostKeyChecking=yes', 'GlobalKnownHostsFile=none', 'IdentityAgent=none'],
     ...[`UserKnownHostsFile=${dir}/known_hosts`, `IdentityFile=${dir}/other`, 'IdentitiesOnly=yes'],
     `ProxyCommand=${SSHD} -i -f ${dir}/sshd_config`,
   ].flatMap((option) => ['-o', option]);
   const args = ['-F', 'none', ...options, '-p', String(port), `root@${host}`, 'true'];
-  const said = spawnSync('ssh', args, { timeout: 60_000 }).stderr.toString();
-  if (/marked as revoked|REVOKED HOST KEY/u.test(said)) return 'revoked';
-  if (said.includes('HOST IDENTIFICATION HAS CHANGED')) return 'changed';
-  if (said.includes('host key is known for')) return 'new';
-  assert.match(said, /Permission denied/u);
+  const stderr = spawnSync('ssh', args, { timeout: 60_000 }).stderr.toString();
+  if (/marked as revoked|REVOKED HOST KEY/u.test(stderr)) return 'revoked';
+  if (stderr.includes('HOST IDENTIFICATION HAS CHANGED')) return 'changed';
+  if (stderr.includes('host key is known for')) return 'new';
+  assert.match(stderr, /Permission denied/u);
   return 'ok';
 }

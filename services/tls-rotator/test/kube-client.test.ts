@@ -32,7 +32,7 @@ contexts: [{name: x, context: {cluster: c, user: u}}]
 current-context: x`,
   );
   using client = createKubeClient(file);
-  const seen = await client.request<{ url: string; agent: string }>('POST', '/secrets', { body: {} });
-  assert.equal(seen.url, '/secrets?fieldManager=colonnade-tls-rotator');
-  assert.match(seen.agent, /^colonnade-tls-rotator\/\d+\.\d+\.\d+/u);
+  const echoed = await client.request<{ url: string; agent: string }>('POST', '/secrets', { body: {} });
+  assert.equal(echoed.url, '/secrets?fieldManager=colonnade-tls-rotator');
+  assert.match(echoed.agent, /^colonnade-tls-rotator\/\d+\.\d+\.\d+/u);
 });

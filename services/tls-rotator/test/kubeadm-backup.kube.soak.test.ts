@@ -30,16 +30,17 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
 
   const BACKUP = `${MANIFEST}.bak`;
 
-  async function untilRunsWith(caFile: string): Promise<void> {
-    const runs = async () => (await node.sh('pgrep -ax kube-apiserver')).includes(`--oidc-ca-file=${caFile}`);
-    await waitFor(`an API server that reads ${caFile}`, runs, LIMIT);
+  async function waitUntilRunningWith(caFile: string): Promise<void> {
+    const isRunning = async () =>
+      (await node.sh('pgrep -ax kube-apiserver')).includes(`--oidc-ca-file=${caFile}`);
+    await waitFor(`an API server that reads ${caFile}`, isRunning, LIMIT);
     await untilLoginsWork(plane);
   }
 
   test('is refused by the name of that file, until the file is gone', async (t) => {
-    const [other, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.newMaterial('second')];
-    await node.sh(`cp ${CA_PATH} ${other}; sed s,${CA_PATH},${other}, ${MANIFEST} >${BACKUP}`);
-    await untilRunsWith(other);
+    const [otherCaPath, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.newMaterial('second')];
+    await node.sh(`cp ${CA_PATH} ${otherCaPath}; sed s,${CA_PATH},${otherCaPath}, ${MANIFEST} >${BACKUP}`);
+    await waitUntilRunningWith(otherCaPath);
     const message = await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
       return await untilStopped(plane);
@@ -53,7 +54,7 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
 
     await reportDowntime(t, plane, async () => {
       await node.sh(`mv ${BACKUP} /etc/kubernetes`);
-      await untilRunsWith(CA_PATH);
+      await waitUntilRunningWith(CA_PATH);
       await followRemedy(plane, message);
       await untilRotated(plane, next);
     });

@@ -17,7 +17,7 @@ export type Installed = AsyncDisposable & {
 
 /** Starts NATS at `gateway`, applies the shipped manifests, and waits until both pods are ready. */
 export async function installRotator(kube: KubeadmCluster, gateway: string, dir: string): Promise<Installed> {
-  await using started = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const ca = makeCa(dir, 'nats');
   const leaf = ca.issue('server', { names: [`IP:${gateway}`, 'DNS:localhost'] });
   await cp(leaf.certFile, `${dir}/tls.crt`);
@@ -28,8 +28,8 @@ export async function installRotator(kube: KubeadmCluster, gateway: string, dir:
     .replace(/store_dir: .*/u, '')
     .replace(/max_file_store: \d+/u, 'max_file_store: 67108864');
   const binary = (await findNatsServer({ report() {} })).path;
-  const nats = started.use(await startNats({ binary, dir, configText }));
-  started.use(await startBalancer([{ host: '127.0.0.1', port: nats.port }], { host: gateway, port: 4222 }));
+  const nats = resources.use(await startNats({ binary, dir, configText }));
+  resources.use(await startBalancer([{ host: '127.0.0.1', port: nats.port }], { host: gateway, port: 4222 }));
 
   await cp(MANIFESTS, `${dir}/manifests`, { recursive: true });
   const deployment = (await readFile(`${dir}/manifests/deployment.yaml`, 'utf8'))
@@ -50,9 +50,9 @@ export async function installRotator(kube: KubeadmCluster, gateway: string, dir:
     dir,
   );
   const operator = `COLONNADE_NATS_URL=nats://${gateway}:4222 COLONNADE_NATS_NKEY_FILE=${dir}/operator.nk COLONNADE_NATS_CA_FILE=${ca.certFile}`;
-  const kept = started.move();
+  const owned = resources.move();
   return {
     tls: (args) => kube.shell(`set +e; ${operator} ${COLONNADE} tls ${args} 2>&1; echo "exit $?"`),
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }

@@ -19,7 +19,7 @@ export const CA_PATH = '/etc/kubernetes/pki/ingress-ca.crt';
 export const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 export const LIMIT = { limitMs: 480_000, everyMs: 1000 };
 /** The namespace of the source, which the shipped Deployment allows. */
-const SOURCE = 'dapp-ingress';
+const SOURCE_NAMESPACE = 'dapp-ingress';
 
 /** kubeadm nodes whose API servers use an OIDC issuer behind the ingress, and the IngressTLS `common` that manages them. */
 export type KubeadmPlane = Installed & {
@@ -34,49 +34,51 @@ export type KubeadmPlane = Installed & {
 
 /** Starts the cluster, and waits until logins work. The IngressTLS keeps its default timeouts. */
 export async function startKubeadmPlane({ count = 1, reload = false } = {}): Promise<KubeadmPlane> {
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('plane')).path;
-  const network = started.use(await startNetwork(count));
-  const materialOf = (ca: Authority): Material => {
+  await using resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('plane')).path;
+  const network = resources.use(await startNetwork(count));
+  const issueMaterial = (ca: Authority): Material => {
     const { cert, key } = ca.issue('ingress', { names: [`IP:${network.gateway}`] });
     return { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert };
   };
-  const first = materialOf(makeCa(dir, 'first'));
-  const issuer = started.use(
+  const first = issueMaterial(makeCa(dir, 'first'));
+  const issuer = resources.use(
     await startOidcIssuer(network.gateway, { cert: first['tls.crt'], key: first['tls.key'] }),
   );
-  const kube = started.use(await startKubeadm(network, count, setupFor(issuer, first['ca.crt'], reload)));
-  const { tls } = started.use(await installRotator(kube, network.gateway, dir));
+  const kube = resources.use(
+    await startKubeadm(network, count, buildApiServerSetup(issuer, first['ca.crt'], reload)),
+  );
+  const { tls } = resources.use(await installRotator(kube, network.gateway, dir));
   const cluster = createCluster(kube.call);
-  for (const namespace of [SOURCE, 'dex']) {
+  for (const namespace of [SOURCE_NAMESPACE, 'dex']) {
     await cluster.namespace(namespace);
     await cluster.secret(namespace, first, { type: 'kubernetes.io/tls' });
   }
-  started.use(followIngress(cluster, issuer, first));
-  const how: Json = reload
+  resources.use(followIngress(cluster, issuer, first));
+  const applyOptions: Json = reload
     ? { reload: { enabled: true, configPath: CONFIG_PATH, issuerURL: issuer.url } }
     : { restart: { allowDowntime: count === 1 } };
   await cluster.apply('common', {
-    sourceSecretRef: { namespace: SOURCE, name: 'ingress-tls' },
+    sourceSecretRef: { namespace: SOURCE_NAMESPACE, name: 'ingress-tls' },
     namespaces: ['dex'],
-    apiServerOIDC: { enabled: true, ...how },
+    apiServerOIDC: { enabled: true, ...applyOptions },
   });
   await cluster.until('common', 'Ready', 'True Rotated');
   await untilLoginsWork({ kube, issuer });
-  const kept = started.move();
+  const owned = resources.move();
   return {
     kube,
     cluster,
     issuer,
     first,
     tls,
-    newMaterial: (name) => materialOf(makeCa(dir, name)),
-    setSource: (next) => cluster.setSecret(SOURCE, next),
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    newMaterial: (name) => issueMaterial(makeCa(dir, name)),
+    setSource: (next) => cluster.setSecret(SOURCE_NAMESPACE, next),
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }
 
-function setupFor({ url, clientId }: OidcIssuer, ca: string, reload: boolean): ApiServerSetup {
+function buildApiServerSetup({ url, clientId }: OidcIssuer, ca: string, reload: boolean): ApiServerSetup {
   if (reload)
     return {
       flags: { 'authentication-config': CONFIG_PATH },
@@ -97,9 +99,9 @@ export const readOn = (node: KubeadmNode, file: string): Promise<string> => read
 
 /** Returns the name under which a node's API server knows the token's owner, or else its answer or error. */
 export async function logIn(kube: KubeadmCluster, node: KubeadmNode, token: string): Promise<string> {
-  const where = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
+  const apiPath = '/apis/authentication.k8s.io/v1/selfsubjectreviews';
   return await kube
-    .callOn(node)('POST', where, { token, body: '{}' })
+    .callOn(node)('POST', apiPath, { token, body: '{}' })
     .then(
       ({ status, value }) =>
         status === 201
@@ -115,11 +117,11 @@ export async function untilLoginsWork({
   issuer,
 }: Pick<KubeadmPlane, 'kube' | 'issuer'>): Promise<void> {
   for (const node of kube.nodes) {
-    const works = async () => {
+    const canLogIn = async () => {
       assert.equal(await logIn(kube, node, issuer.freshToken('ada')), 'oidc:ada');
       return true;
     };
-    await waitFor(`a login on ${node.name}`, works, { ...LIMIT, limitMs: 120_000 });
+    await waitFor(`a login on ${node.name}`, canLogIn, { ...LIMIT, limitMs: 120_000 });
   }
 }
 
@@ -172,13 +174,13 @@ export async function reportDowntime<T>(
         ({ status }) => status === 200,
         () => false,
       );
-  let [downMs, last] = [0, performance.now()];
+  let [downMs, lastProbeMs] = [0, performance.now()];
   try {
     return await probeDuring(scenario(), async () => {
       const isUp = (await Promise.all(kube.nodes.map(isReady))).includes(true);
       const now = performance.now();
-      if (!isUp) downMs += now - last;
-      last = now;
+      if (!isUp) downMs += now - lastProbeMs;
+      lastProbeMs = now;
     });
   } finally {
     t.diagnostic(`${t.name}: the API was down for ${Math.round(downMs / 1000)} s`);

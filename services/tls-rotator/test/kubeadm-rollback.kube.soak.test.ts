@@ -31,7 +31,7 @@ describe('a CA that crashes the API server of a single kubeadm node', { skip, ti
 
   let message = '';
 
-  async function untilRolledBack(): Promise<void> {
+  async function waitUntilRolledBack(): Promise<void> {
     await waitFor('the new CA', async () => (await readOn(node, CA_PATH)) !== plane.first['ca.crt'], LIMIT);
     await waitFor('the old CA', async () => (await readOn(node, CA_PATH)) === plane.first['ca.crt'], LIMIT);
     message = await untilStopped(plane);
@@ -47,12 +47,12 @@ describe('a CA that crashes the API server of a single kubeadm node', { skip, ti
 
   test('is rolled back, and the message leads to the cause', async (t) => {
     await plane.setSource(plane.newMaterial(FATAL_CA));
-    await reportDowntime(t, plane, untilRolledBack);
+    await reportDowntime(t, plane, waitUntilRolledBack);
   });
 
   test('is rolled back again after a retry', async (t) => {
     await followRemedy(plane, message);
-    await reportDowntime(t, plane, untilRolledBack);
+    await reportDowntime(t, plane, waitUntilRolledBack);
   });
 
   test('does not hold up the next source', async (t) => {

@@ -33,9 +33,9 @@ describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
   async function logInUnderOldCa(): Promise<string> {
     const { kube, issuer, first } = plane;
     issuer.serve({ cert: first['tls.crt'], key: first['tls.key'] });
-    const answer = await logIn(kube, node, issuer.freshToken('ada'));
+    const result = await logIn(kube, node, issuer.freshToken('ada'));
     issuer.serve({ cert: second['tls.crt'], key: second['tls.key'] });
-    return answer;
+    return result;
   }
 
   test('a rotation ends with logins under both CAs', async (t) => {

@@ -36,11 +36,11 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
     });
     t.diagnostic(`${rounds.length} logins`);
     assert.deepEqual(
-      rounds.filter((answers) => !answers.includes('oidc:ada')),
+      rounds.filter((results) => !results.includes('oidc:ada')),
       [],
     );
     return kube.nodes
-      .filter((_, i) => rounds.some((answers) => answers[i] !== 'oidc:ada'))
+      .filter((_, i) => rounds.some((results) => results[i] !== 'oidc:ada'))
       .map(({ name }) => name);
   }
 

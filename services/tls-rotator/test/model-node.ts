@@ -95,7 +95,7 @@ export class ModelNode {
   }
 
   pass(ms: number): void {
-    for (let left = ms; left > 0; left -= 250) {
+    for (let remainingMs = ms; remainingMs > 0; remainingMs -= 250) {
       this.nowMs += 250;
       if (!this.isReady()) this.downMs += 250;
       if (this.manifest.isParked && this.nowMs >= this.#armedUntilMs) this.#setManifest({ isParked: false });
@@ -117,8 +117,8 @@ export class ModelNode {
   }
 
   #runKubelet(): void {
-    const own = this.manifest.isParked ? undefined : this.manifest.pod;
-    const pod = this.faults.has('a backup defines its pod') ? 'backup' : own;
+    const manifestPod = this.manifest.isParked ? undefined : this.manifest.pod;
+    const pod = this.faults.has('a backup defines its pod') ? 'backup' : manifestPod;
     if (this.process !== undefined) {
       if (this.process.pod !== pod && !this.faults.has('it ignores signals'))
         this.process.endsAtMs ??= this.nowMs + this.#times.stopMs;

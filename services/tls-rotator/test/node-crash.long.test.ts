@@ -13,7 +13,7 @@ import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
-const LIMIT = { limitMs: 120_000, everyMs: 250 };
+const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 250 };
 /** Arming and parking must each finish within this time, even on a slow machine. */
 const RESTORE_MS = 10_000;
 
@@ -44,14 +44,14 @@ describe('a node whose rotator dies', {
       probe: { port: 6443, serverName: 'kubernetes.default.svc', ca: plane.ca, authorization: undefined },
     };
     session = createNodeSession(node);
-    await waitFor('the API server', () => session.ready(access), LIMIT);
+    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
   });
   after(async () => {
     await session?.[Symbol.asyncDispose]();
     await plane?.[Symbol.asyncDispose]();
   });
 
-  const faults: string[] = [];
+  const failures: string[] = [];
   /** @param options.dies the number of changes to the node after which the rotator dies */
   const drive = (
     bundle: string,
@@ -59,17 +59,17 @@ describe('a node whose rotator dies', {
   ): Promise<DriveResult> => {
     let changes = 0;
     const restart = { minimumWaitSeconds: 0, stopTimeoutSeconds: 30, readyTimeoutSeconds: 90 };
-    const mortal: NodeSession = {
+    const crashingSession: NodeSession = {
       ...session,
-      async run(how, step) {
+      async run(nodeAccess, step) {
         if (changes >= dies) throw new ColonnadeError('internal', 'killed');
         changes += 1;
-        return session.run(how, step);
+        return session.run(nodeAccess, step);
       },
     };
     const stop = new AbortController();
     return driveNode({
-      session: mortal,
+      session: crashingSession,
       access,
       pollMs: 200,
       stop: stop.signal,
@@ -90,30 +90,30 @@ describe('a node whose rotator dies', {
       onStep: async () => {},
       // A dead rotator does not retry.
       onStepFailed: async (_, { message }) => {
-        faults.push(message);
+        failures.push(message);
         stop.abort();
       },
     });
   };
-  const present = () => readFile(node.file('etc/kubernetes/pki/ingress-ca.crt'), 'utf8');
-  const started = async () => (await session.look(access)).processes.map(({ id }) => id).join();
+  const readCa = () => readFile(node.file('etc/kubernetes/pki/ingress-ca.crt'), 'utf8');
+  const readProcessIds = async () => (await session.look(access)).processes.map(({ id }) => id).join();
 
   for (const dies of [0, 1, 2, 3, 4, 5]) {
     test(`after ${dies} steps is finished by the next rotator, with one restart`, async () => {
       const bundle = `bundle ${dies}\n`;
-      const before = await started();
+      const before = await readProcessIds();
       assert.notEqual((await drive(bundle, { dies })).end, 'done');
       assert.deepEqual(await drive(bundle), { end: 'done' });
-      assert.equal(await present(), bundle);
+      assert.equal(await readCa(), bundle);
       const { journal, processes, armed } = await session.look(access);
       assert.deepEqual(
         { journal, armed, count: processes.length },
         { journal: undefined, armed: false, count: 1 },
       );
-      const once = await started();
-      assert.notEqual(once, before);
+      const processIds = await readProcessIds();
+      assert.notEqual(processIds, before);
       assert.deepEqual(await drive(bundle), { end: 'done' });
-      assert.equal(await started(), once, 'nothing more is to be done');
+      assert.equal(await readProcessIds(), processIds, 'nothing more is to be done');
     });
   }
 
@@ -128,22 +128,22 @@ describe('a node whose rotator dies', {
     });
     assert.equal((await session.look(access)).manifest.where, 'parked');
   };
-  const inPlace = async () => (await session.look(access)).manifest.where === 'in-place';
+  const isManifestInPlace = async () => (await session.look(access)).manifest.where === 'in-place';
 
   test('restores its own manifest if no rotator returns', async () => {
     await park('left alone\n', RESTORE_MS);
-    await waitFor('the manifest', inPlace, LIMIT);
-    await waitFor('the API server', () => session.ready(access), LIMIT);
+    await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
+    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
     assert.deepEqual(await drive('left alone\n'), { end: 'done' });
-    assert.equal(await present(), 'left alone\n');
+    assert.equal(await readCa(), 'left alone\n');
   });
 
   test('restores its manifest right after a reboot, long before the deadline', async () => {
     await park('rebooted\n', 3_600_000);
     await node.kill();
     await node.start();
-    await waitFor('the manifest', inPlace, LIMIT);
-    await waitFor('the API server', () => session.ready(access), LIMIT);
+    await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
+    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
     assert.deepEqual(await drive('rebooted\n'), { end: 'done' });
     assert.equal((await session.look(access)).armed, false);
   });
@@ -151,7 +151,7 @@ describe('a node whose rotator dies', {
   test('loses nothing when its connection drops in the middle of a command', async () => {
     // The manifest stays parked until the connection drops.
     const running = drive('dropped\n', { minWaitMs: 3_600_000 });
-    await waitFor('the manifest to be parked', async () => !(await inPlace()), LIMIT);
+    await waitFor('the manifest to be parked', async () => !(await isManifestInPlace()), WAIT_OPTIONS);
     let hasEnded = false;
     const ended = running.finally(() => {
       hasEnded = true;
@@ -159,10 +159,10 @@ describe('a node whose rotator dies', {
     // Keep dropping the connection until a command is interrupted, because the session just reconnects if it drops
     // between commands.
     const drop = () => node.exec('pkill', '-f', 'sshd: root@notty').then(() => false);
-    await waitFor('a command to be cut', () => hasEnded || drop(), { ...LIMIT, everyMs: 70 });
+    await waitFor('a command to be cut', () => hasEnded || drop(), { ...WAIT_OPTIONS, everyMs: 70 });
     assert.equal((await ended).end, 'waiting');
     assert.deepEqual(await drive('dropped\n'), { end: 'done' });
-    assert.equal(await present(), 'dropped\n');
+    assert.equal(await readCa(), 'dropped\n');
   });
 
   describe('loses nothing when sshd drops the connection during', () => {
@@ -192,7 +192,7 @@ exec /etc/kubernetes/real-sync "$@"
         const bundle = `dropped in ${verb}\n`;
         const running = drive(bundle);
         const isHeld = async () => (await readFile(node.file(hold), 'utf8')).trim() === `${verb} 0`;
-        await waitFor(`${verb} to be held`, isHeld, LIMIT);
+        await waitFor(`${verb} to be held`, isHeld, WAIT_OPTIONS);
         await node.exec('pkill', '-f', 'sshd: root@notty');
         assert.notEqual((await running).end, 'done');
         await rm(node.file(hold));
@@ -202,9 +202,9 @@ exec /etc/kubernetes/real-sync "$@"
             () => false,
             ({ code }) => code === 1,
           );
-        await waitFor('the cut command to end', hasEnded, LIMIT);
+        await waitFor('the cut command to end', hasEnded, WAIT_OPTIONS);
         assert.deepEqual(await drive(bundle), { end: 'done' });
-        assert.equal(await present(), bundle);
+        assert.equal(await readCa(), bundle);
         assert.equal((await session.look(access)).processes.length, 1);
       });
     }
@@ -212,17 +212,17 @@ exec /etc/kubernetes/real-sync "$@"
 
   test('is left alone if its manifest cannot be moved atomically', async () => {
     const folder = '/etc/kubernetes/manifests';
-    for (const [how, reason] of [
+    for (const [mode, reason] of [
       ['rw', /are not on one mount/u],
       ['ro', /are not on one mount|cannot be written to/u],
     ] as const) {
-      await node.exec('mount', '--bind', '-o', how, folder, folder);
-      const before = await present();
-      const end = await drive(`mounted ${how}\n`);
+      await node.exec('mount', '--bind', '-o', mode, folder, folder);
+      const before = await readCa();
+      const result = await drive(`mounted ${mode}\n`);
       await node.exec('umount', '--lazy', folder);
-      assert.equal(end.end, 'waiting', JSON.stringify(end));
-      assert.match(faults.at(-1) ?? '', reason);
-      assert.equal(await present(), before);
+      assert.equal(result.end, 'waiting', JSON.stringify(result));
+      assert.match(failures.at(-1) ?? '', reason);
+      assert.equal(await readCa(), before);
       assert.equal((await session.look(access)).journal, undefined);
     }
   });
@@ -238,15 +238,15 @@ exec /etc/kubernetes/real-sync "$@"
       `mount -t tmpfs -o size=64k tmpfs /mnt && cp -a /etc/kubernetes/pki/. /mnt/ && mount --bind /mnt /etc/kubernetes/pki`,
     );
     await node.exec('sh', '-c', 'head -c 60000 /dev/zero > /etc/kubernetes/pki/filler || true');
-    const before = await started();
-    const end = await drive(`${'x'.repeat(70_000)}\n`);
-    assert.equal(end.end, 'waiting', JSON.stringify(end));
+    const before = await readProcessIds();
+    const result = await drive(`${'x'.repeat(70_000)}\n`);
+    assert.equal(result.end, 'waiting', JSON.stringify(result));
     assert.equal((await node.exec('cat', CA)).trim(), 'owned');
     assert.deepEqual(
       (await node.exec('ls', '-A', '/etc/kubernetes/pki')).split('\n').filter((name) => name.startsWith('.')),
       [],
     );
-    assert.equal(await started(), before);
+    assert.equal(await readProcessIds(), before);
     await node.exec('umount', '/etc/kubernetes/pki');
     assert.deepEqual(await drive('room again\n'), { end: 'done' });
   });

@@ -13,7 +13,7 @@ import { type ControlPlane, type Material, startControlPlane, untilRotated } fro
 import { runTool } from './pki.ts';
 import { type Json, type Rotator, startRotator } from './support.ts';
 
-const LIMIT = { limitMs: 200_000, everyMs: 400 };
+const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 
@@ -23,11 +23,11 @@ describe('failures on nodes', {
 }, () => {
   let plane: ControlPlane;
   let rotator: Rotator;
-  let one: TestNode;
-  let two: TestNode;
+  let node1: TestNode;
+  let node2: TestNode;
   before(async () => {
     plane = await startControlPlane({ count: 2, standIn: true, bindToNode: true });
-    [one, two] = plane.plane.nodes as [TestNode, TestNode];
+    [node1, node2] = plane.plane.nodes as [TestNode, TestNode];
     rotator = await startRotator(plane.kubeconfig, plane.env);
   });
   after(async () => {
@@ -35,83 +35,90 @@ describe('failures on nodes', {
     await plane?.[Symbol.asyncDispose]();
   });
 
-  const untilMessage = (type: string, expected: string, message: RegExp) =>
+  const waitForCondition = (type: string, expected: string, message: RegExp) =>
     waitFor(
       `${type} ${expected} ${message}`,
       async () => {
         const { conditions, nodes } = await plane.cluster.status('common');
-        const found = conditions.find((c) => c.type === type);
+        const condition = conditions.find((candidate) => candidate.type === type);
         if ((await plane.cluster.condition('common', type)) === 'not seen') throw new Error('not seen yet');
-        const text = `${found?.message} ${nodes?.map((n) => n.message).join(' ')}`;
-        if (`${found?.status} ${found?.reason}` === expected && message.test(text)) return true;
-        throw new Error(JSON.stringify({ found, nodes }));
+        const text = `${condition?.message} ${nodes?.map((node) => node.message).join(' ')}`;
+        if (`${condition?.status} ${condition?.reason}` === expected && message.test(text)) return true;
+        throw new Error(JSON.stringify({ found: condition, nodes }));
       },
-      LIMIT,
+      WAIT_OPTIONS,
     );
-  const rotated = () => untilMessage('Ready', 'True Rotated', /./u);
-  const pids = async (node: TestNode) => (await node.exec('pgrep', '-x', 'kube-apiserver')).trim();
-  const retry = (why: string) => plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': why });
+  const waitUntilReady = () => waitForCondition('Ready', 'True Rotated', /./u);
+  const readPids = async (node: TestNode) => (await node.exec('pgrep', '-x', 'kube-apiserver')).trim();
+  const retry = (reason: string) => plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': reason });
   const setHosts = (text: string) =>
     plane.cluster.setSecret('colonnade', { known_hosts: text }, 'tls-rotator-known-hosts');
   /** Returns once the API server is running with the new manifest. */
   const replaceManifest = async (node: TestNode, text: string, file = MANIFEST) => {
-    const before = await pids(node);
+    const before = await readPids(node);
     await writeFile(node.file('/etc/kubernetes/draft'), text);
     await rename(node.file('/etc/kubernetes/draft'), node.file(file));
-    await waitFor('another process', async () => (await pids(node)) !== before && plane.isReady(node), LIMIT);
+    await waitFor(
+      'another process',
+      async () => (await readPids(node)) !== before && plane.isReady(node),
+      WAIT_OPTIONS,
+    );
   };
 
   test('refuses to talk to a node whose host key is unpinned, changed or revoked', async () => {
-    const good = plane.plane.knownHosts;
-    const before = await Promise.all([pids(one), pids(two)]);
-    await setHosts(`elsewhere ${one.hostKeys[0]}\n`);
+    const validHosts = plane.plane.knownHosts;
+    const before = await Promise.all([readPids(node1), readPids(node2)]);
+    await setHosts(`elsewhere ${node1.hostKeys[0]}\n`);
     await plane.cluster.apply('common', plane.spec());
-    await untilMessage(
+    await waitForCondition(
       'APIServersRotated',
       'False RollingOut',
       /no host key of 10\..* is pinned.*ssh-keyscan 10\./u,
     );
-    const swapped = good
-      .replaceAll(one.address, '@')
-      .replaceAll(two.address, one.address)
-      .replaceAll('@', two.address);
+    const swapped = validHosts
+      .replaceAll(node1.address, '@')
+      .replaceAll(node2.address, node1.address)
+      .replaceAll('@', node2.address);
     for (const [text, message] of [
       [swapped, /host key of .* is not the pinned one/u],
-      [`@revoked * ${one.hostKeys[0]}\n@revoked * ${two.hostKeys[0]}\n${good}`, /host key of .* is revoked/u],
       [
-        `@cert-authority * ${one.hostKeys[0]}\n`,
+        `@revoked * ${node1.hostKeys[0]}\n@revoked * ${node2.hostKeys[0]}\n${validHosts}`,
+        /host key of .* is revoked/u,
+      ],
+      [
+        `@cert-authority * ${node1.hostKeys[0]}\n`,
         /host certificate of .* is refused: .*no matching host key type/u,
       ],
     ] as const) {
       await setHosts(text);
       await retry(String(message));
-      await untilMessage('APIServersRotated', 'False RollingOut', message);
+      await waitForCondition('APIServersRotated', 'False RollingOut', message);
     }
     const hashed = path.join(plane.plane.dir, 'hashed');
-    await writeFile(hashed, good.replaceAll(/^.* (ssh-ed25519|ssh-rsa) .*\n/gmu, ''));
+    await writeFile(hashed, validHosts.replaceAll(/^.* (ssh-ed25519|ssh-rsa) .*\n/gmu, ''));
     runTool('ssh-keygen', '-q', '-H', '-f', hashed);
     await setHosts(await readFile(hashed, 'utf8'));
     await retry('hashed, and of one type only');
-    await rotated();
-    assert.deepEqual(await Promise.all([pids(one), pids(two)]), before);
+    await waitUntilReady();
+    assert.deepEqual(await Promise.all([readPids(node1), readPids(node2)]), before);
   });
 
   soakTest('reports a rejected key, and accepts every key format and a sudo user', async () => {
-    const set = (text: string) =>
+    const setSshKey = (text: string) =>
       plane.cluster.setSecret('colonnade', { 'ssh-privatekey': text }, 'tls-rotator-ssh');
-    const other = path.join(plane.plane.dir, 'other');
-    runTool('ssh-keygen', '-q', '-t', 'rsa', '-m', 'PEM', '-N', '', '-f', other);
-    await set(await readFile(other, 'utf8'));
+    const otherKeyFile = path.join(plane.plane.dir, 'other');
+    runTool('ssh-keygen', '-q', '-t', 'rsa', '-m', 'PEM', '-N', '', '-f', otherKeyFile);
+    await setSshKey(await readFile(otherKeyFile, 'utf8'));
     await retry('another key');
-    await untilMessage('APIServersRotated', 'False RollingOut', /does not accept the key for root/u);
-    await set('not a key');
+    await waitForCondition('APIServersRotated', 'False RollingOut', /does not accept the key for root/u);
+    await setSshKey('not a key');
     await retry('no key');
-    await untilMessage('APIServersRotated', 'False RollingOut', /SSH key cannot be read/u);
+    await waitForCondition('APIServersRotated', 'False RollingOut', /SSH key cannot be read/u);
     const pkcs8 = runTool('openssl', 'genpkey', '-algorithm', 'ed25519');
     const pkcs8File = path.join(plane.plane.dir, 'pkcs8');
     await writeFile(pkcs8File, pkcs8, { mode: 0o600 });
     for (const [name, text] of [
-      ['PEM', await readFile(other, 'utf8')],
+      ['PEM', await readFile(otherKeyFile, 'utf8')],
       ['PKCS#8', pkcs8],
     ] as const) {
       const { readSshKey } = await import('../src/ssh/connection.ts');
@@ -119,51 +126,51 @@ describe('failures on nodes', {
       const parsed = ssh2.utils.parseKey(readSshKey(text));
       assert.ok(!(parsed instanceof Error), name);
       const line = `${parsed.type} ${parsed.getPublicSSH().toString('base64')}\n`;
-      for (const node of [one, two]) await writeFile(node.file('etc/ssh/authorized_keys'), line);
-      await set(text);
+      for (const node of [node1, node2]) await writeFile(node.file('etc/ssh/authorized_keys'), line);
+      await setSshKey(text);
       await plane.cluster.change('common', {
         apiServerOIDC: { ssh: { user: name === 'PEM' ? 'root' : PLAIN_USER } },
       });
       await retry(name);
-      await rotated();
+      await waitUntilReady();
     }
   });
 
   soakTest('starts no node while another API server is down, and rotates all once it is back', async () => {
-    const before = await pids(one);
-    await two.exec('mv', MANIFEST, '/etc/kubernetes/aside');
-    await waitFor('it to be down', async () => !(await plane.isReady(two)), LIMIT);
+    const before = await readPids(node1);
+    await node2.exec('mv', MANIFEST, '/etc/kubernetes/aside');
+    await waitFor('it to be down', async () => !(await plane.isReady(node2)), WAIT_OPTIONS);
     const next = plane.newMaterial('second');
     await plane.cluster.setSecret('ingress', next);
-    await untilMessage('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
-    assert.equal(await pids(one), before);
-    assert.equal(await plane.caOn(one), plane.first['ca.crt']);
+    await waitForCondition('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
+    assert.equal(await readPids(node1), before);
+    assert.equal(await plane.caOn(node1), plane.first['ca.crt']);
     assert.equal(
       (await plane.cluster.textsOf('shop'))?.['tls.crt'],
       plane.first['tls.crt'],
       'Secrets wait too',
     );
-    await two.exec('mv', '/etc/kubernetes/aside', MANIFEST);
-    await rotated();
-    assert.notEqual(await pids(one), before);
-    for (const node of [one, two]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
+    await node2.exec('mv', '/etc/kubernetes/aside', MANIFEST);
+    await waitUntilReady();
+    assert.notEqual(await readPids(node1), before);
+    for (const node of [node1, node2]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
   });
 
   soakTest('stops the rollout at a read-only folder, and resumes on retry', async () => {
-    const before = await Promise.all([pids(one), pids(two)]);
-    await one.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
+    const before = await Promise.all([readPids(node1), readPids(node2)]);
+    await node1.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
     await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
-    await untilMessage('Degraded', 'True RolloutStopped', /node-1: write: .*[Rr]ead-only/u);
-    assert.deepEqual(await Promise.all([pids(one), pids(two)]), before);
-    await one.exec('umount', '--lazy', '/etc/kubernetes/pki');
+    await waitForCondition('Degraded', 'True RolloutStopped', /node-1: write: .*[Rr]ead-only/u);
+    assert.deepEqual(await Promise.all([readPids(node1), readPids(node2)]), before);
+    await node1.exec('umount', '--lazy', '/etc/kubernetes/pki');
     await retry('writable again');
-    await rotated();
-    assert.notEqual(await pids(two), before[1]);
+    await waitUntilReady();
+    assert.notEqual(await readPids(node2), before[1]);
   });
 
   const setRestart = (restart: Json) => plane.cluster.change('common', { apiServerOIDC: { restart } });
-  const stopped = (message: RegExp) => untilMessage('Degraded', 'True RolloutStopped', message);
-  const trusts = async (node: TestNode, { 'ca.crt': ca }: Material) =>
+  const waitUntilStopped = (message: RegExp) => waitForCondition('Degraded', 'True RolloutStopped', message);
+  const isTrusting = async (node: TestNode, { 'ca.crt': ca }: Material) =>
     String(await plane.ask(node, '/loaded-ca')).includes(ca.trim());
   const useBackup = async (node: TestNode) => {
     const text = await readFile(node.file(MANIFEST), 'utf8');
@@ -173,149 +180,157 @@ describe('failures on nodes', {
 
   test('shows a paused node as waiting, and refuses one where a backup defines the same pod', async () => {
     await plane.cluster.change('common', { paused: true });
-    await untilMessage('Ready', 'False Paused', /^/u);
-    const [ca, served] = [await plane.caOn(one), await plane.cluster.textsOf('shop')];
+    await waitForCondition('Ready', 'False Paused', /^/u);
+    const [ca, served] = [await plane.caOn(node1), await plane.cluster.textsOf('shop')];
     const next = plane.newMaterial('with a backup');
     await plane.cluster.setSecret('ingress', next);
-    await untilMessage('APIServersRotated', 'False RollingOut', /cannot start right now/u);
+    await waitForCondition('APIServersRotated', 'False RollingOut', /cannot start right now/u);
     const [row] = (await plane.cluster.status('common')).nodes ?? [];
-    await useBackup(one);
+    await useBackup(node1);
     await plane.cluster.change('common', { paused: false });
-    await stopped(/node-1: look: \S+\/kube-apiserver\.yaml\.bak defines the same pod.* was not changed/u);
+    await waitUntilStopped(
+      /node-1: look: \S+\/kube-apiserver\.yaml\.bak defines the same pod.* was not changed/u,
+    );
     assert.equal(row?.phase, 'Waiting');
-    assert.deepEqual([await plane.caOn(one), await plane.cluster.textsOf('shop')], [ca, served]);
-    await rename(one.file(`${MANIFEST}.bak`), one.file('/etc/kubernetes/manifests/.backup'));
+    assert.deepEqual([await plane.caOn(node1), await plane.cluster.textsOf('shop')], [ca, served]);
+    await rename(node1.file(`${MANIFEST}.bak`), node1.file('/etc/kubernetes/manifests/.backup'));
     await retry('the backup is hidden');
     await untilRotated(plane, next);
-    assert.ok(await trusts(one, next));
+    assert.ok(await isTrusting(node1, next));
   });
 
   soakTest('is not ready while the running API server reads another file', async () => {
-    await useBackup(one);
+    await useBackup(node1);
     await retry('look again');
-    await stopped(/kube-apiserver\.yaml\.bak defines the same pod/u);
-    await rm(one.file(`${MANIFEST}.bak`));
+    await waitUntilStopped(/kube-apiserver\.yaml\.bak defines the same pod/u);
+    await rm(node1.file(`${MANIFEST}.bak`));
     await retry('the backup is gone');
-    await rotated();
-    assert.doesNotMatch(await one.exec('pgrep', '-ax', 'kube-apiserver'), /\.other/u);
+    await waitUntilReady();
+    assert.doesNotMatch(await node1.exec('pgrep', '-ax', 'kube-apiserver'), /\.other/u);
   });
 
   soakTest('only warns about a backup on a node that needs no change', async () => {
     // The manifest wins over a file whose name sorts before it.
     const copy = '/etc/kubernetes/manifests/copy.yaml';
-    await copyFile(one.file(MANIFEST), one.file(copy));
+    await copyFile(node1.file(MANIFEST), node1.file(copy));
     await retry('a copy');
-    await untilMessage('Ready', 'True Rotated', /copy\.yaml defines the same pod/u);
-    await rm(one.file(copy));
+    await waitForCondition('Ready', 'True Rotated', /copy\.yaml defines the same pod/u);
+    await rm(node1.file(copy));
   });
 
   test('rolls back a crash loop without waiting for the timeout or the back-off, and touches no other node', async () => {
     const next = plane.newMaterial('fourth');
-    const [before, manifest] = [await pids(two), await readFile(one.file(MANIFEST), 'utf8')];
-    const starts = async () => (await readFile(one.file('kubelet.log'), 'utf8')).split('started as').length;
-    const earlier = await starts();
-    await one.crashUnder(next['ca.crt']);
+    const [before, manifest] = [await readPids(node2), await readFile(node1.file(MANIFEST), 'utf8')];
+    const countStarts = async () =>
+      (await readFile(node1.file('kubelet.log'), 'utf8')).split('started as').length;
+    const earlier = await countStarts();
+    await node1.crashUnder(next['ca.crt']);
     await setRestart({ readyTimeoutSeconds: 1800 });
     await plane.cluster.setSecret('ingress', next);
-    await waitFor('three starts', async () => (await starts()) >= earlier + 3, { ...LIMIT, everyMs: 50 });
-    await one.setKubeletSpeed(0.001);
+    await waitFor('three starts', async () => (await countStarts()) >= earlier + 3, {
+      ...WAIT_OPTIONS,
+      everyMs: 50,
+    });
+    await node1.setKubeletSpeed(0.001);
     const log = '/etc/kubernetes/colonnade-tls/failed-start.log';
-    await stopped(
+    await waitUntilStopped(
       new RegExp(`node-1: start: the API server keeps crashing. The old CA was restored.* ${log}`, 'u'),
     );
-    assert.match(await readFile(one.file(log), 'utf8'), /this CA is fatal/u);
-    assert.deepEqual([await trusts(one, next), await pids(two)], [false, before]);
+    assert.match(await readFile(node1.file(log), 'utf8'), /this CA is fatal/u);
+    assert.deepEqual([await isTrusting(node1, next), await readPids(node2)], [false, before]);
     assert.equal((await plane.cluster.status('common')).nodes?.[0]?.phase, 'RolledBack');
     const annotation = /"annotations": \{"tls.dropapp.ru\/rolled-back-at": "[^"]+"\}, /u;
-    assert.equal((await readFile(one.file(MANIFEST), 'utf8')).replace(annotation, ''), manifest);
+    assert.equal((await readFile(node1.file(MANIFEST), 'utf8')).replace(annotation, ''), manifest);
     assert.ok(rotator.log().some(({ msg, step }) => msg === 'rollout stopped' && step === 'start'));
 
     // If the status misses the failure, the node still remembers it.
-    const running = await pids(one);
+    const running = await readPids(node1);
     await rotator[Symbol.asyncDispose]();
     await plane.cluster.merge(ingressTlsPath('common', 'status'), { status: { stopped: null } });
     rotator = await startRotator(plane.kubeconfig, plane.env);
-    await waitFor('the same stop', async () => (await plane.cluster.status('common')).stopped, LIMIT);
-    assert.equal(await pids(one), running);
+    await waitFor('the same stop', async () => (await plane.cluster.status('common')).stopped, WAIT_OPTIONS);
+    assert.equal(await readPids(node1), running);
 
-    await one.setKubeletSpeed();
-    await one.crashUnder(undefined);
+    await node1.setKubeletSpeed();
+    await node1.crashUnder(undefined);
     await retry('fixed');
     await untilRotated(plane, next);
   });
 
   soakTest('resumes after the kubelet was down', async () => {
-    const [before, ca] = [await pids(one), await plane.caOn(one)];
-    const kubelet = (await one.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
+    const [before, ca] = [await readPids(node1), await plane.caOn(node1)];
+    const kubelet = (await node1.exec('pgrep', '-f', 'kubelet.ts /etc/kubernetes/manifests')).trim();
     await setRestart({ stopTimeoutSeconds: 1 });
-    await rotated();
-    await one.exec('kill', '-STOP', kubelet);
+    await waitUntilReady();
+    await node1.exec('kill', '-STOP', kubelet);
     const next = plane.newMaterial('without a kubelet');
     await plane.cluster.setSecret('ingress', next);
-    await stopped(/node-1: stop: .*did not exit\. The old CA was restored.*systemctl status kubelet/u);
-    assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
-    await one.exec('kill', '-CONT', kubelet);
+    await waitUntilStopped(
+      /node-1: stop: .*did not exit\. The old CA was restored.*systemctl status kubelet/u,
+    );
+    assert.deepEqual([await readPids(node1), await plane.caOn(node1)], [before, ca]);
+    await node1.exec('kill', '-CONT', kubelet);
     await setRestart({ stopTimeoutSeconds: 60 });
     await untilRotated(plane, next);
-    assert.ok(await trusts(one, next));
+    assert.ok(await isTrusting(node1, next));
   });
 
   soakTest('names the address and the error when an API server cannot be reached', async () => {
     await plane.cluster.change('common', { apiServerOIDC: { apiServer: { port: 6444 } } });
     const message = /is not ready \(127\.0\.0\.1:6444: .*Connection refused/u;
-    await untilMessage('APIServersRotated', 'False RollingOut', message);
+    await waitForCondition('APIServersRotated', 'False RollingOut', message);
     await plane.cluster.change('common', { apiServerOIDC: { apiServer: null } });
-    await rotated();
+    await waitUntilReady();
   });
 
   soakTest(
     'leaves an API server that starts with neither CA to an operator, and touches no other',
     async () => {
-      const text = await readFile(one.file(MANIFEST), 'utf8');
+      const text = await readFile(node1.file(MANIFEST), 'utf8');
       const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
       const command = pod.spec.containers[0]?.command ?? [];
       const script = '[ ! -e /etc/kubernetes/broken ] || exit 1; exec "$@"';
       const wrapped = ['/bin/sh', '-c', script, 'kube-apiserver', ...command];
       pod.spec.containers[0] = { ...pod.spec.containers[0], command: wrapped };
-      const ca = await plane.caOn(one);
-      await replaceManifest(one, JSON.stringify(pod));
-      const [other, otherCa] = [await pids(two), await plane.caOn(two)];
-      await writeFile(one.file('/etc/kubernetes/broken'), '');
+      const ca = await plane.caOn(node1);
+      await replaceManifest(node1, JSON.stringify(pod));
+      const [otherPids, otherCa] = [await readPids(node2), await plane.caOn(node2)];
+      await writeFile(node1.file('/etc/kubernetes/broken'), '');
       await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
       await plane.cluster.setSecret('ingress', plane.newMaterial('fifth'));
-      await untilMessage(
+      await waitForCondition(
         'Degraded',
         'True RolloutStopped',
         /node-1: start: no kube-apiserver is running, even with the old CA; before that: start: no kube-apiserver is running/u,
       );
-      assert.equal(await plane.caOn(one), ca);
-      assert.deepEqual([await pids(two), await plane.caOn(two)], [other, otherCa]);
+      assert.equal(await plane.caOn(node1), ca);
+      assert.deepEqual([await readPids(node2), await plane.caOn(node2)], [otherPids, otherCa]);
       const status = await plane.cluster.status('common');
       assert.equal(status.nodes?.[0]?.phase, 'Failed');
       assert.equal(status.stopped?.node, 'node-1');
-      await rm(one.file('/etc/kubernetes/broken'));
-      await waitFor('it to recover', () => plane.isReady(one), LIMIT);
+      await rm(node1.file('/etc/kubernetes/broken'));
+      await waitFor('it to recover', () => plane.isReady(node1), WAIT_OPTIONS);
       await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
       await retry('fixed again');
-      await rotated();
-      await replaceManifest(one, text);
+      await waitUntilReady();
+      await replaceManifest(node1, text);
     },
   );
 
   soakTest('waits for a node that is down from the start, and rotates all once it is up', async () => {
     await rotator[Symbol.asyncDispose]();
-    const before = await pids(one);
-    const ca = await plane.caOn(one);
+    const before = await readPids(node1);
+    const ca = await plane.caOn(node1);
     const served = await plane.cluster.textsOf('shop');
-    await two.kill();
+    await node2.kill();
     await plane.cluster.setSecret('ingress', plane.newMaterial('sixth'));
     rotator = await startRotator(plane.kubeconfig, plane.env);
-    await untilMessage('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
+    await waitForCondition('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
     assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
-    assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
+    assert.deepEqual([await readPids(node1), await plane.caOn(node1)], [before, ca]);
     assert.deepEqual(await plane.cluster.textsOf('shop'), served);
-    await two.start();
-    await rotated();
-    assert.notEqual(await pids(one), before);
+    await node2.start();
+    await waitUntilReady();
+    assert.notEqual(await readPids(node1), before);
   });
 });

@@ -11,8 +11,8 @@ import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { type RotatorProcess, startRotatorProcess } from './support.ts';
 
 const SEED = 7;
-const LIMIT = { limitMs: 200_000, everyMs: 400 };
-const MOST_KILLS = 20;
+const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
+const MAX_KILLS = 20;
 
 describe('a rotator whose process is killed', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
@@ -20,16 +20,16 @@ describe('a rotator whose process is killed', {
 }, () => {
   let dir: TempDir;
   let plane: ControlPlane;
-  let one: TestNode;
-  let two: TestNode;
+  let node1: TestNode;
+  let node2: TestNode;
   let rotator: RotatorProcess;
   before(async () => {
     dir = await tempDir('kills');
     plane = await startControlPlane({ count: 2, standIn: true });
-    [one, two] = plane.plane.nodes as [TestNode, TestNode];
+    [node1, node2] = plane.plane.nodes as [TestNode, TestNode];
     await start();
     await plane.cluster.apply('common', plane.spec());
-    await ready();
+    await waitUntilReady();
   });
   after(async () => {
     await rotator?.[Symbol.asyncDispose]();
@@ -40,41 +40,41 @@ describe('a rotator whose process is killed', {
   const start = async () => {
     rotator = await startRotatorProcess(plane.kubeconfig, { dir: dir.path, env: plane.env });
   };
-  const ready = () =>
+  const waitUntilReady = () =>
     waitFor(
       'Ready',
       async () => {
-        const is = await plane.cluster.condition('common', 'Ready');
-        if (is === 'True Rotated') return true;
-        throw new Error(`${is}: ${JSON.stringify(await plane.cluster.status('common'))}`);
+        const condition = await plane.cluster.condition('common', 'Ready');
+        if (condition === 'True Rotated') return true;
+        throw new Error(`${condition}: ${JSON.stringify(await plane.cluster.status('common'))}`);
       },
-      LIMIT,
+      WAIT_OPTIONS,
     );
-  const served = async (crt: string) => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === crt;
-  const pids = () =>
-    Promise.all([one, two].map((node) => node.exec('pgrep', '-x', 'kube-apiserver').catch(() => '')));
+  const isServed = async (crt: string) => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === crt;
+  const readPids = () =>
+    Promise.all([node1, node2].map((node) => node.exec('pgrep', '-x', 'kube-apiserver').catch(() => '')));
   /** Lists each node's working files, except the journal of its last finished work. */
-  const journals = () =>
+  const listWorkFiles = () =>
     Promise.all(
-      [one, two].map((node) =>
+      [node1, node2].map((node) =>
         node.exec('ls', '-A', '--ignore=last-journal', '/etc/kubernetes/colonnade-tls').catch(() => ''),
       ),
     );
-  const steps = async () =>
+  const readSteps = async () =>
     (await rotator.log()).flatMap(({ msg, node, step }) => (msg === 'node step' ? [`${node} ${step}`] : []));
   /** Kills the rotator as soon as it logs this step. */
   const killAfter = async (step: string) => {
-    await waitFor(step, async () => (await steps()).includes(step), { limitMs: 200_000, everyMs: 5 });
+    await waitFor(step, async () => (await readSteps()).includes(step), { limitMs: 200_000, everyMs: 5 });
     await rotator.kill();
   };
 
   /** Tracks the largest number of API servers that were down at once. */
-  const watching = () => {
+  const watchDowntime = () => {
     const state = { most: 0, over: false };
     const done = (async () => {
       while (!state.over) {
-        const answers = await Promise.all([one, two].map((node) => plane.isReady(node)));
-        state.most = Math.max(state.most, answers.filter((is) => !is).length);
+        const readiness = await Promise.all([node1, node2].map((node) => plane.isReady(node)));
+        state.most = Math.max(state.most, readiness.filter((isReady) => !isReady).length);
         await sleep(200);
       }
     })();
@@ -90,34 +90,35 @@ describe('a rotator whose process is killed', {
   test('after any step has its rotation finished by its successor, one API server at a time', async () => {
     const random = createRandom(SEED);
     const next = plane.newMaterial('second');
-    const before = await pids();
-    const away = watching();
+    const before = await readPids();
+    const downtime = watchDowntime();
     await plane.cluster.setSecret('ingress', next);
     const killed = new Set<string>();
-    for (let kills = 0; kills < MOST_KILLS; kills += 1) {
-      const made = await waitFor(
+    for (let kills = 0; kills < MAX_KILLS; kills += 1) {
+      const progress = await waitFor(
         'a step, or the end',
         async () => {
-          const found = await steps();
-          return found.length > 0 || (await served(next['tls.crt'])) ? found : undefined;
+          const steps = await readSteps();
+          return steps.length > 0 || (await isServed(next['tls.crt'])) ? steps : undefined;
         },
         { limitMs: 200_000, everyMs: 20 },
       );
-      if (made.length === 0) break;
+      if (progress.length === 0) break;
       // The kill lands either between two steps or during the next one.
       await sleep(random.below(300));
-      killed.add((await steps()).at(-1) ?? '');
+      killed.add((await readSteps()).at(-1) ?? '');
       await rotator.kill();
       await start();
     }
     assert.ok(killed.size >= 6, `killed after ${[...killed].join(', ')}`);
-    await waitFor('the Secret', () => served(next['tls.crt']), LIMIT);
-    await ready();
-    assert.equal(await away.end(), 1);
-    const now = await pids();
-    assert.ok(now.every((pid, i) => pid !== '' && pid !== before[i]));
-    for (const left of await journals()) assert.doesNotMatch(left, /journal|kube-apiserver\.yaml/u);
-    for (const node of [one, two]) {
+    await waitFor('the Secret', () => isServed(next['tls.crt']), WAIT_OPTIONS);
+    await waitUntilReady();
+    assert.equal(await downtime.end(), 1);
+    const currentPids = await readPids();
+    assert.ok(currentPids.every((pid, i) => pid !== '' && pid !== before[i]));
+    for (const leftovers of await listWorkFiles())
+      assert.doesNotMatch(leftovers, /journal|kube-apiserver\.yaml/u);
+    for (const node of [node1, node2]) {
       assert.ok((await plane.caOn(node)).startsWith(next['ca.crt'].trim()));
       assert.equal(await plane.ask(node, '/loaded-ca'), await plane.caOn(node));
     }
@@ -129,40 +130,48 @@ describe('a rotator whose process is killed', {
 
   test('has its node finished by its successor, even if apiServerOIDC was disabled in between', async () => {
     const next = plane.newMaterial('third');
-    const before = await pids();
+    const before = await readPids();
     await plane.cluster.setSecret('ingress', next);
     await killAfter('node-1 write');
     await plane.cluster.change('common', { apiServerOIDC: { enabled: false } });
     await start();
-    await waitFor('the journal to go', async () => !(await journals())[0]?.includes('journal'), LIMIT);
-    await ready();
-    const now = await pids();
-    assert.notEqual(now[0], before[0], 'it was written, so it was restarted');
-    assert.equal(now[1], before[1], 'no other was begun');
+    await waitFor(
+      'the journal to go',
+      async () => !(await listWorkFiles())[0]?.includes('journal'),
+      WAIT_OPTIONS,
+    );
+    await waitUntilReady();
+    const currentPids = await readPids();
+    assert.notEqual(currentPids[0], before[0], 'it was written, so it was restarted');
+    assert.equal(currentPids[1], before[1], 'no other was begun');
     await plane.cluster.change('common', { apiServerOIDC: { enabled: true } });
-    await waitFor('the other', async () => (await plane.caOn(two)).startsWith(next['ca.crt'].trim()), LIMIT);
-    await ready();
+    await waitFor(
+      'the other',
+      async () => (await plane.caOn(node2)).startsWith(next['ca.crt'].trim()),
+      WAIT_OPTIONS,
+    );
+    await waitUntilReady();
   });
 
   test('has its deleted IngressTLS kept until the unreachable node is back and finished', async () => {
     await plane.cluster.setSecret('ingress', plane.newMaterial('fourth'));
     await killAfter('node-1 write');
-    await one.kill();
+    await node1.kill();
     await start();
     await waitFor(
       'it to be known as away',
       async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Unreachable',
-      LIMIT,
+      WAIT_OPTIONS,
     );
     await plane.cluster.removeIngress('common');
     await waitFor(
       'the deletion to wait',
       async () => (await rotator.log()).some(({ msg }) => String(msg).startsWith('deletion is waiting')),
-      LIMIT,
+      WAIT_OPTIONS,
     );
     assert.ok(await plane.cluster.ingressThere('common'));
-    await one.start();
-    await waitFor('its end', async () => !(await plane.cluster.ingressThere('common')), LIMIT);
-    assert.doesNotMatch((await journals())[0] ?? '', /journal/u);
+    await node1.start();
+    await waitFor('its end', async () => !(await plane.cluster.ingressThere('common')), WAIT_OPTIONS);
+    assert.doesNotMatch((await listWorkFiles())[0] ?? '', /journal/u);
   });
 });

@@ -11,7 +11,7 @@ import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
-const LIMIT = { limitMs: 120_000, everyMs: 250 };
+const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 250 };
 const JOURNAL = { version: 1, phase: 'forward', target: 'x', previous: NO_FILE, oldProcesses: [], parks: 1 };
 /** Arming and parking must each finish within this time, even on a slow machine. */
 const RESTORE_MS = 10_000;
@@ -39,7 +39,7 @@ describe('a node with systemd', {
       probe: { port: 6443, serverName: 'kubernetes.default.svc', ca: plane.ca, authorization: undefined },
     };
     session = createNodeSession(node);
-    await waitFor('the API server', () => session.ready(access), LIMIT);
+    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
   });
   after(async () => {
     await session?.[Symbol.asyncDispose]();
@@ -58,7 +58,7 @@ describe('a node with systemd', {
     const { manifest, armed } = await session.look(access);
     assert.deepEqual({ where: manifest.where, armed }, { where: 'parked', armed: true });
   };
-  const inPlace = async () => (await session.look(access)).manifest.where === 'in-place';
+  const isManifestInPlace = async () => (await session.look(access)).manifest.where === 'in-place';
 
   test('runs the restorer in its own unit, which outlives sshd and its children', async () => {
     await park(RESTORE_MS);
@@ -68,8 +68,8 @@ describe('a node with systemd', {
     const cgroup = await node.exec('cat', `/proc/${pid}/cgroup`);
     assert.match(cgroup, /\/system\.slice\/run-\w+\.service/u);
     await node.exec('systemctl', 'kill', '--kill-whom=all', '--signal=KILL', 'sshd.service');
-    await waitFor('the manifest', inPlace, LIMIT);
-    await waitFor('the API server', () => session.ready(access), LIMIT);
+    await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
+    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
     await session.run(access, { verb: 'finish' });
   });
 
@@ -77,8 +77,8 @@ describe('a node with systemd', {
     await park(3_600_000);
     await node.kill();
     await node.start();
-    await waitFor('the manifest', inPlace, LIMIT);
-    await waitFor('the API server', () => session.ready(access), LIMIT);
+    await waitFor('the manifest', isManifestInPlace, WAIT_OPTIONS);
+    await waitFor('the API server', () => session.ready(access), WAIT_OPTIONS);
     const log = await node.exec(
       'systemctl',
       'show',

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { Der, TAG } from '../src/rules/go-x509/der.ts';
 import { runTool } from './pki.ts';
 
-type Pick = <T>(items: readonly T[]) => T;
+type PickRandom = <T>(items: readonly T[]) => T;
 /** An ASN.1 element. With `isPadded`, its length takes more bytes than DER allows. */
 type Element = { tag: number; content: Buffer | Element[]; isPadded?: boolean };
 
@@ -72,23 +72,24 @@ export function makeSamples(dir: string): Buffer[] {
 }
 
 /** Changes one element of a certificate, and corrects the lengths of those around it. */
-export function mutate(sample: Buffer, pick: Pick): Buffer {
+export function mutate(sample: Buffer, pick: PickRandom): Buffer {
   const root = decode(sample);
   const { element, siblings } = pick(flatten(root));
   const edit = () => {
     const bytes = Buffer.isBuffer(element.content) ? element.content : encode(element.content);
-    const at = pick([...bytes.keys(), bytes.length]);
-    const end = pick([at, at + 1, at + 1, bytes.length]);
-    element.content = Buffer.concat([bytes.subarray(0, at), pick(PIECES), bytes.subarray(end)]);
+    const start = pick([...bytes.keys(), bytes.length]);
+    const end = pick([start, start + 1, start + 1, bytes.length]);
+    element.content = Buffer.concat([bytes.subarray(0, start), pick(PIECES), bytes.subarray(end)]);
   };
   const retag = () => Object.assign(element, { tag: pick(TAGS) });
-  const others = [
+  const otherMutations = [
     () => Object.assign(element, { isPadded: true }),
     () => siblings.push(element),
     () => siblings.splice(siblings.indexOf(element), 1),
     () => siblings.splice(1, 0, { tag: TAG.boolean, content: pick(PIECES) }),
   ];
-  for (const change of pick([[edit], [edit], [edit, edit], [retag], [retag, edit], [pick(others)]])) change();
+  for (const change of pick([[edit], [edit], [edit, edit], [retag], [retag, edit], [pick(otherMutations)]]))
+    change();
   return encode(root);
 }
 

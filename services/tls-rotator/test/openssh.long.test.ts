@@ -40,7 +40,7 @@ describe('a node trusted through its host certificate authority', { skip }, () =
       runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', file(name));
     await mkdir('/run/sshd', { recursive: true });
     port = await freePort();
-    await certify();
+    await startCertifiedSshd();
   });
   after(async () => {
     await sshd?.stop();
@@ -50,11 +50,15 @@ describe('a node trusted through its host certificate authority', { skip }, () =
   });
 
   /** Issues a new host certificate and starts an sshd that presents it. */
-  const certify = async (args: readonly string[] = ['-n', HOST], shows = true, forwarding = 'local') => {
+  const startCertifiedSshd = async (
+    args: readonly string[] = ['-n', HOST],
+    presentsCert = true,
+    forwarding = 'local',
+  ) => {
     runTool('ssh-keygen', '-q', '-s', file('authority'), '-h', '-I', 'node', ...args, file('host.pub'));
     const lines = [
       ...[`Port ${port}`, `ListenAddress ${HOST}`, `HostKey ${file('host')}`],
-      ...(shows ? [`HostCertificate ${file('host-cert.pub')}`] : []),
+      ...(presentsCert ? [`HostCertificate ${file('host-cert.pub')}`] : []),
       ...[`AuthorizedKeysFile ${file('user.pub')}`, 'StrictModes no', 'UsePAM no', 'PidFile none'],
       ...[
         'PasswordAuthentication no',
@@ -71,32 +75,33 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     sshd = await startChild({ command: SSHD, args: ['-D', '-e', '-f', file('sshd_config')], logFile });
     await waitFor('sshd', async () => (await text('sshd.log')).includes('listening on'));
   };
-  const authority = async (name = 'authority') => `@cert-authority [${HOST}]:* ${await text(`${name}.pub`)}`;
-  const target = async (pins?: string, key?: string): Promise<SshTarget> => ({
+  const readAuthorityLine = async (name = 'authority') =>
+    `@cert-authority [${HOST}]:* ${await text(`${name}.pub`)}`;
+  const buildTarget = async (pins?: string, key?: string): Promise<SshTarget> => ({
     host: HOST,
     port,
     user: 'root',
     privateKey: key ?? (await text('user')),
-    knownHosts: parseKnownHosts(pins ?? (await authority())),
+    knownHosts: parseKnownHosts(pins ?? (await readAuthorityLine())),
   });
 
   test('runs commands and forwards its local ports, and leaves no key or known_hosts on disk afterward', async () => {
     const server = createServer((_, response) => response.end('it is me')).listen(0, HOST);
     await once(server, 'listening');
     {
-      await using ssh = await connectSsh(await target());
+      await using ssh = await connectSsh(await buildTarget());
       assert.deepEqual(await readdir(path.join(tmp, (await readdir(tmp))[0] ?? '')), ['control']);
-      const long = 'x'.repeat(300_000);
-      const said = await ssh.run(
+      const longInput = 'x'.repeat(300_000);
+      const result = await ssh.run(
         `sh -c 'cat; echo "$1" >&2; exit 3' colonnade 'a '\\''b'\\'' c'`,
-        long,
+        longInput,
         5000,
       );
-      assert.deepEqual(said, { code: 3, stdout: long, stderr: "a 'b' c\n" });
+      assert.deepEqual(result, { code: 3, stdout: longInput, stderr: "a 'b' c\n" });
       const stream = await ssh.forward('127.0.0.1', (server.address() as AddressInfo).port);
-      const asked = get({ createConnection: () => stream as never, host: 'x', path: '/' });
-      const [answer] = await once(asked, 'response');
-      assert.equal(String(await answer.toArray()), 'it is me');
+      const request = get({ createConnection: () => stream as never, host: 'x', path: '/' });
+      const [response] = await once(request, 'response');
+      assert.equal(String(await response.toArray()), 'it is me');
       await assert.rejects(ssh.run('sleep 60', '', 200), { code: 'unavailable', message: /within 200 ms/u });
       assert.equal(await waitFor('the end', () => !ssh.isOpen()), true);
     }
@@ -111,11 +116,11 @@ describe('a node trusted through its host certificate authority', { skip }, () =
       response.end('ok'),
     );
     await once(server.listen(0, HOST), 'listening');
-    const { port: to } = server.address() as AddressInfo;
-    await using ssh = await connectSsh(await target());
+    const { port: serverPort } = server.address() as AddressInfo;
+    await using ssh = await connectSsh(await buildTarget());
     const probe = {
       host: '127.0.0.1',
-      port: to,
+      port: serverPort,
       serverName: 'kubernetes.default.svc',
       ca: cluster.cert,
       authorization: undefined,
@@ -123,20 +128,20 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     assert.equal((await inspectApiServer(ssh, probe)).ready, true);
     const { obstacle } = await inspectApiServer(ssh, { ...probe, serverName: 'elsewhere' });
     assert.match(obstacle?.message ?? '', /not for elsewhere .* but for DNS:kubernetes\.default\.svc/u);
-    const stranger = await inspectApiServer(ssh, { ...probe, ca: makeCa(dir.path, 'other').cert });
-    assert.equal(stranger.obstacle?.reason, 'APIServerNotTrusted');
+    const untrusted = await inspectApiServer(ssh, { ...probe, ca: makeCa(dir.path, 'other').cert });
+    assert.equal(untrusted.obstacle?.reason, 'APIServerNotTrusted');
     const closed = await inspectApiServer(ssh, { ...probe, port: await freePort() });
     assert.deepEqual([closed.ready, closed.obstacle], [false, undefined]);
     assert.match(closed.probeError ?? '', /^127\.0\.0\.1:\d+: ./u);
-    const streams = () =>
+    const listForwards = () =>
       runTool('ps', '--ppid', String(process.pid), '-o', 'args=').match(/ssh -F none .* -W /gu);
-    await waitFor('the streams to end', () => streams() === null);
+    await waitFor('the streams to end', () => listForwards() === null);
     server.close();
   });
 
   test('reports that sshd refuses forwarding', async () => {
-    await certify(undefined, true, 'no');
-    await using ssh = await connectSsh(await target());
+    await startCertifiedSshd(undefined, true, 'no');
+    await using ssh = await connectSsh(await buildTarget());
     const probe = { host: '127.0.0.1', port, serverName: 'node', ca: undefined, authorization: undefined };
     await waitFor(
       'the reason',
@@ -145,65 +150,77 @@ describe('a node trusted through its host certificate authority', { skip }, () =
   });
 
   const refusals: readonly [string, readonly string[], boolean, () => Promise<string>, RegExp][] = [
-    ['another authority', ['-n', HOST], true, () => authority('other'), /is refused/u],
-    ['an expired one', ['-n', HOST, '-V', '20200101:20200102'], true, authority, /is refused: .*expired/u],
-    ['one of another name', ['-n', 'elsewhere'], true, authority, /is refused: .*principal/u],
-    ['none', ['-n', HOST], false, authority, /is refused: .*no matching host key type/u],
+    ['another authority', ['-n', HOST], true, () => readAuthorityLine('other'), /is refused/u],
+    [
+      'an expired one',
+      ['-n', HOST, '-V', '20200101:20200102'],
+      true,
+      readAuthorityLine,
+      /is refused: .*expired/u,
+    ],
+    ['one of another name', ['-n', 'elsewhere'], true, readAuthorityLine, /is refused: .*principal/u],
+    ['none', ['-n', HOST], false, readAuthorityLine, /is refused: .*no matching host key type/u],
     [
       'a revoked key',
       ['-n', HOST],
       true,
-      async () => `@revoked * ${await text('host.pub')}${await authority()}`,
+      async () => `@revoked * ${await text('host.pub')}${await readAuthorityLine()}`,
       /is refused: .*revoked/iu,
     ],
     [
       'one of a revoked authority',
       ['-n', HOST],
       true,
-      async () => `@revoked * ${await text('authority.pub')}${await authority()}`,
+      async () => `@revoked * ${await text('authority.pub')}${await readAuthorityLine()}`,
       /is refused: .*revoked/iu,
     ],
   ];
-  for (const [what, args, shows, pins, message] of refusals) {
-    test(`is rejected when it presents ${what}`, async () => {
-      await certify(args, shows);
-      await assert.rejects(connectSsh(await target(await pins())), { code: 'forbidden', message });
+  for (const [description, args, presentsCert, pins, message] of refusals) {
+    test(`is rejected when it presents ${description}`, async () => {
+      await startCertifiedSshd(args, presentsCert);
+      await assert.rejects(connectSsh(await buildTarget(await pins())), { code: 'forbidden', message });
       assert.deepEqual(await readdir(tmp), []);
     });
   }
 
   test('distinguishes a bad key from an unreachable node', async () => {
-    await certify();
-    const [other, none] = [
-      await target(undefined, await text('other')),
-      await target(undefined, 'not a key'),
+    await startCertifiedSshd();
+    const [wrongKey, invalidKey] = [
+      await buildTarget(undefined, await text('other')),
+      await buildTarget(undefined, 'not a key'),
     ];
-    await assert.rejects(connectSsh(other), {
+    await assert.rejects(connectSsh(wrongKey), {
       code: 'unauthorized',
       message: /does not accept the key for root/u,
     });
-    await assert.rejects(connectSsh(none), { code: 'unprocessable', message: /SSH key cannot be read/u });
-    await assert.rejects(connectOpenSsh(await target(), 'no-such-program'), {
+    await assert.rejects(connectSsh(invalidKey), {
+      code: 'unprocessable',
+      message: /SSH key cannot be read/u,
+    });
+    await assert.rejects(connectOpenSsh(await buildTarget(), 'no-such-program'), {
       code: 'forbidden',
       message: /ssh was not found/u,
     });
     await sshd?.stop();
-    await assert.rejects(connectSsh(await target()), { code: 'unavailable', message: /cannot be reached/u });
+    await assert.rejects(connectSsh(await buildTarget()), {
+      code: 'unavailable',
+      message: /cannot be reached/u,
+    });
     assert.deepEqual(await readdir(tmp), []);
   });
 
-  const sessions = () =>
+  const listSessions = () =>
     runTool('ps', '-A', '-o', 'ppid=,pid=')
       .split('\n')
       .map((line) => line.trim().split(/ +/u).map(Number))
       .flatMap(([parent, pid = 0]) => (parent === sshd?.pid ? [pid] : []));
 
   test('reports a dropped connection and discards it', async () => {
-    await certify();
-    await using ssh = await connectSsh(await target());
+    await startCertifiedSshd();
+    await using ssh = await connectSsh(await buildTarget());
     const running = ssh.run('sleep 60', '', 30_000);
-    await waitFor('the session', () => sessions().length > 0);
-    for (const pid of sessions()) process.kill(pid, 'SIGKILL');
+    await waitFor('the session', () => listSessions().length > 0);
+    for (const pid of listSessions()) process.kill(pid, 'SIGKILL');
     await assert.rejects(running, { code: 'unavailable', message: /connection was lost/u });
     await waitFor('it to be known', () => !ssh.isOpen());
     await assert.rejects(ssh.run('true', '', 5000), { code: 'unavailable' });
@@ -213,16 +230,22 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     const [openssh, hosts] = ['ssh/openssh.ts', 'ssh/known-hosts.ts'].map((name) =>
       JSON.stringify(path.join(import.meta.dirname, '../src', name)),
     );
-    const { knownHosts: _, ...rest } = await target();
+    const { knownHosts: _, ...rest } = await buildTarget();
     const script = `import { connectOpenSsh } from ${openssh}; import { parseKnownHosts } from ${hosts};
       const [rest, pins] = process.argv.slice(1);
       await connectOpenSsh({ ...JSON.parse(rest), knownHosts: parseKnownHosts(pins) });
       console.log('connected'); setInterval(() => {}, 1000);`;
-    const args = ['--input-type=module-typescript', '-e', script, JSON.stringify(rest), await authority()];
+    const args = [
+      '--input-type=module-typescript',
+      '-e',
+      script,
+      JSON.stringify(rest),
+      await readAuthorityLine(),
+    ];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     await once(child.stdout, 'data');
-    assert.equal(sessions().length, 1);
+    assert.equal(listSessions().length, 1);
     child.kill('SIGKILL');
-    await waitFor('its end', () => sessions().length === 0);
+    await waitFor('its end', () => listSessions().length === 0);
   });
 });

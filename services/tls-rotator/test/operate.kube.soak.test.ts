@@ -21,12 +21,12 @@ import {
   startRotator,
 } from './support.ts';
 
-const LIMIT = { limitMs: 60_000, everyMs: 100 };
+const WAIT_OPTIONS = { limitMs: 60_000, everyMs: 100 };
 const SPEC = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
 const MANUAL = await readFile(new URL('../../../docs/automation/tls-rotation.md', import.meta.url), 'utf8');
 
 /** Returns the manual's code blocks that follow a heading. */
-function blocksAfter(heading: string): string[] {
+function findCodeBlocks(heading: string): string[] {
   return [...MANUAL.slice(MANUAL.indexOf(heading)).matchAll(/```\w*\n(.*?)```/gsu)].map(
     ([, text = '']) => text,
   );
@@ -35,51 +35,52 @@ function blocksAfter(heading: string): string[] {
 describe('tls-rotator from installation to removal, with kubectl and the manual', {
   skip: await skipWithoutKube(),
 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let kube: Kube;
   let shell: Shell;
   let cluster: Cluster;
   let rotator: Rotator;
   before(async () => {
-    kube = owned.use(await startKube());
+    kube = resources.use(await startKube());
     shell = await kubectlFor(kube);
     cluster = createCluster(kube.call);
-    await shell(blocksAfter('## A first rotation')[0] ?? 'false');
+    await shell(findCodeBlocks('## A first rotation')[0] ?? 'false');
     await waitFor(
       'the CRD',
       () => must(kube.call, 'GET', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses'),
-      LIMIT,
+      WAIT_OPTIONS,
     );
     for (const name of ['ingress', 'shop', 'blog']) await cluster.namespace(name);
-    rotator = owned.use(
+    rotator = resources.use(
       await startRotator(await restrictedKubeconfig(kube, kube.dir), { LEASE_MS: '15000' }),
     );
     await cluster.apply('common', { ...SPEC, namespaces: ['shop'], deletionPolicy: 'Delete' });
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  const degraded = (reason: string, pattern?: RegExp) =>
+  const waitForDegraded = (reason: string, pattern?: RegExp) =>
     cluster.until('common', 'Degraded', `True ${reason}`, pattern);
-  const follow = (message: string) => shell(message.slice(message.lastIndexOf(': kubectl ') + 2), kube.dir);
-  const ready = () => cluster.until('common', 'Ready', 'True Rotated');
+  const runRemedy = (message: string) =>
+    shell(message.slice(message.lastIndexOf(': kubectl ') + 2), kube.dir);
+  const waitUntilReady = () => cluster.until('common', 'Ready', 'True Rotated');
   const label = (namespace: string, labels: Json) =>
     cluster.merge(`/api/v1/namespaces/${namespace}`, { metadata: { labels } });
-  const untilHolds = (leaf: string) =>
+  const waitForCertificate = (leaf: string) =>
     waitFor(
       'the certificate',
       async () => (await cluster.textsOf('shop'))?.['tls.crt']?.startsWith(leaf),
-      LIMIT,
+      WAIT_OPTIONS,
     );
-  const untilKeyIn = (...expected: string[]) =>
+  const waitForTargets = (...expected: string[]) =>
     waitFor(
       'the targets',
       async () => {
         const { items } = await must(kube.call, 'GET', '/api/v1/secrets');
-        const found = (items as { metadata: Json }[]).map(({ metadata }) => metadata.namespace);
-        assert.deepEqual(found.sort(), [...expected, 'ingress'].sort());
+        const namespaces = (items as { metadata: Json }[]).map(({ metadata }) => metadata.namespace);
+        assert.deepEqual(namespaces.sort(), [...expected, 'ingress'].sort());
         return true;
       },
-      LIMIT,
+      WAIT_OPTIONS,
     );
 
   test('the manifests are admitted without a warning under the restricted Pod Security Standard', async () => {
@@ -99,9 +100,9 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     ] as const) {
       for (const [name, text] of Object.entries({ 'tls.crt': leaf.cert, 'tls.key': key, 'ca.crt': ca.cert }))
         await writeFile(path.join(kube.dir, name), text);
-      await follow(await degraded(reason));
+      await runRemedy(await waitForDegraded(reason));
     }
-    await untilHolds(leaf.cert);
+    await waitForCertificate(leaf.cert);
   });
 
   test('ten kinds of source are written in a form that OpenSSL and Go can read', async (t) => {
@@ -109,9 +110,10 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await t.test(name, async () => {
         await cluster.remove(cluster.secretPath('ingress'));
         await cluster.secret('ingress', texts, { type });
-        if (name === 'self-signed') await follow(await degraded('SourceUnconfirmed', /is self-signed/u));
-        await untilHolds(leaf);
-        await ready();
+        if (name === 'self-signed')
+          await runRemedy(await waitForDegraded('SourceUnconfirmed', /is self-signed/u));
+        await waitForCertificate(leaf);
+        await waitUntilReady();
         const {
           'tls.crt': cert = '',
           'tls.key': key = '',
@@ -136,23 +138,26 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     const before = await cluster.textsOf('shop');
     const other = makeCa(kube.dir, 'other').issue('wiki', { names: ['DNS:wiki.test'] });
     await replaceSource(other);
-    const message = await degraded('SourceUnconfirmed', /does not name 127\.0\.0\.1, localhost,/u);
+    const message = await waitForDegraded('SourceUnconfirmed', /does not name 127\.0\.0\.1, localhost,/u);
     await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
     assert.deepEqual(await cluster.textsOf('shop'), before);
-    await follow(message);
-    await untilHolds(other.cert);
-    await ready();
+    await runRemedy(message);
+    await waitForCertificate(other.cert);
+    await waitUntilReady();
   });
 
   test('a certificate that is not valid yet is compared with the current one right away', async () => {
     const dates = { notBefore: '20980101000000Z', notAfter: '20991231000000Z' };
     const late = makeCa(kube.dir, 'late').issue('blog', { names: ['DNS:blog.test'], ...dates });
     await replaceSource(late);
-    await degraded('SourceUnconfirmed', /does not name wiki\.test,.* is not this certificate's fingerprint/u);
+    await waitForDegraded(
+      'SourceUnconfirmed',
+      /does not name wiki\.test,.* is not this certificate's fingerprint/u,
+    );
     assert.equal((await cluster.status('common')).targets?.updated, 0);
     const printed = `$(openssl x509 -noout -fingerprint -sha256 -in ${late.certFile})`;
     await shell(`kubectl annotate ingresstls common "tls.dropapp.ru/confirm=${printed}" --overwrite`);
-    await degraded(
+    await waitForDegraded(
       'SourceNotYetValid',
       /The current certificate expires before that, .* replace it: kubectl/u,
     );
@@ -163,38 +168,38 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     const dates = { notBefore, notAfter: '20991231000000Z' };
     const early = makeCa(kube.dir, 'fast').issue('wiki', { names: ['DNS:wiki.test'], ...dates });
     await replaceSource(early);
-    await untilHolds(early.cert);
+    await waitForCertificate(early.cert);
   });
 
   test('a namespace that becomes a target later keeps its other hosts until the source is confirmed', async () => {
-    const own = makeCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
-    await cluster.secret('blog', { 'tls.crt': own.cert, 'tls.key': own.key });
+    const blogCert = makeCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
+    await cluster.secret('blog', { 'tls.crt': blogCert.cert, 'tls.key': blogCert.key });
     await cluster.change('common', { namespaces: ['blog', 'shop'] });
-    const message = await degraded('SourceUnconfirmed', /^blog: .* does not name blog\.test,/u);
+    const message = await waitForDegraded('SourceUnconfirmed', /^blog: .* does not name blog\.test,/u);
     await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
-    assert.equal((await cluster.textsOf('blog'))?.['tls.crt'], own.cert);
-    await follow(message);
-    await ready();
+    assert.equal((await cluster.textsOf('blog'))?.['tls.crt'], blogCert.cert);
+    await runRemedy(message);
+    await waitUntilReady();
     assert.deepEqual(await cluster.textsOf('blog'), await cluster.textsOf('shop'));
     await cluster.remove(cluster.secretPath('blog'));
   });
 
   test('exclusions and labels decide where the key goes', async () => {
     await shell(
-      `kubectl patch ingresstls common --type=merge -p '${blocksAfter('## Choose namespaces')[0]}'`,
+      `kubectl patch ingresstls common --type=merge -p '${findCodeBlocks('## Choose namespaces')[0]}'`,
     );
-    await untilKeyIn('blog', 'colonnade', 'default', 'shop');
+    await waitForTargets('blog', 'colonnade', 'default', 'shop');
     for (const name of ['shop', 'kube-public']) await label(name, { tls: 'shared' });
     const matchExpressions = [{ key: 'stage', operator: 'NotIn', values: ['test'] }];
     await cluster.change('common', {
       namespaces: null,
       namespaceSelector: { matchLabels: { tls: 'shared' }, matchExpressions },
     });
-    await untilKeyIn('shop');
+    await waitForTargets('shop');
     await label('blog', { tls: 'shared' });
-    await untilKeyIn('blog', 'shop');
+    await waitForTargets('blog', 'shop');
     await label('blog', { stage: 'test' });
-    await untilKeyIn('shop');
+    await waitForTargets('shop');
   });
 
   test('a host that still serves the old certificate is reported until it reloads', async () => {
@@ -213,18 +218,18 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await cluster.until('common', 'Served', 'Unknown HostsUnreachable', /no address/u);
     const status = { loadBalancer: { ingress: [{ ip: '127.0.0.1' }] } };
     await cluster.merge('/apis/networking.k8s.io/v1/namespaces/shop/ingresses/web/status', { status });
-    const message = await degraded(
+    const message = await waitForDegraded(
       'OtherCertificate',
       new RegExp(`^shop.test at 127.0.0.1 .*${fingerprintOf(old.cert)}`, 'u'),
     );
-    const { 'tls.crt': unnamed = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
-    context = createSecureContext({ cert: unnamed, key });
-    await follow(message);
+    const { 'tls.crt': mismatchedCert = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
+    context = createSecureContext({ cert: mismatchedCert, key });
+    await runRemedy(message);
     await cluster.until('common', 'Served', 'False HostNotNamed', /^shop.test at 127.0.0.1 /u);
-    const named = old.issue('ingress', { names: ['DNS:*.test'] });
-    const { cert } = named;
-    context = createSecureContext(named);
-    await replaceSource(named);
+    const wildcardCert = old.issue('ingress', { names: ['DNS:*.test'] });
+    const { cert } = wildcardCert;
+    context = createSecureContext(wildcardCert);
+    await replaceSource(wildcardCert);
     await cluster.until('common', 'Served', 'True Served');
     const host = {
       namespace: 'shop',
@@ -238,17 +243,17 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   });
 
   test('a GitOps tool and the rotator each identify the other in a conflict', async () => {
-    const where = `${cluster.secretPath('shop')}?fieldManager=argocd-controller`;
+    const apiPath = `${cluster.secretPath('shop')}?fieldManager=argocd-controller`;
     const secret = { apiVersion: 'v1', kind: 'Secret', data: { 'tls.crt': 'eA==' } };
-    const apply = (more: string) =>
-      must(kube.call, 'PATCH', where + more, secret, 'application/apply-patch+yaml');
+    const apply = (extraQuery: string) =>
+      must(kube.call, 'PATCH', apiPath + extraQuery, secret, 'application/apply-patch+yaml');
     await assert.rejects(apply(''), /conflict with \\"colonnade-tls-rotator/u);
-    for (let fights = 0; fights < 3; fights += 1) {
+    for (let overwrites = 0; overwrites < 3; overwrites += 1) {
       await apply('&force=true');
-      await untilHolds('-----BEGIN');
+      await waitForCertificate('-----BEGIN');
     }
     await apply('&force=true');
-    await degraded(
+    await waitForDegraded(
       'TargetsNotEqual',
       /^shop: contested: argocd-controller keeps changing it; the next try is at 2/u,
     );
@@ -281,7 +286,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     for (const name of ['team-a', 'team-b']) {
       const dryRun = () =>
         kube.call('POST', `/api/v1/namespaces/${name}/secrets?dryRun=All`, { body: { metadata } });
-      await waitFor('the refusal', async () => (await dryRun()).status >= 400, LIMIT);
+      await waitFor('the refusal', async () => (await dryRun()).status >= 400, WAIT_OPTIONS);
       await label(name, { tls: 'shared' });
     }
     await cluster.until(
@@ -294,10 +299,10 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       /^colonnade-tls-rotator Warning .*team-b: .*needs an owner: \*{7};/u,
     );
     assert.equal(events.length, 1);
-    const message = await degraded('TargetsNotEqual', /exceeded quota/u);
-    for (const where of [`${quotas}/owner`, `${admission}ybindings/owner`]) await cluster.remove(where);
-    await follow(message);
-    await ready();
+    const message = await waitForDegraded('TargetsNotEqual', /exceeded quota/u);
+    for (const apiPath of [`${quotas}/owner`, `${admission}ybindings/owner`]) await cluster.remove(apiPath);
+    await runRemedy(message);
+    await waitUntilReady();
   });
 
   test('a conflict names the older IngressTLS, and kubectl shows its count', async () => {
@@ -312,7 +317,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   });
 
   test('the uninstall steps leave only retained Secrets, even if the rotator was removed first', async () => {
-    const [uninstall = 'false', release = 'false'] = blocksAfter('## Uninstall');
+    const [uninstall = 'false', release = 'false'] = findCodeBlocks('## Uninstall');
     await shell(uninstall.split('\n')[0] ?? 'false');
     await cluster.apply('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
     await cluster.until('left', 'Ready', 'True Rotated');
@@ -325,11 +330,11 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       ),
       /tls-rotator|ingresstls/u,
     );
-    await untilKeyIn('blog', 'kube-public');
+    await waitForTargets('blog', 'kube-public');
   });
 
   test("the manual's commands find the copies of the key and remove one", async () => {
-    assert.match(await shell(blocksAfter('## Choose namespaces')[1] ?? 'false'), /^blog +ingress-tls/mu);
-    await untilKeyIn('blog');
+    assert.match(await shell(findCodeBlocks('## Choose namespaces')[1] ?? 'false'), /^blog +ingress-tls/mu);
+    await waitForTargets('blog');
   });
 });

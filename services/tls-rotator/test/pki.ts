@@ -25,9 +25,9 @@ let serial = 0;
  * @param serial OpenSSL accepts a negative serial number, but Go rejects it
  */
 export function makeCa(dir: string, name: string, serial?: string): Authority {
-  const files = place(dir, name);
-  newKey(files.keyFile);
-  const numbered = serial === undefined ? [] : ['-set_serial', serial];
+  const files = allocatePaths(dir, name);
+  generateKey(files.keyFile);
+  const serialArgs = serial === undefined ? [] : ['-set_serial', serial];
   const { keyFile, certFile } = files;
   openssl(
     'req',
@@ -39,7 +39,7 @@ export function makeCa(dir: string, name: string, serial?: string): Authority {
     `/CN=${name}`,
     '-days',
     '30',
-    ...numbered,
+    ...serialArgs,
     '-out',
     certFile,
   );
@@ -48,11 +48,11 @@ export function makeCa(dir: string, name: string, serial?: string): Authority {
 
 /** Returns a CA certificate that expires in the given number of days. */
 export function expiringCa(dir: string, days: number): string {
-  const files = place(dir, 'expiring');
-  newKey(files.keyFile);
+  const files = allocatePaths(dir, 'expiring');
+  generateKey(files.keyFile);
   const { keyFile, certFile } = files;
   openssl('req', '-x509', '-new', '-key', keyFile, '-subj', '/CN=old', '-days', `${days}`, '-out', certFile);
-  return read(files).cert;
+  return readIssued(files).cert;
 }
 
 /** Formats a time for `notBefore` or `notAfter`. */
@@ -61,13 +61,13 @@ export const inDays = (days: number): string =>
 
 /** Issues certificates with an existing CA. */
 export function authority(dir: string, files: { certFile: string; keyFile: string }): Authority {
-  const signed = (name: string, extensions: string, { notBefore, notAfter, key }: IssueOptions) => {
-    const own = place(dir, name);
-    if (key === undefined) newKey(own.keyFile);
-    else writeFileSync(own.keyFile, key);
-    const [request, config] = [`${own.certFile}.csr`, `${own.certFile}.ext`];
+  const sign = (name: string, extensions: string, { notBefore, notAfter, key }: IssueOptions) => {
+    const leafFiles = allocatePaths(dir, name);
+    if (key === undefined) generateKey(leafFiles.keyFile);
+    else writeFileSync(leafFiles.keyFile, key);
+    const [request, config] = [`${leafFiles.certFile}.csr`, `${leafFiles.certFile}.ext`];
     writeFileSync(config, extensions);
-    openssl('req', '-new', '-key', own.keyFile, '-subj', `/CN=${name}`, '-out', request);
+    openssl('req', '-new', '-key', leafFiles.keyFile, '-subj', `/CN=${name}`, '-out', request);
     const times =
       notAfter === undefined
         ? ['-days', '20']
@@ -87,21 +87,21 @@ export function authority(dir: string, files: { certFile: string; keyFile: strin
         '-extfile',
         config,
         '-out',
-        own.certFile,
+        leafFiles.certFile,
       );
-    else signWithDates(dir, { request, config, certFile: own.certFile, ca: files, times });
-    return own;
+    else signWithDates(dir, { request, config, certFile: leafFiles.certFile, ca: files, times });
+    return leafFiles;
   };
   return {
-    ...read(files),
+    ...readIssued(files),
     issue(name, options = {}) {
       const names = options.names ?? ['DNS:localhost', 'IP:127.0.0.1'];
-      return read(
-        signed(name, `subjectAltName=${names.join(',')}\nextendedKeyUsage=serverAuth,clientAuth\n`, options),
+      return readIssued(
+        sign(name, `subjectAltName=${names.join(',')}\nextendedKeyUsage=serverAuth,clientAuth\n`, options),
       );
     },
     intermediate: (name) =>
-      authority(dir, signed(name, 'basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\n', {})),
+      authority(dir, sign(name, 'basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\n', {})),
   };
 }
 
@@ -143,16 +143,16 @@ function signWithDates(
   );
 }
 
-function place(dir: string, name: string) {
+function allocatePaths(dir: string, name: string) {
   const base = path.join(dir, `${name.replaceAll(/[^a-z0-9-]/giu, '_')}-${serial++}`);
   return { certFile: `${base}.crt`, keyFile: `${base}.key` };
 }
 
-function read({ certFile, keyFile }: { certFile: string; keyFile: string }): Issued {
+function readIssued({ certFile, keyFile }: { certFile: string; keyFile: string }): Issued {
   return { certFile, keyFile, cert: readFileSync(certFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
 }
 
-function newKey(file: string): void {
+function generateKey(file: string): void {
   openssl('ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', file);
 }
 

@@ -21,14 +21,14 @@ describe('a rotation with the timings of a real cluster', {
     const next = plane.newMaterial('second');
     await plane.cluster.apply('common', plane.spec({ restart: {} }));
     await plane.cluster.setSecret('ingress', next);
-    let most = 0;
-    const wereAway = new Set<string>();
+    let maxDown = 0;
+    const restartedNodes = new Set<string>();
     await waitFor(
       'the rotation',
       async () => {
-        const answers = await Promise.all(nodes.map((node) => plane.isReady(node)));
-        most = Math.max(most, answers.filter((ready) => !ready).length);
-        for (const { name } of nodes.filter((_, at) => !answers[at])) wereAway.add(name);
+        const readiness = await Promise.all(nodes.map((node) => plane.isReady(node)));
+        maxDown = Math.max(maxDown, readiness.filter((ready) => !ready).length);
+        for (const { name } of nodes.filter((_, index) => !readiness[index])) restartedNodes.add(name);
         const status = await plane.cluster.status('common').catch(() => undefined);
         const ready = status?.conditions.find(({ type }) => type === 'Ready');
         const served = await plane.cluster.textsOf('dex').catch(() => undefined);
@@ -36,8 +36,8 @@ describe('a rotation with the timings of a real cluster', {
       },
       { limitMs: 1_200_000, everyMs: 500 },
     );
-    assert.equal(most, 1);
-    assert.deepEqual(wereAway, new Set(nodes.map(({ name }) => name)));
+    assert.equal(maxDown, 1);
+    assert.deepEqual(restartedNodes, new Set(nodes.map(({ name }) => name)));
     for (const node of nodes) {
       await waitFor(`${node.name} to take a token with a new key`, () => plane.takesFreshToken(node), {
         limitMs: 60_000,

@@ -36,7 +36,7 @@ rules:
 `;
 const NAMESPACES = 40;
 const RESYNCS = 100;
-const LIMIT = { limitMs: 180_000, everyMs: 100 };
+const WAIT_OPTIONS = { limitMs: 180_000, everyMs: 100 };
 const ROTATOR = 'system:serviceaccount:colonnade:tls-rotator';
 
 type AuditLine = {
@@ -64,17 +64,17 @@ describe('a rotator on a real API server that logs its requests', {
     await dir?.[Symbol.asyncDispose]();
   });
 
-  const audited = async (): Promise<AuditLine[]> => {
+  const readAuditLines = async (): Promise<AuditLine[]> => {
     const lines = (await readFile(kube.auditLog, 'utf8')).split('\n').slice(0, -1);
     return lines.map((line) => JSON.parse(line) as AuditLine).filter(({ user }) => user.username === ROTATOR);
   };
   const isWrite = ({ verb }: AuditLine) => !['get', 'list', 'watch'].includes(verb);
-  const metric = async ({ service }: Rotator, start: string) => {
+  const readMetric = async ({ service }: Rotator, prefix: string) => {
     const text = await (await fetch(`${service.url}/metrics`)).text();
-    const line = text.split('\n').find((l) => l.startsWith(start));
+    const line = text.split('\n').find((candidate) => candidate.startsWith(prefix));
     return Number(line?.split(' ').at(-1) ?? '0');
   };
-  const heapMb = () => {
+  const measureHeapMb = () => {
     setFlagsFromString('--expose-gc');
     runInNewContext('gc')();
     return process.memoryUsage().heapUsed / 1e6;
@@ -94,28 +94,32 @@ describe('a rotator on a real API server that logs its requests', {
       namespaces: ['*'],
       createIfMissing: true,
     });
-    const passes = () => metric(rotator, 'colonnade_tls_passes_total{outcome="ok"');
-    const after = async (count: number) => {
-      const from = await passes();
-      await waitFor(`${count} passes`, async () => (await passes()) >= from + count, LIMIT);
+    const countPasses = () => readMetric(rotator, 'colonnade_tls_passes_total{outcome="ok"');
+    const waitForPasses = async (count: number) => {
+      const initialCount = await countPasses();
+      await waitFor(
+        `${count} passes`,
+        async () => (await countPasses()) >= initialCount + count,
+        WAIT_OPTIONS,
+      );
     };
     await waitFor(
       'it to be ready',
       async () => (await cluster.condition('common', 'Ready')) === 'True Rotated',
-      LIMIT,
+      WAIT_OPTIONS,
     );
-    await after(20);
-    const before = { lines: await audited(), heap: heapMb() };
+    await waitForPasses(20);
+    const before = { lines: await readAuditLines(), heap: measureHeapMb() };
     assert.ok(before.lines.some(isWrite), 'the log shows what is written');
-    await after(RESYNCS);
-    const growth = heapMb() - before.heap;
-    const since = (await audited()).slice(before.lines.length);
+    await waitForPasses(RESYNCS);
+    const growth = measureHeapMb() - before.heap;
+    const newLines = (await readAuditLines()).slice(before.lines.length);
     assert.ok(
-      since.some(({ verb }) => verb === 'list'),
+      newLines.some(({ verb }) => verb === 'list'),
       'everything was listed meanwhile',
     );
     assert.deepEqual(
-      since.filter(isWrite).map(({ verb, requestURI }) => `${verb} ${requestURI}`),
+      newLines.filter(isWrite).map(({ verb, requestURI }) => `${verb} ${requestURI}`),
       [],
     );
     assert.ok(growth < 8, `${growth.toFixed(1)} MB more`);
@@ -138,48 +142,48 @@ describe('a rotator on a real API server that logs its requests', {
     after(() => client?.[Symbol.dispose]());
 
     /** Lets another writer win the race against our write, the given number of times. */
-    const raced = (times: number) => {
-      const found = { races: 0, conflicts: 0 };
-      const busy: KubeClient = {
+    const createRacingClient = (times: number) => {
+      const counts = { races: 0, conflicts: 0 };
+      const racingClient: KubeClient = {
         ...client,
-        async request<T>(...[method, where, how]: Parameters<KubeClient['request']>): Promise<T> {
-          if (method === 'PATCH' && found.races < times) {
-            found.races += 1;
-            const body = { data: { theirs: Buffer.from(`${found.races}`).toString('base64') } };
+        async request<T>(...[method, apiPath, options]: Parameters<KubeClient['request']>): Promise<T> {
+          if (method === 'PATCH' && counts.races < times) {
+            counts.races += 1;
+            const body = { data: { theirs: Buffer.from(`${counts.races}`).toString('base64') } };
             await client.request('PATCH', path, { body, type: MERGE_PATCH });
           }
-          return client.request<T>(method, where, how).catch((thrown: { code?: string }) => {
-            if (thrown.code === 'conflict') found.conflicts += 1;
-            throw thrown;
+          return client.request<T>(method, apiPath, options).catch((error: { code?: string }) => {
+            if (error.code === 'conflict') counts.conflicts += 1;
+            throw error;
           });
         },
       };
-      return { busy, found };
+      return { busy: racingClient, found: counts };
     };
-    const write = async (busy: KubeClient) => {
-      const seen = viewOf(await client.request<Secret>('GET', path));
+    const write = async (racingClient: KubeClient) => {
+      const existing = viewOf(await client.request<Secret>('GET', path));
       const job = {
         namespace: 'busy',
         secretName: 'ingress-tls',
         data,
-        seen,
+        seen: existing,
         createIfMissing: false,
         owner: 'me',
       };
-      return writeTarget(busy, job);
+      return writeTarget(racingClient, job);
     };
 
     test('keeps both writes, after a 409 for each race', async () => {
-      const { busy, found } = raced(2);
-      assert.equal((await write(busy)).outcome, 'updated');
+      const { busy: racingClient, found } = createRacingClient(2);
+      assert.equal((await write(racingClient)).outcome, 'updated');
       assert.deepEqual(found, { races: 2, conflicts: 2 });
       assert.deepEqual(await cluster.textsOf('busy'), { 'tls.crt': 'ours', 'tls.key': 'k', theirs: '2' });
     });
 
     test('gives up and reports it if the other writer always wins', async () => {
       await cluster.setSecret('busy', { 'tls.crt': 'old' });
-      const { busy, found } = raced(Number.POSITIVE_INFINITY);
-      const result = await write(busy);
+      const { busy: racingClient, found } = createRacingClient(Number.POSITIVE_INFINITY);
+      const result = await write(racingClient);
       assert.equal(result.outcome, 'failed');
       assert.match(result.outcome === 'failed' ? result.reason : '', /409/u);
       assert.equal(found.conflicts, 4);

@@ -19,28 +19,28 @@ import { fingerprintOf } from './pki.ts';
 import { startRotator } from './support.ts';
 
 const CLI = cliProgram();
-const LIMIT = { limitMs: 240_000, everyMs: 200 };
+const WAIT_OPTIONS = { limitMs: 240_000, everyMs: 200 };
 
 describe('a control plane of three API servers', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let plane: ControlPlane;
   let operator: Record<string, string>;
   before(async () => {
-    plane = owned.use(await startControlPlane());
-    const { nats, nkeySeedOf } = owned.use(await startRealBus());
+    plane = resources.use(await startControlPlane());
+    const { nats, nkeySeedOf } = resources.use(await startRealBus());
     const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: nkeySeedOf('tls-rotator') };
-    owned.use(await startRotator(plane.kubeconfig, { ...plane.env, ...bus }));
+    resources.use(await startRotator(plane.kubeconfig, { ...plane.env, ...bus }));
     const dir = path.dirname(plane.kubeconfig);
     const nkeyFile = path.join(dir, 'operator.nk');
     await writeFile(nkeyFile, nkeySeedOf('operator'), { mode: 0o600 });
     operator = { COLONNADE_NATS_URL: nats.url, COLONNADE_NATS_NKEY_FILE: nkeyFile, XDG_CONFIG_HOME: dir };
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  const tls = async (command: string) =>
+  const runTlsCommand = async (command: string) =>
     (
       await runInPipe([process.execPath, CLI, 'tls', command, 'common'], {
         env: operator,
@@ -50,39 +50,39 @@ describe('a control plane of three API servers', {
   const serve = (material: Partial<Material> = {}) =>
     plane.issuer.serve({ cert: material['tls.crt'] ?? '', key: material['tls.key'] ?? '' });
   const nodes = () => plane.plane.nodes;
-  const until = (type: string, expected: string) => plane.cluster.until('common', type, expected);
-  const processesOf = async () =>
+  const waitForCondition = (type: string, expected: string) => plane.cluster.until('common', type, expected);
+  const readPids = async () =>
     Promise.all(
       nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver').then((text) => text.trim())),
     );
 
   test('is left alone if it already trusts the source', async () => {
     await allTakeFreshTokens(plane);
-    const before = await processesOf();
+    const before = await readPids();
     const { hostname, port } = new URL(plane.issuer.url);
     const verify = { hosts: [hostname], port: Number(port) };
     await plane.cluster.apply('common', { ...plane.spec(), verify, apiServerOIDC: { enabled: true } });
-    await until('Ready', 'True Rotated');
+    await waitForCondition('Ready', 'True Rotated');
     await plane.cluster.change('common', { apiServerOIDC: { restart: { minimumWaitSeconds: 1 } } });
-    await until('Ready', 'True Rotated');
-    assert.deepEqual(await processesOf(), before);
+    await waitForCondition('Ready', 'True Rotated');
+    assert.deepEqual(await readPids(), before);
     for (const node of nodes()) assert.equal(await plane.caOn(node), plane.first['ca.crt']);
   });
 
   test('gets a new CA one node at a time with two always available, before any Secret changes', async () => {
     const next = plane.newMaterial('second');
-    const before = await processesOf();
+    const before = await readPids();
     let down: Set<string> = new Set();
-    let most = 0;
+    let maxDown = 0;
     let secretsBeforeNodes = false;
-    let over = false;
+    let isDone = false;
     const watching = (async () => {
-      while (!over) {
-        const answers = await Promise.all(
+      while (!isDone) {
+        const readiness = await Promise.all(
           nodes().map(async (node) => ({ node, ready: await plane.isReady(node) })),
         );
-        down = new Set(answers.filter(({ ready }) => !ready).map(({ node }) => node.name));
-        most = Math.max(most, down.size);
+        down = new Set(readiness.filter(({ ready }) => !ready).map(({ node }) => node.name));
+        maxDown = Math.max(maxDown, down.size);
         const [served, cas] = await Promise.all([
           plane.cluster.textsOf('dex').catch(() => undefined),
           Promise.all(nodes().map((node) => plane.caOn(node))),
@@ -93,15 +93,15 @@ describe('a control plane of three API servers', {
       }
     })();
     await rotateTo(plane, next);
-    over = true;
+    isDone = true;
     await watching;
-    assert.equal(most, 1, 'one at a time, and every one of them');
+    assert.equal(maxDown, 1, 'one at a time, and every one of them');
     assert.equal(secretsBeforeNodes, false);
     const cas = await Promise.all(nodes().map((node) => plane.caOn(node)));
     for (const ca of cas) assert.equal(ca, `${next['ca.crt'].trim()}\n${plane.first['ca.crt'].trim()}\n`);
-    const now = await processesOf();
+    const currentPids = await readPids();
     assert.ok(
-      now.every((pid, i) => pid !== before[i]),
+      currentPids.every((pid, i) => pid !== before[i]),
       'every API server is another process',
     );
     await allTakeFreshTokens(plane);
@@ -110,7 +110,7 @@ describe('a control plane of three API servers', {
       status.nodes?.map(({ phase }) => phase),
       ['Done', 'Done', 'Done'],
     );
-    assert.ok(status.nodes?.every((n) => n.startedAt !== undefined && n.finishedAt !== undefined));
+    assert.ok(status.nodes?.every((node) => node.startedAt !== undefined && node.finishedAt !== undefined));
     assert.ok(status.trust?.dropOldAt);
     const first = nodes()[0];
     assert.equal(
@@ -120,7 +120,7 @@ describe('a control plane of three API servers', {
   });
 
   test('shows the certificate that each API server and the ingress serve', async () => {
-    await until('Served', 'True Served');
+    await waitForCondition('Served', 'True Served');
     const status = await plane.cluster.status('common');
     const files = await Promise.all(
       nodes().map((node) => readFile(node.file('etc/kubernetes/pki/apiserver.crt'), 'utf8')),
@@ -133,10 +133,10 @@ describe('a control plane of three API servers', {
       status.served?.hosts[0]?.fingerprint,
       fingerprintOf((await plane.cluster.textsOf('ingress'))?.['tls.crt'] ?? ''),
     );
-    const shown = await tls('status');
+    const output = await runTlsCommand('status');
     for (const [index, file] of files.entries())
       assert.match(
-        shown,
+        output,
         new RegExp(`^node-${index + 1} .* Done .* ${fingerprintOf(file).slice(0, 12)}$`, 'mu'),
       );
   });
@@ -144,11 +144,11 @@ describe('a control plane of three API servers', {
   test('keeps the old CA past its drop time while the ingress serves the old certificate', async () => {
     serve(plane.first);
     await plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': 'now' });
-    await until('Served', 'False OtherCertificate');
+    await waitForCondition('Served', 'False OtherCertificate');
     await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
-    await until('Ready', 'True Rotated');
+    await waitForCondition('Ready', 'True Rotated');
     for (const node of nodes()) assert.ok((await plane.caOn(node)).includes(plane.first['ca.crt'].trim()));
-    assert.match(await tls('plan'), /1 +old-ca .* not while a host serves another certificate/u);
+    assert.match(await runTlsCommand('plan'), /1 +old-ca .* not while a host serves another certificate/u);
   });
 
   test('drops the old CA once the ingress serves the source, and still accepts tokens', async () => {
@@ -160,17 +160,17 @@ describe('a control plane of three API servers', {
         const cas = await Promise.all(nodes().map((node) => plane.caOn(node)));
         return cas.every((ca) => ca.split('BEGIN').length === 2 && pem.startsWith(ca));
       },
-      LIMIT,
+      WAIT_OPTIONS,
     );
-    await until('Ready', 'True Rotated');
+    await waitForCondition('Ready', 'True Rotated');
     await allTakeFreshTokens(plane);
     assert.equal((await plane.cluster.status('common')).trust?.dropOldAt, undefined);
   });
 
   test('leaves only the backup and inactive working files on a node', async () => {
     for (const node of nodes()) {
-      const left = (await node.exec('ls', '/etc/kubernetes/colonnade-tls')).trim().split('\n');
-      assert.deepEqual(left, ['deadline', 'last-journal', 'next-ca', 'previous-ca', 'restore.sh']);
+      const leftovers = (await node.exec('ls', '/etc/kubernetes/colonnade-tls')).trim().split('\n');
+      assert.deepEqual(leftovers, ['deadline', 'last-journal', 'next-ca', 'previous-ca', 'restore.sh']);
       assert.equal((await node.exec('ls', '-A', '/etc/cron.d')).trim(), '');
       assert.equal((await node.exec('ls', '-A', '/etc/kubernetes/manifests')).trim(), 'kube-apiserver.yaml');
     }

@@ -29,7 +29,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   before(async () => {
     dir = await tempDir('secrets');
     ca = makeCa(dir.path, 'ca');
-    material = fresh();
+    material = createMaterial();
     kube = await startKube();
     await applyManifests(kube.call);
     cluster = createCluster(kube.call);
@@ -43,36 +43,38 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await dir?.[Symbol.asyncDispose]();
   });
 
-  function fresh(): Material {
-    const middle = ca.intermediate('middle');
-    const leaf = middle.issue('ingress');
-    return { 'tls.crt': leaf.cert + middle.cert, 'tls.key': leaf.key, 'ca.crt': ca.cert };
+  function createMaterial(): Material {
+    const intermediate = ca.intermediate('middle');
+    const leaf = intermediate.issue('ingress');
+    return { 'tls.crt': leaf.cert + intermediate.cert, 'tls.key': leaf.key, 'ca.crt': ca.cert };
   }
-  const spec = (changes = {}) => ({
+  const buildSpec = (overrides = {}) => ({
     sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' },
     namespaces: ['*'],
-    ...changes,
+    ...overrides,
   });
-  const until = (name: string, type: string, expected: string) =>
+  const waitForCondition = (name: string, type: string, expected: string) =>
     waitFor(
       `${name} ${type} ${expected}`,
       async () => {
-        const is = await cluster.condition(name, type);
-        if (is !== expected) throw new Error(`${is}: ${JSON.stringify(await cluster.status(name))}`);
+        const condition = await cluster.condition(name, type);
+        if (condition !== expected)
+          throw new Error(`${condition}: ${JSON.stringify(await cluster.status(name))}`);
         return true;
       },
       { limitMs: 60_000 },
     );
-  const untilEqual = (namespace: string, name?: string) =>
+  const waitUntilSynced = (namespace: string, name?: string) =>
     waitFor(
       `the certificate in ${namespace}`,
       async () => (await cluster.textsOf(namespace, name))?.['tls.crt'] === material['tls.crt'],
       { limitMs: 60_000 },
     );
-  const versions = async (names: readonly string[]) =>
+  const readVersions = async (names: readonly string[]) =>
     Promise.all(
       names.map(
-        async (n) => ((await cluster.objectOf(n)).metadata as { resourceVersion: string }).resourceVersion,
+        async (namespace) =>
+          ((await cluster.objectOf(namespace)).metadata as { resourceVersion: string }).resourceVersion,
       ),
     );
 
@@ -80,8 +82,8 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.namespace('shop');
     await cluster.namespace('empty');
     await cluster.secret('shop', { 'tls.crt': 'old', 'tls.key': 'old', extra: 'mine' }, { type: 'Opaque' });
-    await cluster.apply('common', spec());
-    await until('common', 'Ready', 'True Rotated');
+    await cluster.apply('common', buildSpec());
+    await waitForCondition('common', 'Ready', 'True Rotated');
     const shop = await cluster.textsOf('shop');
     assert.deepEqual(shop, { 'tls.crt': material['tls.crt'], 'tls.key': material['tls.key'], extra: 'mine' });
     const object = await cluster.objectOf('shop');
@@ -93,132 +95,138 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     assert.equal((targets?.updated ?? 0) + (targets?.unchanged ?? 0), 1);
     assert.ok(source?.notAfter);
     assert.ok(
-      rotator.log().some((l) => l.msg === 'target missing' && l.namespace === 'empty' && l.level === 'debug'),
+      rotator
+        .log()
+        .some(
+          (entry) => entry.msg === 'target missing' && entry.namespace === 'empty' && entry.level === 'debug',
+        ),
     );
     assert.equal(await cluster.textsOf('empty'), undefined);
   });
 
   test('creates Secrets with createIfMissing, including in namespaces added later', async () => {
     await cluster.change('common', { createIfMissing: true });
-    await untilEqual('empty');
+    await waitUntilSynced('empty');
     await cluster.namespace('later');
-    await untilEqual('later');
-    const made = await cluster.objectOf('later');
-    assert.equal(made.type, 'kubernetes.io/tls');
-    const { annotations } = made.metadata as { annotations: Record<string, string> };
+    await waitUntilSynced('later');
+    const createdSecret = await cluster.objectOf('later');
+    assert.equal(createdSecret.type, 'kubernetes.io/tls');
+    const { annotations } = createdSecret.metadata as { annotations: Record<string, string> };
     assert.match(annotations['tls.dropapp.ru/created-for'] ?? '', /^[0-9a-f-]{36}$/u);
   });
 
   test('copies a new source everywhere, and writes nothing when nothing has changed', async () => {
-    material = fresh();
+    material = createMaterial();
     await cluster.setSecret('ingress', material);
-    for (const namespace of ['shop', 'empty', 'later', 'default']) await untilEqual(namespace);
-    await until('common', 'Ready', 'True Rotated');
+    for (const namespace of ['shop', 'empty', 'later', 'default']) await waitUntilSynced(namespace);
+    await waitForCondition('common', 'Ready', 'True Rotated');
     await waitFor(
       'the status of this source',
       async () => (await cluster.status('common')).source?.fingerprint === fingerprintOf(material['tls.crt']),
     );
-    const all = ['shop', 'empty', 'later', 'default'];
-    const before = await versions(all);
-    const passes = () => rotator.service.url && metric('colonnade_tls_passes_total{outcome="ok"');
-    const count = await passes();
+    const namespaces = ['shop', 'empty', 'later', 'default'];
+    const before = await readVersions(namespaces);
+    const countPasses = () => rotator.service.url && readMetric('colonnade_tls_passes_total{outcome="ok"');
+    const count = await countPasses();
     // Any change to a namespace triggers a pass.
     await cluster.merge('/api/v1/namespaces/shop', { metadata: { labels: { looked: 'at' } } });
-    await waitFor('another pass', async () => (await passes()) > count);
-    assert.deepEqual(await versions(all), before);
+    await waitFor('another pass', async () => (await countPasses()) > count);
+    assert.deepEqual(await readVersions(namespaces), before);
   });
 
-  const metric = async (start: string) => {
+  const readMetric = async (prefix: string) => {
     const text = await (await fetch(`${rotator.service.url}/metrics`)).text();
-    const line = text.split('\n').find((l) => l.startsWith(start));
+    const line = text.split('\n').find((entry) => entry.startsWith(prefix));
     return Number(line?.split(' ').at(-1) ?? '0');
   };
 
   test('a bad source changes nothing, and the condition names the check', async () => {
-    const good = material;
-    const [before] = await versions(['shop']);
-    const other = fresh();
+    const validMaterial = material;
+    const [before] = await readVersions(['shop']);
+    const otherMaterial = createMaterial();
     const END = '-----END CERTIFICATE-----\n';
-    const [leaf] = good['tls.crt'].split(END);
-    const otherMiddle = other['tls.crt'].split(END)[1] + END;
-    const bad: [Partial<Record<keyof Material, string | null>>, string, RegExp][] = [
-      [{ 'tls.key': other['tls.key'] }, 'False SourceInvalid', /^key: /u],
-      [{ 'tls.crt': `${leaf}${END}${otherMiddle}` }, 'False SourceInvalid', /^chain: /u],
-      [{ 'tls.crt': good['tls.crt'].slice(0, 300) }, 'False SourceInvalid', /^pem: /u],
+    const [leaf] = validMaterial['tls.crt'].split(END);
+    const otherIntermediate = otherMaterial['tls.crt'].split(END)[1] + END;
+    const invalidCases: [Partial<Record<keyof Material, string | null>>, string, RegExp][] = [
+      [{ 'tls.key': otherMaterial['tls.key'] }, 'False SourceInvalid', /^key: /u],
+      [{ 'tls.crt': `${leaf}${END}${otherIntermediate}` }, 'False SourceInvalid', /^chain: /u],
+      [{ 'tls.crt': validMaterial['tls.crt'].slice(0, 300) }, 'False SourceInvalid', /^pem: /u],
     ];
-    for (const [change, expected, message] of bad) {
-      await cluster.setSecret('ingress', { ...good, ...change });
+    for (const [change, expected, message] of invalidCases) {
+      await cluster.setSecret('ingress', { ...validMaterial, ...change });
       await waitFor(String(message), async () =>
         message.test(
-          (await cluster.status('common')).conditions.find((c) => c.type === 'Ready')?.message ?? '',
+          (await cluster.status('common')).conditions.find((condition) => condition.type === 'Ready')
+            ?.message ?? '',
         ),
       );
       assert.equal(await cluster.condition('common', 'Ready'), expected);
       assert.equal((await cluster.condition('common', 'Degraded')).split(' ')[0], 'True');
     }
     await cluster.remove(cluster.secretPath('ingress'));
-    await until('common', 'Ready', 'False SourceMissing');
-    await cluster.secret('ingress', { 'tls.crt': good['tls.crt'] });
-    await until('common', 'Ready', 'False SourceIncomplete');
-    assert.deepEqual(await versions(['shop']), [before]);
-    await cluster.setSecret('ingress', good);
-    await until('common', 'Ready', 'True Rotated');
-    assert.deepEqual(await versions(['shop']), [before]);
-    const told = JSON.stringify(await cluster.status('common')) + JSON.stringify(rotator.log());
-    for (const text of [good['tls.key'], other['tls.key']]) assert.ok(!told.includes(text.slice(40, 80)));
+    await waitForCondition('common', 'Ready', 'False SourceMissing');
+    await cluster.secret('ingress', { 'tls.crt': validMaterial['tls.crt'] });
+    await waitForCondition('common', 'Ready', 'False SourceIncomplete');
+    assert.deepEqual(await readVersions(['shop']), [before]);
+    await cluster.setSecret('ingress', validMaterial);
+    await waitForCondition('common', 'Ready', 'True Rotated');
+    assert.deepEqual(await readVersions(['shop']), [before]);
+    const output = JSON.stringify(await cluster.status('common')) + JSON.stringify(rotator.log());
+    for (const text of [validMaterial['tls.key'], otherMaterial['tls.key']])
+      assert.ok(!output.includes(text.slice(40, 80)));
   });
 
   test('restores a deleted or edited Secret, but backs off after three times in ten minutes', async () => {
     await cluster.remove(cluster.secretPath('later'));
-    await untilEqual('later');
+    await waitUntilSynced('later');
     await cluster.setSecret('later', { 'tls.crt': 'edited' });
-    await untilEqual('later');
+    await waitUntilSynced('later');
     await cluster.setSecret('later', { 'tls.key': 'edited' });
     await waitFor(
       'the key',
       async () => (await cluster.textsOf('later'))?.['tls.key'] === material['tls.key'],
     );
     await cluster.setSecret('later', { 'tls.crt': 'again' });
-    await until('common', 'SecretsSynced', 'False Contested');
+    await waitForCondition('common', 'SecretsSynced', 'False Contested');
     assert.equal((await cluster.textsOf('later'))?.['tls.crt'], 'again');
     const { targets, failures } = await cluster.status('common');
     assert.equal(targets?.contested, 1);
     assert.equal(failures?.[0]?.namespace, 'later');
     await cluster.setSecret('later', material);
-    await until('common', 'SecretsSynced', 'True Synced');
+    await waitForCondition('common', 'SecretsSynced', 'True Synced');
   });
 
   test('reports a Secret that is immutable or over quota, and still writes the others', async () => {
     await cluster.namespace('stone');
-    await untilEqual('stone');
+    await waitUntilSynced('stone');
     await cluster.merge(cluster.secretPath('stone'), { immutable: true });
     await cluster.namespace('full');
-    await untilEqual('full');
+    await waitUntilSynced('full');
     await cluster.merge(cluster.secretPath('full'), {
       data: { 'tls.crt': 'YQ==', big: Buffer.alloc(1_047_900, 97).toString('base64') },
     });
-    material = fresh();
+    material = createMaterial();
     await cluster.setSecret('ingress', material);
-    await until('common', 'SecretsSynced', 'False TargetsFailed');
-    await untilEqual('shop');
+    await waitForCondition('common', 'SecretsSynced', 'False TargetsFailed');
+    await waitUntilSynced('shop');
     await waitFor('both', async () => (await cluster.status('common')).targets?.failed === 2);
     const { failures = [] } = await cluster.status('common');
-    assert.match(failures.find((f) => f.namespace === 'stone')?.reason ?? '', /immutable/u);
+    assert.match(failures.find((failure) => failure.namespace === 'stone')?.reason ?? '', /immutable/u);
     assert.match(
-      failures.find((f) => f.namespace === 'full')?.reason ?? '',
+      failures.find((failure) => failure.namespace === 'full')?.reason ?? '',
       /413|422|400|too large|Too long/iu,
     );
     await cluster.remove(cluster.secretPath('stone'));
     await cluster.remove(cluster.secretPath('full'));
-    await until('common', 'SecretsSynced', 'True Synced');
+    await waitForCondition('common', 'SecretsSynced', 'True Synced');
   });
 
   test('gives a Secret to the younger of two claimants only after the older is deleted', async () => {
-    await cluster.apply('younger', spec({ namespaces: ['shop'] }));
-    await until('younger', 'SecretsSynced', 'False Conflict');
+    await cluster.apply('younger', buildSpec({ namespaces: ['shop'] }));
+    await waitForCondition('younger', 'SecretsSynced', 'False Conflict');
     assert.equal(await cluster.condition('common', 'Ready'), 'True Rotated');
     await cluster.removeIngress('common');
-    await until('younger', 'Ready', 'True Rotated');
+    await waitForCondition('younger', 'Ready', 'True Rotated');
     assert.ok(await cluster.textsOf('later'), 'Retain is the default');
     await cluster.removeIngress('younger');
     await waitFor('its end', async () => !(await cluster.ingressThere('younger')));
@@ -230,9 +238,13 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await cluster.secret('foreign', { 'tls.crt': 'x', 'tls.key': 'x' });
     await cluster.apply(
       'tidy',
-      spec({ namespaces: ['left', 'right', 'foreign'], createIfMissing: true, deletionPolicy: 'Delete' }),
+      buildSpec({
+        namespaces: ['left', 'right', 'foreign'],
+        createIfMissing: true,
+        deletionPolicy: 'Delete',
+      }),
     );
-    for (const name of ['left', 'right', 'foreign']) await untilEqual(name);
+    for (const name of ['left', 'right', 'foreign']) await waitUntilSynced(name);
     await cluster.change('tidy', { namespaces: ['left', 'foreign'] });
     await waitFor('the one that left the list', async () => (await cluster.textsOf('right')) === undefined);
     assert.ok(await cluster.textsOf('left'));
@@ -244,31 +256,31 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('rejects disallowed specs, in either the CRD or the rotator', async () => {
-    const refused = async (changes: object) => {
+    const assertRefused = async (overrides: object) => {
       const { status, value } = await kube.call('POST', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses', {
         body: JSON.stringify({
           apiVersion: 'tls.dropapp.ru/v1alpha1',
           kind: 'IngressTLS',
           metadata: { name: 'bad' },
-          spec: spec(changes),
+          spec: buildSpec(overrides),
         }),
       });
       assert.equal(
         status,
         422,
-        JSON.stringify(value, (_, v) => (typeof v === 'bigint' ? Number(v) : v)),
+        JSON.stringify(value, (_, item) => (typeof item === 'bigint' ? Number(item) : item)),
       );
     };
     const ssh = { keySecretRef: { name: 'k' }, knownHostsSecretRef: { name: 'h' } };
-    await refused({ namespaces: [] });
-    await refused({ namespaces: ['Not A Name'] });
-    await refused({ sourceSecretRef: { name: 'x' } });
-    await refused({ namespaces: undefined });
-    await refused({ namespaceSelector: { matchExpressions: [{ key: 'a', operator: 'NotIn' }] } });
-    await refused({ apiServerOIDC: { enabled: true, ssh, destCAPath: '/etc/kubernetes/../passwd' } });
-    await refused({ apiServerOIDC: { enabled: true, ssh, destCAPath: '/etc/kubernetes/$(id)' } });
-    await refused({ apiServerOIDC: { enabled: true, ssh: { ...ssh, user: 'root; id' } } });
-    await refused({
+    await assertRefused({ namespaces: [] });
+    await assertRefused({ namespaces: ['Not A Name'] });
+    await assertRefused({ sourceSecretRef: { name: 'x' } });
+    await assertRefused({ namespaces: undefined });
+    await assertRefused({ namespaceSelector: { matchExpressions: [{ key: 'a', operator: 'NotIn' }] } });
+    await assertRefused({ apiServerOIDC: { enabled: true, ssh, destCAPath: '/etc/kubernetes/../passwd' } });
+    await assertRefused({ apiServerOIDC: { enabled: true, ssh, destCAPath: '/etc/kubernetes/$(id)' } });
+    await assertRefused({ apiServerOIDC: { enabled: true, ssh: { ...ssh, user: 'root; id' } } });
+    await assertRefused({
       apiServerOIDC: {
         enabled: true,
         ssh,
@@ -277,52 +289,56 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     });
     await cluster.namespace('elsewhere');
     await cluster.apply('outside', {
-      ...spec(),
+      ...buildSpec(),
       sourceSecretRef: { namespace: 'elsewhere', name: 'ingress-tls' },
     });
-    await until('outside', 'Ready', 'False NotAllowed');
+    await waitForCondition('outside', 'Ready', 'False NotAllowed');
     await cluster.removeIngress('outside');
   });
 
   test('reports a Secret that rbac.yaml does not name instead of waiting for it', async () => {
-    await cluster.apply('unnamed', spec({ secretName: 'unnamed' }));
-    await until('unnamed', 'SecretsSynced', 'False NotPermitted');
+    await cluster.apply('unnamed', buildSpec({ secretName: 'unnamed' }));
+    await waitForCondition('unnamed', 'SecretsSynced', 'False NotPermitted');
     assert.equal(await cluster.condition('unnamed', 'Degraded'), 'True NotPermitted');
     const { conditions } = await cluster.status('unnamed');
-    assert.match(conditions.find((c) => c.type === 'Ready')?.message ?? '', /unnamed: .*rbac\.yaml/u);
+    assert.match(
+      conditions.find((condition) => condition.type === 'Ready')?.message ?? '',
+      /unnamed: .*rbac\.yaml/u,
+    );
     await cluster.change('unnamed', { sourceSecretRef: { namespace: 'ingress', name: 'unnamed' } });
-    await until('unnamed', 'SecretsSynced', 'False SourceForbidden');
+    await waitForCondition('unnamed', 'SecretsSynced', 'False SourceForbidden');
     await cluster.removeIngress('unnamed');
     await waitFor('its end', async () => !(await cluster.ingressThere('unnamed')));
   });
 
   test('the service account cannot read other Secrets or create other Leases', async () => {
-    const { status: made } = await must(
+    const { status: tokenStatus } = await must(
       kube.call,
       'POST',
       '/api/v1/namespaces/colonnade/serviceaccounts/tls-rotator/token',
       { spec: {} },
     );
-    const { token } = made as { token: string };
-    const may = async (method: string, where: string) => (await kube.call(method, where, { token })).status;
-    assert.equal(await may('GET', '/api/v1/secrets?fieldSelector=metadata.name%3Dingress-tls'), 200);
-    assert.equal(await may('GET', '/api/v1/secrets'), 403);
-    assert.equal(await may('GET', '/api/v1/secrets?fieldSelector=metadata.name%3Dother'), 403);
-    assert.equal(await may('GET', '/api/v1/namespaces/colonnade/secrets'), 403);
-    assert.equal(await may('DELETE', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses/x'), 403);
-    assert.equal(await may('GET', '/api/v1/namespaces/default/configmaps'), 403);
+    const { token } = tokenStatus as { token: string };
+    const fetchStatus = async (method: string, apiPath: string) =>
+      (await kube.call(method, apiPath, { token })).status;
+    assert.equal(await fetchStatus('GET', '/api/v1/secrets?fieldSelector=metadata.name%3Dingress-tls'), 200);
+    assert.equal(await fetchStatus('GET', '/api/v1/secrets'), 403);
+    assert.equal(await fetchStatus('GET', '/api/v1/secrets?fieldSelector=metadata.name%3Dother'), 403);
+    assert.equal(await fetchStatus('GET', '/api/v1/namespaces/colonnade/secrets'), 403);
+    assert.equal(await fetchStatus('DELETE', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses/x'), 403);
+    assert.equal(await fetchStatus('GET', '/api/v1/namespaces/default/configmaps'), 403);
   });
 
   test('a second replica writes nothing while the first leads, and takes over when it is gone', async () => {
     await using second = await startRotator(await restrictedKubeconfig(kube, dir.path));
-    await cluster.apply('handed', spec({ namespaces: ['shop'] }));
-    await until('handed', 'Ready', 'True Rotated');
-    assert.ok(!second.log().some((l) => l.msg === 'target written'));
+    await cluster.apply('handed', buildSpec({ namespaces: ['shop'] }));
+    await waitForCondition('handed', 'Ready', 'True Rotated');
+    assert.ok(!second.log().some((entry) => entry.msg === 'target written'));
     await rotator[Symbol.asyncDispose]();
-    material = fresh();
+    material = createMaterial();
     await cluster.setSecret('ingress', material);
-    await untilEqual('shop');
+    await waitUntilSynced('shop');
     // The Secret can become visible before its writer receives the response.
-    await waitFor('its log', async () => second.log().some((l) => l.msg === 'target written'));
+    await waitFor('its log', async () => second.log().some((entry) => entry.msg === 'target written'));
   });
 });

@@ -12,23 +12,23 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { createLateBus } from '../src/record/late-bus.ts';
 import { openSpool, type SpoolItem } from '../src/record/spool.ts';
 
-const item = (number: number): SpoolItem => ({
+const buildItem = (number: number): SpoolItem => ({
   subject: 'x',
   msgId: `id-${number}`,
   payload: Buffer.from(String(number)),
 });
-const watcher = () => {
-  const seen = { pending: 0, lost: 0, failures: 0 };
+const createFakeTelemetry = () => {
+  const counts = { pending: 0, lost: 0, failures: 0 };
   return {
-    seen,
+    seen: counts,
     pending(count: number) {
-      seen.pending = count;
+      counts.pending = count;
     },
     lost(count: number) {
-      seen.lost += count;
+      counts.lost += count;
     },
     publishFailed() {
-      seen.failures += 1;
+      counts.failures += 1;
     },
   };
 };
@@ -37,13 +37,13 @@ const watcher = () => {
 async function startSpool(
   dir: string,
   publish: (item: SpoolItem) => Promise<void>,
-  watch: ReturnType<typeof watcher>,
+  telemetry: ReturnType<typeof createFakeTelemetry>,
 ) {
-  const spool = await openSpool(dir, publish, watch, () => job.wake());
+  const spool = await openSpool(dir, publish, telemetry, () => job.wake());
   const job = startJob({
     run: ({ signal }) => spool.drain(signal),
     backoff: { firstMs: 50 },
-    logFailure: watch.publishFailed,
+    logFailure: telemetry.publishFailed,
   });
   return { ...spool, ...job };
 }
@@ -51,17 +51,17 @@ async function startSpool(
 test('keeps messages on disk until they are published in order, even across a restart', async () => {
   await using dir = await tempDir('spool');
   const folder = path.join(dir.path, 'spool');
-  const first = watcher();
+  const first = createFakeTelemetry();
   {
     await using spool = await startSpool(folder, () => Promise.reject(new Error('away')), first);
-    for (const number of [1, 2, 3]) await spool.put([item(number), item(number + 10)]);
+    for (const number of [1, 2, 3]) await spool.put([buildItem(number), buildItem(number + 10)]);
     assert.equal((await readdir(folder)).length, 3);
     await waitFor('a try', () => first.seen.failures > 0);
   }
   assert.equal((await readdir(folder)).length, 3);
   await writeFile(path.join(folder, '1-abc.json.draft'), 'half');
   const published: string[] = [];
-  const second = watcher();
+  const second = createFakeTelemetry();
   let tries = 0;
   await using spool = await startSpool(
     folder,
@@ -72,7 +72,7 @@ test('keeps messages on disk until they are published in order, even across a re
     },
     second,
   );
-  await spool.put([item(4)]);
+  await spool.put([buildItem(4)]);
   await waitFor('everything', () => second.seen.pending === 0);
   // The whole failed batch is resent, because the stream deduplicates by message ID.
   assert.deepEqual(published, ['1', '1', '11', '2', '12', '3', '13', '4']);
@@ -97,23 +97,23 @@ test('starts without NATS, and publishes spooled messages once it is available',
     logger,
   );
   await using _connecting = startJob({ run: bus.connect });
-  const watch = watcher();
-  await using spool = await startSpool(path.join(dir.path, 'spool'), (one) => bus.publish(one), watch);
+  const telemetry = createFakeTelemetry();
+  await using spool = await startSpool(path.join(dir.path, 'spool'), (item) => bus.publish(item), telemetry);
   const payload = Buffer.from('{}');
   await spool.put([
     { subject: auditSubject('tls-rotator'), msgId: 'record', payload },
     { subject: eventSubject('tls.node_rotated'), msgId: 'event', payload },
   ]);
-  await waitFor('a failure', () => watch.seen.failures > 0);
-  assert.equal(watch.seen.pending, 2);
+  await waitFor('a failure', () => telemetry.seen.failures > 0);
+  assert.equal(telemetry.seen.pending, 2);
   await real.nats.restart();
-  await waitFor('both to be stored', () => watch.seen.pending === 0, { limitMs: 30_000 });
-  const witness = await real.witness();
+  await waitFor('both to be stored', () => telemetry.seen.pending === 0, { limitMs: 30_000 });
+  const observer = await real.witness();
   for (const [stream, count] of [
     ['AUDIT', 1],
     ['EVENTS', 1],
   ] as const) {
-    const { state } = (await witness.request(`$JS.API.STREAM.INFO.${stream}`)).json<{
+    const { state } = (await observer.request(`$JS.API.STREAM.INFO.${stream}`)).json<{
       state: { messages: number };
     }>();
     assert.equal(state.messages, count, stream);

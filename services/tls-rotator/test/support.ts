@@ -17,18 +17,18 @@ export type Json = Record<string, unknown>;
 export type Call = Kube['call'];
 
 const MANIFESTS = new URL('../../../infra/kubernetes/tls-rotator/', import.meta.url);
-const GROUP = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses';
+const INGRESS_TLS_PATH = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses';
 
 /** The API path for creating each kind of object in our manifests. */
 const PATHS: Readonly<Record<string, (namespace: string) => string>> = {
   Namespace: () => '/api/v1/namespaces',
   CustomResourceDefinition: () => '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
-  ServiceAccount: (n) => `/api/v1/namespaces/${n}/serviceaccounts`,
+  ServiceAccount: (namespace) => `/api/v1/namespaces/${namespace}/serviceaccounts`,
   ClusterRole: () => '/apis/rbac.authorization.k8s.io/v1/clusterroles',
   ClusterRoleBinding: () => '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings',
-  Role: (n) => `/apis/rbac.authorization.k8s.io/v1/namespaces/${n}/roles`,
-  RoleBinding: (n) => `/apis/rbac.authorization.k8s.io/v1/namespaces/${n}/rolebindings`,
-  Deployment: (n) => `/apis/apps/v1/namespaces/${n}/deployments`,
+  Role: (namespace) => `/apis/rbac.authorization.k8s.io/v1/namespaces/${namespace}/roles`,
+  RoleBinding: (namespace) => `/apis/rbac.authorization.k8s.io/v1/namespaces/${namespace}/rolebindings`,
+  Deployment: (namespace) => `/apis/apps/v1/namespaces/${namespace}/deployments`,
 };
 
 /** Applies the shipped manifests like `kubectl apply -f`, in the order given in docs/automation/tls-rotation.md. */
@@ -36,27 +36,29 @@ export async function applyManifests(call: Call): Promise<void> {
   for (const file of ['namespace.yaml', 'crd.yaml', 'rbac.yaml', 'deployment.yaml']) {
     for (const document of parseAllDocuments(await readFile(new URL(file, MANIFESTS), 'utf8'))) {
       const object = document.toJS() as { kind: string; metadata: { namespace?: string } };
-      const where = PATHS[object.kind]?.(object.metadata.namespace ?? '') ?? '';
+      const apiPath = PATHS[object.kind]?.(object.metadata.namespace ?? '') ?? '';
       // Validate strictly, because an unknown field is a bug in our manifests.
-      await must(call, 'POST', `${where}?fieldValidation=Strict`, object as unknown as Json);
+      await must(call, 'POST', `${apiPath}?fieldValidation=Strict`, object as unknown as Json);
     }
   }
-  await waitFor('the CRD', async () => (await call('GET', GROUP)).status === 200, { limitMs: 60_000 });
+  await waitFor('the CRD', async () => (await call('GET', INGRESS_TLS_PATH)).status === 200, {
+    limitMs: 60_000,
+  });
 }
 
 export async function must(
   call: Call,
   method: string,
-  where: string,
+  apiPath: string,
   body?: Json,
   type?: string,
 ): Promise<Json> {
-  const how = {
+  const options = {
     ...(body === undefined ? {} : { body: fromPlain(body) }),
     ...(type === undefined ? {} : { type }),
   };
-  const { status, value } = await call(method, where, how);
-  if (status >= 300) throw new Error(`${method} ${where}: ${status} ${JSON.stringify(toPlainSafe(value))}`);
+  const { status, value } = await call(method, apiPath, options);
+  if (status >= 300) throw new Error(`${method} ${apiPath}: ${status} ${JSON.stringify(toPlainSafe(value))}`);
   return toPlainSafe(value) as Json;
 }
 
@@ -69,8 +71,8 @@ export async function restrictedKubeconfig(
   kube: Pick<Kube, 'call' | 'url' | 'ca'>,
   dir: string,
 ): Promise<string> {
-  const where = '/api/v1/namespaces/colonnade/serviceaccounts/tls-rotator/token';
-  const { status } = await must(kube.call, 'POST', where, { spec: { expirationSeconds: 7200 } });
+  const apiPath = '/api/v1/namespaces/colonnade/serviceaccounts/tls-rotator/token';
+  const { status } = await must(kube.call, 'POST', apiPath, { spec: { expirationSeconds: 7200 } });
   const { token } = status as { token: string };
   return writeKubeconfig(dir, { url: kube.url, ca: kube.ca, token });
 }
@@ -115,7 +117,7 @@ export async function startRotator(
     destination: { write: (line: string) => void lines.push(JSON.parse(line) as Json) },
   });
   const spoolDir = path.join(dir.path, 'spool');
-  const config = readTlsRotatorConfig({ ...rotatorEnv(kubeconfigFile, spoolDir), ...env });
+  const config = readTlsRotatorConfig({ ...buildRotatorEnv(kubeconfigFile, spoolDir), ...env });
   const service = await createTlsRotator(config, { logger });
   return {
     service,
@@ -129,7 +131,7 @@ export async function startRotator(
 }
 
 /** Returns settings with short timeouts and no reachable NATS server. */
-function rotatorEnv(kubeconfigFile: string, spoolDir: string): Record<string, string> {
+function buildRotatorEnv(kubeconfigFile: string, spoolDir: string): Record<string, string> {
   return {
     KUBECONFIG_FILE: kubeconfigFile,
     ALLOWED_SOURCE_NAMESPACES: 'ingress',
@@ -155,12 +157,12 @@ export async function startRotatorProcess(
 ): Promise<RotatorProcess> {
   const logFile = path.join(dir, `rotator-${randomUUID().slice(0, 8)}.log`);
   const { PATH = '', NODE_COMPILE_CACHE = path.join(dir, 'compiled') } = process.env;
-  const own = { PATH, NODE_COMPILE_CACHE, ...rotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
+  const baseEnv = { PATH, NODE_COMPILE_CACHE, ...buildRotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
   const child = await startChild({
     command: process.execPath,
     args: [programOf('tls-rotator')],
     logFile,
-    env: { ...own, ...env },
+    env: { ...baseEnv, ...env },
   });
   return {
     async log() {
@@ -181,8 +183,8 @@ const base64 = (text: string) => Buffer.from(text).toString('base64');
 export function createCluster(call: Call) {
   const secretPath = (namespace: string, name = 'ingress-tls') =>
     `/api/v1/namespaces/${namespace}/secrets/${name}`;
-  const merge = (where: string, body: Json) =>
-    must(call, 'PATCH', where, body, 'application/merge-patch+json');
+  const merge = (apiPath: string, body: Json) =>
+    must(call, 'PATCH', apiPath, body, 'application/merge-patch+json');
   return {
     merge,
     secretPath,
@@ -191,11 +193,11 @@ export function createCluster(call: Call) {
     async secret(
       namespace: string,
       texts: Readonly<Record<string, string>>,
-      more: Json = {},
+      overrides: Json = {},
       name = 'ingress-tls',
     ) {
       const data = Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, base64(text)]));
-      const body = { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace }, data, ...more };
+      const body = { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace }, data, ...overrides };
       return must(call, 'POST', `/api/v1/namespaces/${namespace}/secrets`, body);
     },
     setSecret: (namespace: string, texts: Readonly<Record<string, string | null>>, name?: string) =>
@@ -214,19 +216,20 @@ export function createCluster(call: Call) {
     },
     objectOf: async (namespace: string, name?: string) => must(call, 'GET', secretPath(namespace, name)),
     apply: (name: string, spec: Json) =>
-      must(call, 'POST', GROUP, {
+      must(call, 'POST', INGRESS_TLS_PATH, {
         apiVersion: 'tls.dropapp.ru/v1alpha1',
         kind: 'IngressTLS',
         metadata: { name },
         spec,
       }),
-    change: (name: string, spec: Json) => merge(`${GROUP}/${name}`, { spec }),
-    annotate: (name: string, annotations: Json) => merge(`${GROUP}/${name}`, { metadata: { annotations } }),
-    remove: (where: string) => call('DELETE', where),
-    removeIngress: (name: string) => call('DELETE', `${GROUP}/${name}`),
-    ingressThere: async (name: string) => (await call('GET', `${GROUP}/${name}`)).status === 200,
+    change: (name: string, spec: Json) => merge(`${INGRESS_TLS_PATH}/${name}`, { spec }),
+    annotate: (name: string, annotations: Json) =>
+      merge(`${INGRESS_TLS_PATH}/${name}`, { metadata: { annotations } }),
+    remove: (apiPath: string) => call('DELETE', apiPath),
+    removeIngress: (name: string) => call('DELETE', `${INGRESS_TLS_PATH}/${name}`),
+    ingressThere: async (name: string) => (await call('GET', `${INGRESS_TLS_PATH}/${name}`)).status === 200,
     async status(name: string): Promise<Status & { conditions: NonNullable<Status['conditions']> }> {
-      const { status = {} } = (await must(call, 'GET', `${GROUP}/${name}`)) as { status?: Status };
+      const { status = {} } = (await must(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as { status?: Status };
       return { conditions: [], ...status };
     },
     /**
@@ -234,36 +237,39 @@ export function createCluster(call: Call) {
      * @returns the message
      */
     async until(name: string, type: string, expected: string, pattern = /^/u): Promise<string> {
-      const look = async () => {
-        const found = (await this.status(name)).conditions.find((c) => c.type === type);
-        const isIt = `${found?.status} ${found?.reason}` === expected && pattern.test(found?.message ?? '');
-        if (isIt && (await this.condition(name, type)) === expected) return found;
-        throw new Error(JSON.stringify(found));
+      const poll = async () => {
+        const condition = (await this.status(name)).conditions.find((candidate) => candidate.type === type);
+        const isMatch =
+          `${condition?.status} ${condition?.reason}` === expected && pattern.test(condition?.message ?? '');
+        if (isMatch && (await this.condition(name, type)) === expected) return condition;
+        throw new Error(JSON.stringify(condition));
       };
-      return (await waitFor(`${type} ${expected}`, look, { limitMs: 240_000, everyMs: 200 })).message;
+      return (await waitFor(`${type} ${expected}`, poll, { limitMs: 240_000, everyMs: 200 })).message;
     },
     /**
      * Waits for a Kubernetes Event that matches the pattern when formatted as `reportingComponent type reason message`.
      * @returns all matching events
      */
     untilEvent(pattern: RegExp): Promise<string[]> {
-      const look = async () => {
+      const poll = async () => {
         const { items } = await must(call, 'GET', '/api/v1/namespaces/default/events');
-        const lines = (items as Json[]).map((e) =>
-          [e.reportingComponent, e.type, e.reason, e.message].join(' '),
+        const lines = (items as Json[]).map((event) =>
+          [event.reportingComponent, event.type, event.reason, event.message].join(' '),
         );
-        const found = lines.filter((line) => pattern.test(line));
-        return found.length > 0 ? found : undefined;
+        const matches = lines.filter((line) => pattern.test(line));
+        return matches.length > 0 ? matches : undefined;
       };
-      return waitFor(`an Event ${pattern}`, look, { limitMs: 60_000, everyMs: 200 });
+      return waitFor(`an Event ${pattern}`, poll, { limitMs: 60_000, everyMs: 200 });
     },
     async condition(name: string, type: string): Promise<string> {
       const { conditions, observedGeneration } = await this.status(name);
-      const found = conditions.find((c) => c.type === type);
-      const { metadata } = (await must(call, 'GET', `${GROUP}/${name}`)) as {
+      const condition = conditions.find((candidate) => candidate.type === type);
+      const { metadata } = (await must(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as {
         metadata: { generation: number };
       };
-      return observedGeneration === metadata.generation ? `${found?.status} ${found?.reason}` : 'not seen';
+      return observedGeneration === metadata.generation
+        ? `${condition?.status} ${condition?.reason}`
+        : 'not seen';
     },
   };
 }

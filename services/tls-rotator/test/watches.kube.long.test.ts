@@ -13,13 +13,15 @@ import { type Reflector, startReflector } from '../src/kube/reflector.ts';
 import { createCluster, must, writeKubeconfig } from './support.ts';
 
 /** A proxy to the API server that can go silent, keeping connections open but forwarding nothing. */
-async function startSilentWay(target: number): Promise<AsyncDisposable & { port: number; silence(): void }> {
+async function startSilenceableProxy(
+  target: number,
+): Promise<AsyncDisposable & { port: number; silence(): void }> {
   const pairs = new Set<[Socket, Socket]>();
-  const server: Server = createServer((near) => {
-    const far = connect(target, '127.0.0.1');
-    const pair: [Socket, Socket] = [near, far];
+  const server: Server = createServer((downstream) => {
+    const upstream = connect(target, '127.0.0.1');
+    const pair: [Socket, Socket] = [downstream, upstream];
     pairs.add(pair);
-    near.pipe(far).pipe(near);
+    downstream.pipe(upstream).pipe(downstream);
     for (const socket of pair) {
       socket.on('error', () => {});
       socket.on('close', () => pairs.delete(pair));
@@ -29,9 +31,9 @@ async function startSilentWay(target: number): Promise<AsyncDisposable & { port:
   return {
     port: (server.address() as AddressInfo).port,
     silence() {
-      for (const [near, far] of pairs) {
-        near.unpipe(far);
-        far.unpipe(near);
+      for (const [downstream, upstream] of pairs) {
+        downstream.unpipe(upstream);
+        upstream.unpipe(downstream);
       }
     },
     async [Symbol.asyncDispose]() {
@@ -52,11 +54,11 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
   let dir: TempDir;
   let kube: Kube;
   let client: KubeClient;
-  let seen: string[];
-  const watcher = {
-    relisted: () => void seen.push('listed'),
-    watchSilent: () => void seen.push('silent'),
-    watchFailed: (_path: string, { code }: { code: string }) => void seen.push(code),
+  let calls: string[];
+  const telemetry = {
+    relisted: () => void calls.push('listed'),
+    watchSilent: () => void calls.push('silent'),
+    watchFailed: (_path: string, { code }: { code: string }) => void calls.push(code),
   };
   before(async () => {
     dir = await tempDir('watches');
@@ -68,7 +70,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
   });
 
   const open = async (url: string, { wrap = (real) => real, ...options }: OpenOptions = {}) => {
-    seen = [];
+    calls = [];
     const file = await writeKubeconfig(dir.path, { url, ca: kube.ca, token: 'admin-token' });
     client = createKubeClient(file);
     return startReflector<string>(wrap(client), {
@@ -77,11 +79,11 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
       onChange: () => {},
       relistMs: 600_000,
       silenceMs: 60_000,
-      watcher,
+      watcher: telemetry,
       ...options,
     });
   };
-  const untilHas = (reflector: Reflector<string>, key: string) =>
+  const waitForKey = (reflector: Reflector<string>, key: string) =>
     waitFor(key, () => reflector.get(key) !== undefined, { limitMs: 90_000 });
   const cluster = () => createCluster(kube.call);
 
@@ -90,26 +92,26 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     await reflector.synced;
     assert.ok(reflector.get('default'));
     await cluster().namespace('first');
-    await untilHas(reflector, 'first');
-    assert.deepEqual(seen, ['listed']);
+    await waitForKey(reflector, 'first');
+    assert.deepEqual(calls, ['listed']);
     client[Symbol.dispose]();
   });
 
   test('detects a watch that dies silently, and catches up on missed changes', async () => {
-    await using way = await startSilentWay(Number(new URL(kube.url).port));
-    await using reflector = await open(`https://127.0.0.1:${way.port}`, { silenceMs: 1500 });
+    await using proxy = await startSilenceableProxy(Number(new URL(kube.url).port));
+    await using reflector = await open(`https://127.0.0.1:${proxy.port}`, { silenceMs: 1500 });
     await reflector.synced;
-    way.silence();
+    proxy.silence();
     await cluster().namespace('meanwhile');
-    await untilHas(reflector, 'meanwhile');
-    assert.ok(seen.includes('silent'), seen.join());
+    await waitForKey(reflector, 'meanwhile');
+    assert.ok(calls.includes('silent'), calls.join());
     client[Symbol.dispose]();
   });
 
   test('lists again when the relist interval has passed', async () => {
     await using reflector = await open(kube.url, { relistMs: 300 });
     await reflector.synced;
-    await waitFor('more lists', () => seen.filter((s) => s === 'listed').length >= 3);
+    await waitFor('more lists', () => calls.filter((entry) => entry === 'listed').length >= 3);
     client[Symbol.dispose]();
   });
 
@@ -146,26 +148,32 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
 
   test('waits out the 429 from a cache that is not ready, as happens right after a CRD is created', async () => {
     const path = await makeUnreadyCrd();
-    using asker = createKubeClient(
+    using adminClient = createKubeClient(
       await writeKubeconfig(dir.path, { url: kube.url, ca: kube.ca, token: 'admin-token' }),
     );
     const refusal = await waitFor('the 429', async () => {
-      const watching = asker.watch(path, { resourceVersion: '1' }, () => {}, AbortSignal.timeout(10_000));
-      const thrown = await watching.catch((error) => error);
-      assert.equal(thrown?.code, 'rate_limited');
-      return thrown;
+      const watching = adminClient.watch(
+        path,
+        { resourceVersion: '1' },
+        () => {},
+        AbortSignal.timeout(10_000),
+      );
+      const error = await watching.catch((error) => error);
+      assert.equal(error?.code, 'rate_limited');
+      return error;
     });
-    const told = [refusal];
+    const pendingErrors = [refusal];
     // Make the reflector's first watch fail with the error that the API server just returned.
     const wrap = (real: KubeClient): KubeClient => ({
       ...real,
-      watch: (...asked) => (told.length > 0 ? Promise.reject(told.pop()) : real.watch(...asked)),
+      watch: (...args) =>
+        pendingErrors.length > 0 ? Promise.reject(pendingErrors.pop()) : real.watch(...args),
     });
     await using reflector = await open(kube.url, { wrap });
-    await waitFor('the second list', () => seen.filter((s) => s === 'listed').length === 2);
+    await waitFor('the second list', () => calls.filter((entry) => entry === 'listed').length === 2);
     await cluster().namespace('after-refusal');
-    await untilHas(reflector, 'after-refusal');
-    assert.deepEqual(seen, ['listed', 'rate_limited', 'listed']);
+    await waitForKey(reflector, 'after-refusal');
+    assert.deepEqual(calls, ['listed', 'rate_limited', 'listed']);
     client[Symbol.dispose]();
   });
 
@@ -177,13 +185,13 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     await kube.restartApiserver();
     await cluster().namespace('afterwards');
     const lines: string[] = [];
-    const note = (line: string) => void lines.push(line);
+    const recordLine = (line: string) => void lines.push(line);
     const query = { resourceVersion: version };
     await client
-      .watch('/api/v1/namespaces', query, note, AbortSignal.timeout(30_000))
-      .catch(({ code }: { code: string }) => note(code));
+      .watch('/api/v1/namespaces', query, recordLine, AbortSignal.timeout(30_000))
+      .catch(({ code }: { code: string }) => recordLine(code));
     assert.match(lines.join(), /"code":410|expired/u);
-    for (const name of ['before', 'afterwards']) await untilHas(reflector, name);
+    for (const name of ['before', 'afterwards']) await waitForKey(reflector, name);
     client[Symbol.dispose]();
   });
 
@@ -191,35 +199,35 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     await using first = await open(kube.url);
     await first.synced;
     const real = client;
-    let old = true;
-    const answers: string[] = [];
+    let isStale = true;
+    const responses: string[] = [];
     // Simulate a watch that resumes too late, so that the API server itself reports the version as gone.
     client = {
       ...real,
       watch: (path, query, onLine, signal) => {
-        const resourceVersion = old ? '1' : (query.resourceVersion ?? '');
-        old = false;
-        const note = (line: string) => {
-          answers.push(line);
+        const resourceVersion = isStale ? '1' : (query.resourceVersion ?? '');
+        isStale = false;
+        const recordLine = (line: string) => {
+          responses.push(line);
           onLine(line);
         };
-        return real.watch(path, { ...query, resourceVersion }, note, signal);
+        return real.watch(path, { ...query, resourceVersion }, recordLine, signal);
       },
     };
-    seen = [];
+    calls = [];
     await using reflector = startReflector<string>(client, {
       path: '/api/v1/namespaces',
       keep: ({ metadata }) => metadata.resourceVersion,
       onChange: () => {},
       relistMs: 600_000,
       silenceMs: 60_000,
-      watcher,
+      watcher: telemetry,
     });
-    await waitFor('the second list', () => seen.filter((s) => s === 'listed').length === 2);
-    assert.match(answers.join(), /"code":410|Expired/u);
+    await waitFor('the second list', () => calls.filter((entry) => entry === 'listed').length === 2);
+    assert.match(responses.join(), /"code":410|Expired/u);
     await cluster().namespace('after-gone');
-    await untilHas(reflector, 'after-gone');
-    assert.deepEqual(seen, ['listed', 'listed']);
+    await waitForKey(reflector, 'after-gone');
+    assert.deepEqual(calls, ['listed', 'listed']);
     real[Symbol.dispose]();
   });
 });

@@ -34,7 +34,7 @@ export type Backend = {
 };
 
 /** A backend is reported as failing after this many consecutive failures to start. */
-const FAILING_AFTER = 3;
+const FAILED_STARTS_THRESHOLD = 3;
 
 /**
  * Builds the job that starts a backend and feeds it events, until the job stops or the backend's `turn` signal aborts.
@@ -50,7 +50,7 @@ export function feedBackend(
     async run({ signal }) {
       await backend.run(signal);
       if (signal.aborted) return;
-      if (failedStarts >= FAILING_AFTER) telemetry.backendWorks(name);
+      if (failedStarts >= FAILED_STARTS_THRESHOLD) telemetry.backendWorks(name);
       failedStarts = 0;
       await bus.consume(
         backend.consumer,
@@ -69,7 +69,7 @@ export function feedBackend(
     countFailure(error) {
       failedStarts += 1;
       telemetry.countBatchFailure(name, toColonnadeError(error));
-      if (failedStarts === FAILING_AFTER) telemetry.backendFailing(name, error);
+      if (failedStarts === FAILED_STARTS_THRESHOLD) telemetry.backendFailing(name, error);
     },
     logFailure: (error) => telemetry.batchFailed(name, toColonnadeError(error), failedStarts),
   };

@@ -20,7 +20,7 @@ type Progress = { open: number; deadLetters: (() => Promise<void>)[] };
 
 const NAME = 'webhook';
 /** An interrupted message is redelivered immediately, so that it can be skipped or go to another replica. */
-const AGAIN: Verdict = { kind: 'later', delayMs: 1 };
+const REDELIVER_NOW: Verdict = { kind: 'later', delayMs: 1 };
 
 /** Creates a function that delivers one batch to the webhook and returns a verdict for each message. */
 export function createDeliverer(options: DeliverOptions, deps: Deps) {
@@ -29,8 +29,10 @@ export function createDeliverer(options: DeliverOptions, deps: Deps) {
     stream: string,
     signal: AbortSignal,
   ): Promise<readonly Verdict[]> => {
-    const progress = new Map(batch.map((d): [Delivery, Progress] => [d, { open: 0, deadLetters: [] }]));
-    const lose = (
+    const progress = new Map(
+      batch.map((delivery): [Delivery, Progress] => [delivery, { open: 0, deadLetters: [] }]),
+    );
+    const addDeadLetter = (
       delivery: Delivery,
       index: number,
       bytes: Uint8Array,
@@ -41,28 +43,28 @@ export function createDeliverer(options: DeliverOptions, deps: Deps) {
         deps.publishDeadLetter({ ...delivery, payload: bytes }, { reason, detail, stream, index });
       progress.get(delivery)?.deadLetters.push(publishDeadLetter);
     };
-    const items = batch.flatMap((delivery) => prepare(delivery, options, lose, deps.telemetry));
-    for (const { delivery } of items) stepOf(progress, delivery).open += 1;
+    const items = batch.flatMap((delivery) => prepareItems(delivery, options, addDeadLetter, deps.telemetry));
+    for (const { delivery } of items) getProgress(progress, delivery).open += 1;
     for (const list of splitLists(items, options.limits)) {
-      const sent = await deps.sendList(list, signal).catch(() => undefined);
-      if (sent === undefined) break;
-      for (const { delivery } of list) stepOf(progress, delivery).open -= 1;
-      for (const { item, status } of sent.refused) {
+      const result = await deps.sendList(list, signal).catch(() => undefined);
+      if (result === undefined) break;
+      for (const { delivery } of list) getProgress(progress, delivery).open -= 1;
+      for (const { item, status } of result.refused) {
         const { delivery, index, bytes } = item;
-        lose(delivery, index, bytes, 'refused_by_webhook', `HTTP ${status}`);
+        addDeadLetter(delivery, index, bytes, 'refused_by_webhook', `HTTP ${status}`);
       }
-      report(deps.telemetry, list);
+      recordDelivery(deps.telemetry, list);
     }
-    return batch.map((delivery) => verdictOf(stepOf(progress, delivery)));
+    return batch.map((delivery) => toVerdict(getProgress(progress, delivery)));
   };
 }
 
-function stepOf(progress: ReadonlyMap<Delivery, Progress>, delivery: Delivery): Progress {
+function getProgress(progress: ReadonlyMap<Delivery, Progress>, delivery: Delivery): Progress {
   return progress.get(delivery) as Progress;
 }
 
-function verdictOf({ open, deadLetters }: Progress): Verdict {
-  if (open > 0) return AGAIN;
+function toVerdict({ open, deadLetters }: Progress): Verdict {
+  if (open > 0) return REDELIVER_NOW;
   if (deadLetters.length === 0) return DONE;
   return {
     kind: 'poison',
@@ -72,11 +74,11 @@ function verdictOf({ open, deadLetters }: Progress): Verdict {
   };
 }
 
-/** Returns the events of a message that should be sent, and passes those that can never be sent to `lose`. */
-function prepare(
+/** Returns the events of a message that should be sent, and passes those that can never be sent to `addDeadLetter`. */
+function prepareItems(
   delivery: Delivery,
   { limits, filter }: DeliverOptions,
-  lose: (
+  addDeadLetter: (
     delivery: Delivery,
     index: number,
     bytes: Uint8Array,
@@ -86,27 +88,27 @@ function prepare(
   telemetry: Telemetry,
 ): MessageItem[] {
   const items: MessageItem[] = [];
-  for (const [index, read] of readMessage(delivery.payload).entries()) {
-    if (!read.ok) {
-      lose(delivery, index, read.bytes, read.reason, read.detail);
+  for (const [index, parsed] of readMessage(delivery.payload).entries()) {
+    if (!parsed.ok) {
+      addDeadLetter(delivery, index, parsed.bytes, parsed.reason, parsed.detail);
       continue;
     }
-    const taken = applyFilter(read, filter);
-    if (taken === undefined) {
+    const filtered = applyFilter(parsed, filter);
+    if (filtered === undefined) {
       telemetry.counted(NAME, 'filtered', 1);
       continue;
     }
-    const bytes = fitEvent(taken.bytes, taken.event, limits);
+    const bytes = fitEvent(filtered.bytes, filtered.event, limits);
     if (bytes !== undefined) items.push({ delivery, index, bytes });
     else {
       const detail = `over ${limits.maxEventBytes} bytes without its bodies`;
-      lose(delivery, index, read.bytes, 'too_large', detail);
+      addDeadLetter(delivery, index, parsed.bytes, 'too_large', detail);
     }
   }
   return items;
 }
 
-function report(telemetry: Telemetry, list: readonly MessageItem[]): void {
+function recordDelivery(telemetry: Telemetry, list: readonly MessageItem[]): void {
   telemetry.counted(NAME, 'taken', list.length);
   const oldest = list[0]?.delivery.storedAtNs ?? 0n;
   telemetry.batchTaken(NAME, list.length, Date.now() - Number(oldest / 1_000_000n));

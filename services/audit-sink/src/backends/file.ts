@@ -44,11 +44,11 @@ const FILL_MS = 50;
  * Adds a signal that aborts if the lock file is removed, because another process could then create and lock a new file.
  */
 function watchLock(lock: FileLock): Hold {
-  const hold = watchHold(lock.isHeld);
+  const monitor = watchHold(lock.isHeld);
   return {
-    ...hold,
+    ...monitor,
     [Symbol.dispose]() {
-      hold[Symbol.dispose]();
+      monitor[Symbol.dispose]();
       lock[Symbol.dispose]();
     },
   };
@@ -63,9 +63,9 @@ export function createFileBackend(
   const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
   const names = namesOf(options.path);
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
-  let lead: Hold | undefined;
+  let heldLock: Hold | undefined;
   const persister = createPersister(telemetry, () => {
-    if (lead?.isHeld() !== true) throw new ColonnadeError('unavailable', `${names.lock} was removed`);
+    if (heldLock?.isHeld() !== true) throw new ColonnadeError('unavailable', `${names.lock} was removed`);
   });
   const housekeeping = createHousekeeping({
     ...options,
@@ -74,7 +74,7 @@ export function createFileBackend(
     telemetry,
     logName: path.basename(options.path),
     inTurn: persister.inTurn,
-    isLocked: () => lead?.isHeld() === true,
+    isLocked: () => heldLock?.isHeld() === true,
     wakePruning,
     dateGuard: deps.dateGuard,
   });
@@ -92,8 +92,8 @@ export function createFileBackend(
     await persister.idle();
     await writer?.close();
     writer = undefined;
-    lead?.[Symbol.dispose]();
-    lead = undefined;
+    heldLock?.[Symbol.dispose]();
+    heldLock = undefined;
   };
   return {
     name: NAME,
@@ -106,15 +106,15 @@ export function createFileBackend(
     }),
     async run(signal) {
       await mkdir(names.dir, { recursive: true, mode: 0o700 });
-      if (lead?.lost.aborted === true) {
+      if (heldLock?.lost.aborted === true) {
         telemetry.lockLost(names.lock);
         await stepDown();
       }
-      if (lead === undefined) {
-        const waiting = () => telemetry.waitingForLock(options.path);
-        const lock = await acquireFileLock(names.lock, signal, waiting);
+      if (heldLock === undefined) {
+        const onWait = () => telemetry.waitingForLock(options.path);
+        const lock = await acquireFileLock(names.lock, signal, onWait);
         if (lock === undefined) return;
-        lead = watchLock(lock);
+        heldLock = watchLock(lock);
       }
       const state = await bus.consumerState(consumer);
       const sync = options.fsync !== 'never';
@@ -126,7 +126,7 @@ export function createFileBackend(
       isReopened = true;
       housekeeping.opened(writer);
     },
-    turn: () => lead?.lost ?? AbortSignal.abort(),
+    turn: () => heldLock?.lost ?? AbortSignal.abort(),
     process(batch, signal) {
       if (writer === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
       return takeBatch(writer, batch, signal);
@@ -139,8 +139,8 @@ export function createFileBackend(
     housekeeping,
     check: persister.check,
     async reopen() {
-      const open = writer;
-      if (open !== undefined) await persister.inTurn(open.reopen).catch(() => {});
+      const currentWriter = writer;
+      if (currentWriter !== undefined) await persister.inTurn(currentWriter.reopen).catch(() => {});
     },
   };
 }

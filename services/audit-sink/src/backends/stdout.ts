@@ -30,15 +30,15 @@ export function createStdoutBackend(
     async process(batch: readonly Delivery[]) {
       const lines: Uint8Array[] = [];
       for (const delivery of batch) {
-        for (const [index, read] of readMessage(delivery.payload).entries()) {
-          if (!read.ok) {
-            const { reason, detail, bytes } = read;
+        for (const [index, parsed] of readMessage(delivery.payload).entries()) {
+          if (!parsed.ok) {
+            const { reason, detail, bytes } = parsed;
             await publishDeadLetter({ ...delivery, payload: bytes }, { reason, detail, stream, index });
             continue;
           }
-          const taken = applyFilter(read, options.filter);
-          if (taken === undefined) telemetry.counted(NAME, 'filtered', 1);
-          else lines.push(lineOf(options.format, taken.bytes, taken.text, taken.event), LINE_END);
+          const filtered = applyFilter(parsed, options.filter);
+          if (filtered === undefined) telemetry.counted(NAME, 'filtered', 1);
+          else lines.push(lineOf(options.format, filtered.bytes, filtered.text, filtered.event), LINE_END);
         }
       }
       await write(Buffer.concat(lines));

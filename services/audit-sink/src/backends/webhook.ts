@@ -37,7 +37,7 @@ const SKIP_LATER: Verdict = { kind: 'later', delayMs: 500 };
 const SKIP_WAIT_MS = 2000;
 
 /** The grace period for a request in flight when the sink stops. The process is killed after ten seconds. */
-const LAST_TRY_MS = 4000;
+const SHUTDOWN_GRACE_MS = 4000;
 
 /**
  * Implements the Kubernetes audit webhook. It sends EventLists in stream order, one request at a time, and delivers
@@ -50,8 +50,8 @@ export function createWebhookBackend(
   const { bus, telemetry } = deps;
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   const recordGap = createGapRecorder(bus, NAME, telemetry);
-  let skipping = new AbortController();
-  const sendList = createListSender(createSendOptions(options, telemetry, () => skipping.signal));
+  let skipController = new AbortController();
+  const sendList = createListSender(createSendOptions(options, telemetry, () => skipController.signal));
   const deliver = createDeliverer(options, { publishDeadLetter, sendList, telemetry });
   let stream: string | undefined;
   let skipSeq = 0;
@@ -66,7 +66,7 @@ export function createWebhookBackend(
     ackedSeq = state.ackedSeq;
   };
   /** Records a gap for the messages in the batch that are being skipped, and returns those messages. */
-  const giveUp = async (batch: readonly Delivery[]) => {
+  const recordSkipped = async (batch: readonly Delivery[]) => {
     if (!batch.some(({ seq }) => seq <= skipSeq)) return new Set<Delivery>();
     observe(await bus.consumerState(auditWebhookConsumer));
     const skipped = batch.filter(({ seq }) => seq <= skipSeq);
@@ -87,20 +87,26 @@ export function createWebhookBackend(
             fillMs: options.batchMaxWaitMs,
           },
     async run(signal) {
-      signal.addEventListener('abort', () => setTimeout(() => skipping.abort(), LAST_TRY_MS).unref(), {
-        once: true,
-      });
+      signal.addEventListener(
+        'abort',
+        () => setTimeout(() => skipController.abort(), SHUTDOWN_GRACE_MS).unref(),
+        {
+          once: true,
+        },
+      );
       stream = (await bus.consumerState(auditWebhookConsumer)).stream.created;
     },
     async process(batch, signal) {
-      const skipped = await giveUp(batch);
+      const skipped = await recordSkipped(batch);
       // Postpone the other messages, because sending them to a dead webhook would hold up the skipping.
-      if (isSkipping()) return batch.map((d) => (skipped.has(d) ? DONE : SKIP_LATER));
-      const rest = batch.filter((d) => !skipped.has(d));
-      const stop = AbortSignal.any([signal, skipping.signal]);
-      const answers = await deliver(rest, stream ?? '', stop);
-      const verdicts = new Map(rest.map((d, i): [Delivery, Verdict] => [d, answers[i] as Verdict]));
-      return batch.map((d) => verdicts.get(d) ?? DONE);
+      if (isSkipping()) return batch.map((delivery) => (skipped.has(delivery) ? DONE : SKIP_LATER));
+      const rest = batch.filter((delivery) => !skipped.has(delivery));
+      const stop = AbortSignal.any([signal, skipController.signal]);
+      const results = await deliver(rest, stream ?? '', stop);
+      const verdicts = new Map(
+        rest.map((delivery, i): [Delivery, Verdict] => [delivery, results[i] as Verdict]),
+      );
+      return batch.map((delivery) => verdicts.get(delivery) ?? DONE);
     },
     async shutdown() {
       options.poster[Symbol.dispose]();
@@ -113,8 +119,8 @@ export function createWebhookBackend(
       if (seq <= skipSeq) return;
       skipSeq = seq;
       skipUntilMs = performance.now() + SKIP_WAIT_MS;
-      skipping.abort();
-      skipping = new AbortController();
+      skipController.abort();
+      skipController = new AbortController();
     },
   };
 }
@@ -122,23 +128,23 @@ export function createWebhookBackend(
 function createSendOptions(
   options: WebhookBackendOptions,
   telemetry: Telemetry,
-  giveUp: () => AbortSignal,
+  getSkipSignal: () => AbortSignal,
 ): SendOptions {
-  let failing = false;
+  let isFailing = false;
   return {
     // Starting a skip aborts the request. Otherwise a slow webhook could delay the skip by half a minute.
-    post: (body) => options.poster.post(body, giveUp()),
+    post: (body) => options.poster.post(body, getSkipSignal()),
     throttle: createThrottle(options.throttleQps, options.throttleBurst),
     initialBackoffMs: options.initialBackoffMs,
     onAnswer: telemetry.webhookAnswered,
     onFailure(error, attempt) {
-      if (failing) return telemetry.batchFailed(NAME, error, attempt);
-      failing = true;
+      if (isFailing) return telemetry.batchFailed(NAME, error, attempt);
+      isFailing = true;
       telemetry.backendFailing(NAME, error);
     },
     onSuccess() {
-      if (failing) telemetry.backendWorks(NAME);
-      failing = false;
+      if (isFailing) telemetry.backendWorks(NAME);
+      isFailing = false;
     },
   };
 }

@@ -22,11 +22,11 @@ export type Chunk = { data: Buffer; records: Buffer; point: ChainPoint; stretche
 
 const LINE_END = Buffer.from('\n');
 
-export function countFitting(entries: readonly Entry[], room: number): number {
-  let left = room;
+export function countFitting(entries: readonly Entry[], capacityBytes: number): number {
+  let remainingBytes = capacityBytes;
   for (const [i, { lines }] of entries.entries()) {
-    for (const line of lines) left -= line.length + 1;
-    if (left < 0) return i;
+    for (const line of lines) remainingBytes -= line.length + 1;
+    if (remainingBytes < 0) return i;
   }
   return entries.length;
 }
@@ -37,9 +37,9 @@ export function buildChunk(
   { end, journalEnd, point }: { end: number; journalEnd: number; point: ChainPoint },
 ): Chunk {
   const stretches: Stretch[] = [];
-  const parts: Uint8Array[] = [];
+  const buffers: Uint8Array[] = [];
   let records = '';
-  let at = end;
+  let offset = end;
   let { head, seq: lastSeq, storedAtNs: lastStoredAtNs } = point;
   const add = (record: JournalRecord, oldest: string | undefined) => {
     const from = journalEnd + records.length;
@@ -50,18 +50,18 @@ export function buildChunk(
   };
   for (const { kind, seq, storedAtNs, lines, routineAt } of entries) {
     for (const [i, line] of lines.entries()) {
-      parts.push(line, LINE_END);
-      at += line.length + 1;
-      const part = i < lines.length - 1 ? 'p' : kind;
-      const next = nextHead(head, { kind: part, seq, storedAtNs }, line);
-      add({ kind: part, seq, storedAtNs, end: at, head: next }, routineAt?.[i]);
+      buffers.push(line, LINE_END);
+      offset += line.length + 1;
+      const recordKind = i < lines.length - 1 ? 'p' : kind;
+      const next = nextHead(head, { kind: recordKind, seq, storedAtNs }, line);
+      add({ kind: recordKind, seq, storedAtNs, end: offset, head: next }, routineAt?.[i]);
     }
-    if (lines.length === 0) add({ kind: 's', seq, storedAtNs, end: at, head }, '');
+    if (lines.length === 0) add({ kind: 's', seq, storedAtNs, end: offset, head }, '');
     lastSeq = seq;
     lastStoredAtNs = storedAtNs;
   }
   return {
-    data: Buffer.concat(parts),
+    data: Buffer.concat(buffers),
     records: Buffer.from(records, 'latin1'),
     point: { ...point, seq: lastSeq, storedAtNs: lastStoredAtNs, head },
     stretches,

@@ -12,17 +12,17 @@ export function openForWriting(file: string): Promise<FileHandle> {
  * Gives a new file the permissions of the one that it follows, such as read access for a log shipper's group. They are
  * not copied if the groups differ, because they would then apply to other people.
  */
-export async function keepMode(handle: FileHandle, earlier: Pick<Stats, 'mode' | 'gid'>): Promise<void> {
+export async function keepMode(handle: FileHandle, previous: Pick<Stats, 'mode' | 'gid'>): Promise<void> {
   const { mode, gid } = await handle.stat();
-  const wanted = (earlier.mode & 0o066) | FILE_MODE;
-  if (gid === earlier.gid && (mode & 0o666) !== wanted) await handle.chmod(wanted);
+  const desiredMode = (previous.mode & 0o066) | FILE_MODE;
+  if (gid === previous.gid && (mode & 0o666) !== desiredMode) await handle.chmod(desiredMode);
 }
 
 /** Writes all the bytes at an offset, continuing after partial writes. */
 export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
-  for (let done = 0; done < bytes.length; ) {
-    const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position + done);
-    done += bytesWritten;
+  for (let offset = 0; offset < bytes.length; ) {
+    const { bytesWritten } = await handle.write(bytes, offset, bytes.length - offset, position + offset);
+    offset += bytesWritten;
   }
 }
 
@@ -31,8 +31,8 @@ export async function inodeOf(file: string): Promise<{ inode: string; size: numb
   try {
     const { ino, dev, size } = await stat(file, { bigint: true });
     return { inode: `${dev}:${ino}`, size: Number(size) };
-  } catch (thrown) {
-    if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw thrown;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
   }
 }

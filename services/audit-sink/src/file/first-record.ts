@@ -13,12 +13,12 @@ export async function findUnreportedGap(
   names: FileNames,
   point: ChainPoint,
 ): Promise<Omit<Gap, 'backend'> | undefined> {
-  const older = (await names.list()).flatMap(({ journal }) => journal ?? []);
+  const rotatedJournals = (await names.list()).flatMap(({ journal }) => journal ?? []);
   let oldest: JournalEnd | undefined;
-  for (const file of [names.journal, ...older.reverse()]) {
+  for (const file of [names.journal, ...rotatedJournals.reverse()]) {
     const end = await readJournalEnd(file);
     if (end === undefined) continue;
-    if (end.last !== undefined) return changeOf(pointOf(end), point);
+    if (end.last !== undefined) return findGapBetween(pointOf(end), point);
     oldest = end;
   }
   // If rotation removed the earlier files, nothing is known about them.
@@ -26,10 +26,10 @@ export async function findUnreportedGap(
   return { reason: 'before_this_file', from: 1, to: point.seq, count: point.seq };
 }
 
-function changeOf(before: ChainPoint, now: ChainPoint): Omit<Gap, 'backend'> | undefined {
-  if (before.stream !== now.stream) {
-    return { reason: 'stream_recreated', from: before.seq, to: now.seq, count: 0 };
+function findGapBetween(before: ChainPoint, current: ChainPoint): Omit<Gap, 'backend'> | undefined {
+  if (before.stream !== current.stream) {
+    return { reason: 'stream_recreated', from: before.seq, to: current.seq, count: 0 };
   }
-  if (before.seq === now.seq) return undefined;
-  return { reason: 'stream_went_back', from: now.seq + 1, to: before.seq, count: 0 };
+  if (before.seq === current.seq) return undefined;
+  return { reason: 'stream_went_back', from: current.seq + 1, to: before.seq, count: 0 };
 }

@@ -28,7 +28,7 @@ export type Housekeeping = {
   prune(signal: AbortSignal): Promise<NextRound>;
 };
 
-const DOUBTED_DATE_PAUSE_MS = 3_600_000;
+const UNTRUSTED_DATE_PAUSE_MS = 3_600_000;
 const ANCHOR_BUDGET_MS = 3000;
 
 export function createHousekeeping(options: {
@@ -52,17 +52,17 @@ export function createHousekeeping(options: {
   const { bus, names, keep, telemetry, logName, format, inTurn } = options;
   let writer: Pick<Writer, 'point' | 'append'> | undefined;
   let anchoredHead = '';
-  let mayHaveDrafts = false;
+  let needsDraftCleanup = false;
 
-  const record = async (removal: Removal) => {
-    const open = writer;
-    if (open === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
-    await inTurn(() => open.append([removalEntry(removal, open.point(), format)]));
+  const recordRemoval = async (removal: Removal) => {
+    const currentWriter = writer;
+    if (currentWriter === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
+    await inTurn(() => currentWriter.append([removalEntry(removal, currentWriter.point(), format)]));
   };
   return {
     opened(newWriter) {
       writer = newWriter;
-      mayHaveDrafts = true;
+      needsDraftCleanup = true;
       options.wakePruning();
     },
     rotated(file) {
@@ -87,14 +87,14 @@ export function createHousekeeping(options: {
     },
     async prune(signal) {
       if (writer === undefined || !options.isLocked()) return;
-      if (mayHaveDrafts) {
-        mayHaveDrafts = false;
+      if (needsDraftCleanup) {
+        needsDraftCleanup = false;
         await removeDrafts(names).catch(telemetry.pruneFailed);
       }
       const nowMs = options.dateGuard?.trustedNowMs();
-      telemetry.removed(await pruneRotated(names, keep, nowMs, signal, record));
+      telemetry.removed(await pruneRotated(names, keep, nowMs, signal, recordRemoval));
       await cacheLatestTimes(names, signal);
-      return nowMs === undefined ? { pauseMs: DOUBTED_DATE_PAUSE_MS } : undefined;
+      return nowMs === undefined ? { pauseMs: UNTRUSTED_DATE_PAUSE_MS } : undefined;
     },
   };
 }

@@ -33,11 +33,11 @@ export async function readJournalEnd(file: string): Promise<JournalEnd | undefin
   if (handle === undefined) return undefined;
   await using _close = handle;
   const { size } = await handle.stat();
-  const head = await readPart(handle, 0, Math.min(size, HEADER_MAX_BYTES));
+  const head = await readRange(handle, 0, Math.min(size, HEADER_MAX_BYTES));
   const headerEnd = head.indexOf(0x0a) + 1;
   if (headerEnd === 0) return undefined;
   const header = readHeader(file, head.toString('utf8', 0, headerEnd - 1));
-  return { header, ...(await readLast(handle, headerEnd, size)) };
+  return { header, ...(await readLastRecord(handle, headerEnd, size)) };
 }
 
 function readHeader(file: string, line: string): JournalHeader {
@@ -55,10 +55,10 @@ function readHeader(file: string, line: string): JournalHeader {
 }
 
 /** Searches backward in increasingly large chunks for a record that completes its message. */
-async function readLast(handle: FileHandle, from: number, size: number) {
+async function readLastRecord(handle: FileHandle, from: number, size: number) {
   for (let length = TAIL_BYTES; ; length *= 4) {
     const start = Math.max(from, size - length);
-    const text = (await readPart(handle, start, size - start)).toString('latin1');
+    const text = (await readRange(handle, start, size - start)).toString('latin1');
     let end = text.lastIndexOf('\n');
     while (end >= 0) {
       const begin = text.lastIndexOf('\n', end - 1);
@@ -72,15 +72,15 @@ async function readLast(handle: FileHandle, from: number, size: number) {
   }
 }
 
-async function readPart(handle: FileHandle, position: number, length: number): Promise<Buffer> {
+async function readRange(handle: FileHandle, position: number, length: number): Promise<Buffer> {
   const buffer = Buffer.alloc(length);
-  let done = 0;
-  while (done < length) {
-    const { bytesRead } = await handle.read(buffer, done, length - done, position + done);
+  let offset = 0;
+  while (offset < length) {
+    const { bytesRead } = await handle.read(buffer, offset, length - offset, position + offset);
     if (bytesRead === 0) break;
-    done += bytesRead;
+    offset += bytesRead;
   }
-  return buffer.subarray(0, done);
+  return buffer.subarray(0, offset);
 }
 
 /**

@@ -12,8 +12,8 @@ export function lineOf(format: LogFormat, payload: Uint8Array, text: string, eve
   if (format === 'legacy') return Buffer.from(legacyLine(event));
   if (!/[\n\r\u2028\u2029]/u.test(text)) return payload;
   // In valid JSON, a raw newline can only appear between tokens.
-  const single = /[\n\r]/u.test(text) ? canonicalText(parseValue(text, { maxDepth: 512 })) : text;
-  return Buffer.from(single.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029'));
+  const singleLine = /[\n\r]/u.test(text) ? canonicalText(parseValue(text, { maxDepth: 512 })) : text;
+  return Buffer.from(singleLine.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029'));
 }
 
 type User = { username?: string; groups?: readonly string[] };
@@ -27,40 +27,40 @@ export function legacyLine(event: ParsedEvent): string {
   const sourceIPs = (event.sourceIPs ?? []) as readonly string[];
   const name = user.username ? user.username : '<none>';
   const groups = user.username && user.groups?.length ? quoteAll(user.groups) : '<none>';
-  const as = impersonated === undefined ? '<self>' : (impersonated.username ?? '');
+  const asUser = impersonated === undefined ? '<self>' : (impersonated.username ?? '');
   const asGroups = impersonated?.groups === undefined ? '<lookup>' : quoteAll(impersonated.groups);
   const fields: [string, string][] = [
     ['id', event.auditID],
     ['stage', event.stage],
     ['ip', sourceIPs[0] ?? '<unknown>'],
-    ['method', textOf(event.verb)],
+    ['method', stringOrEmpty(event.verb)],
     ['user', name],
     ['groups', groups],
-    ['as', as],
+    ['as', asUser],
     ['asgroups', asGroups],
-    ['user-agent', textOf(event.userAgent)],
+    ['user-agent', stringOrEmpty(event.userAgent)],
     ['namespace', namespace ? namespace : '<none>'],
-    ['uri', textOf(event.requestURI)],
+    ['uri', stringOrEmpty(event.requestURI)],
   ];
   const response = status === undefined ? '<deferred>' : String(status.code ?? 0);
-  const shown = fields.map(([key, value]) => `${key}=${goQuote(value)}`).join(' ');
-  return `${goTime(textOf(event.requestReceivedTimestamp))} AUDIT: ${shown} response="${response}"`;
+  const fieldsText = fields.map(([key, value]) => `${key}=${goQuote(value)}`).join(' ');
+  return `${formatGoTime(stringOrEmpty(event.requestReceivedTimestamp))} AUDIT: ${fieldsText} response="${response}"`;
 }
 
 function quoteAll(texts: readonly string[]): string {
   return texts.map(goQuote).join(',');
 }
 
-function textOf(field: unknown): string {
+function stringOrEmpty(field: unknown): string {
   return typeof field === 'string' ? field : '';
 }
 
 /** Go's RFC3339Nano omits trailing zeros from the fraction. */
-function goTime(time: string): string {
+function formatGoTime(time: string): string {
   return time.replace(/\.(\d*?)0*(?=Z|[+-]\d\d:\d\d$)/u, (_, digits: string) => (digits ? `.${digits}` : ''));
 }
 
-const SHORT: Readonly<Record<string, string>> = {
+const SHORT_ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
   '\\': '\\\\',
   '\u0007': '\\a',
@@ -78,11 +78,11 @@ const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 /** Quotes a string like Go's `%q`. */
 function goQuote(text: string): string {
   let out = '"';
-  for (const character of text.toWellFormed()) out += SHORT[character] ?? quoteOne(character);
+  for (const character of text.toWellFormed()) out += SHORT_ESCAPES[character] ?? escapeCharacter(character);
   return `${out}"`;
 }
 
-function quoteOne(character: string): string {
+function escapeCharacter(character: string): string {
   if (PRINTABLE.test(character)) return character;
   const code = character.codePointAt(0) ?? 0xfffd;
   const hex = (digits: number) => code.toString(16).padStart(digits, '0');

@@ -30,8 +30,8 @@ export async function withMissingFiles(logPath: string, vitals: OwnVitals): Prom
     const missing = await listMissingFiles(logPath);
     const newest = missing.at(-1);
     return newest ? { ...vitals, missing_audit_files: { count: missing.length, newest } } : vitals;
-  } catch (thrown) {
-    const cause = String((thrown as NodeJS.ErrnoException).code);
+  } catch (error) {
+    const cause = String((error as NodeJS.ErrnoException).code);
     return { ...vitals, unreadable: [...(vitals.unreadable ?? []), { path: logPath, cause }] };
   }
 }
@@ -39,10 +39,10 @@ export async function withMissingFiles(logPath: string, vitals: OwnVitals): Prom
 async function listOrphans(logPath: string): Promise<LogPart[]> {
   try {
     return (await listLogParts(logPath)).filter(({ log, journal }) => !log && journal);
-  } catch (thrown) {
+  } catch (error) {
     // The writer creates the folder, and reports its loss.
-    if (thrown instanceof ColonnadeError && thrown.code === 'not_found') return [];
-    throw thrown;
+    if (error instanceof ColonnadeError && error.code === 'not_found') return [];
+    throw error;
   }
 }
 
@@ -50,9 +50,9 @@ async function hasRecordsSince(journal: string, sinceMs: number): Promise<boolea
   try {
     const last = (await readJournalEnd(journal))?.last;
     return last !== undefined && last.end > 0 && Number(last.storedAtNs / 1_000_000n) >= sinceMs;
-  } catch (thrown) {
+  } catch (error) {
     // A damaged journal can't show that nothing is missing.
-    if (thrown instanceof ColonnadeError) return true;
-    throw thrown;
+    if (error instanceof ColonnadeError) return true;
+    throw error;
   }
 }

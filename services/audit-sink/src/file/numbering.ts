@@ -19,12 +19,15 @@ export async function findOtherNumbering(
   point: ChainPoint,
   readTimes: ReadTimes,
 ): Promise<Delivery | undefined> {
-  const old = batch.filter(({ seq }) => seq <= point.seq);
-  if (old.length === 0) return undefined;
-  const times = await readTimes(new Set(old.map(({ seq }) => seq)));
-  const notInJournal = old.filter(({ seq }) => !times.has(seq));
+  const candidates = batch.filter(({ seq }) => seq <= point.seq);
+  if (candidates.length === 0) return undefined;
+  const times = await readTimes(new Set(candidates.map(({ seq }) => seq)));
+  const notInJournal = candidates.filter(({ seq }) => !times.has(seq));
   const newer = findNewNumbering(notInJournal, point);
-  return old.find((one) => one === newer || (times.get(one.seq) ?? one.storedAtNs) !== one.storedAtNs);
+  return candidates.find(
+    (delivery) =>
+      delivery === newer || (times.get(delivery.seq) ?? delivery.storedAtNs) !== delivery.storedAtNs,
+  );
 }
 
 /** Searches the journals, newest first. If a number was reused, its latest use wins. */
@@ -34,13 +37,17 @@ export function timesIn(names: FileNames): ReadTimes {
     const rotated = (await names.list()).flatMap(({ journal }) => journal ?? []);
     for (const journal of [names.journal, ...rotated.reverse()]) {
       if (times.size === seqs.size) break;
-      for (const [seq, time] of await timesOf(journal, seqs)) if (!times.has(seq)) times.set(seq, time);
+      for (const [seq, time] of await readJournalTimes(journal, seqs))
+        if (!times.has(seq)) times.set(seq, time);
     }
     return times;
   };
 }
 
-async function timesOf(journal: string, seqs: ReadonlySet<number>): Promise<ReadonlyMap<number, bigint>> {
+async function readJournalTimes(
+  journal: string,
+  seqs: ReadonlySet<number>,
+): Promise<ReadonlyMap<number, bigint>> {
   const times = new Map<number, bigint>();
   try {
     const { records } = await openJournal(journal);
@@ -50,9 +57,9 @@ async function timesOf(journal: string, seqs: ReadonlySet<number>): Promise<Read
         times.set(record.seq, record.storedAtNs);
       }
     }
-  } catch (thrown) {
+  } catch (error) {
     // The file may have been removed in the meantime.
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'not_found') throw thrown;
+    if (!(error instanceof ColonnadeError) || error.code !== 'not_found') throw error;
   }
   return times;
 }

@@ -26,14 +26,14 @@ const entry = (seq: number): Entry => ({
   storedAtNs: BigInt(seq),
   lines: [Buffer.from(event(`e${seq}`))],
 });
-const stateOf = (created: string, ackedSeq: number): ConsumerState => ({
+const buildConsumerState = (created: string, ackedSeq: number): ConsumerState => ({
   ackedSeq,
   waiting: 0,
   stream: { created, firstSeq: ackedSeq + 1, lastSeq: ackedSeq, messages: 0, bytes: 0, maxBytes: 1 },
 });
 
 /** Sets up a directory and a writer that can be abandoned without cleanup, as if it were killed. */
-async function prepare() {
+async function createFixture() {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-open-log-'));
   folders.push(dir);
   const log = path.join(dir, 'audit.log');
@@ -43,10 +43,10 @@ async function prepare() {
   const telemetry = createTelemetry(logger, createMetrics('test'));
   return {
     log,
-    async killedAfter(act: (writer: Writer) => Promise<void>) {
+    async killedAfter(action: (writer: Writer) => Promise<void>) {
       const { files } = await recover(log, names, { stream: 'one', seq: 0, storedAtNs: 0n });
       const writer = createWriter(files, { ...options, onReplaced: () => {}, describeLoss: async () => [] });
-      await act(writer);
+      await action(writer);
       await writer.close();
     },
     /** Opens the log as the sink does, and appends one record. */
@@ -54,27 +54,27 @@ async function prepare() {
       const writer = await openLog({ ...options, format: 'json' }, state, telemetry);
       await writer.append([entry(writer.point().seq + 1)]);
       await writer.close();
-      const last = (await readFile(log, 'utf8')).trimEnd().split('\n');
-      const gaps = last.map((line) => JSON.parse(line) as AuditEvent).filter(({ verb }) => verb === 'gap');
+      const lines = (await readFile(log, 'utf8')).trimEnd().split('\n');
+      const gaps = lines.map((line) => JSON.parse(line) as AuditEvent).filter(({ verb }) => verb === 'gap');
       return gaps.map(({ responseStatus, objectRef }) => [responseStatus?.reason, objectRef?.name]);
     },
   };
 }
 
-const started = (seq: number, stream: string) => ({ stream, seq, storedAtNs: 99n });
+const buildStartPoint = (seq: number, stream: string) => ({ stream, seq, storedAtNs: 99n });
 
 test('reports new numbering at the next start if the writer was killed before reporting it', async () => {
-  for (const [begun, state, said] of [
-    [started(2, 'one'), stateOf('one', 2), ['stream_went_back', '3-5']],
-    [started(2, 'two'), stateOf('two', 2), ['stream_recreated', '5-2']],
+  for (const [startPoint, state, expected] of [
+    [buildStartPoint(2, 'one'), buildConsumerState('one', 2), ['stream_went_back', '3-5']],
+    [buildStartPoint(2, 'two'), buildConsumerState('two', 2), ['stream_recreated', '5-2']],
   ] as const) {
-    const { log, killedAfter, goOn } = await prepare();
+    const { log, killedAfter, goOn } = await createFixture();
     await killedAfter(async (writer) => {
       await writer.append([1, 2, 3, 4, 5].map(entry));
-      await writer.startOver(begun);
+      await writer.startOver(startPoint);
     });
     assert.equal((await verifyLog(log, [])).fault, undefined);
-    assert.deepEqual(await goOn(state), [said]);
+    assert.deepEqual(await goOn(state), [expected]);
     assert.equal((await verifyLog(log, [])).fault, undefined);
     // The gap is reported only once.
     assert.equal((await goOn(state)).length, 1);
@@ -83,41 +83,41 @@ test('reports new numbering at the next start if the writer was killed before re
 });
 
 test('reports new numbering even if the log was moved away in the meantime', async () => {
-  const { log, killedAfter, goOn } = await prepare();
+  const { log, killedAfter, goOn } = await createFixture();
   await killedAfter(async (writer) => {
     await writer.append([1, 2, 3].map(entry));
-    await writer.startOver(started(0, 'one'));
+    await writer.startOver(buildStartPoint(0, 'one'));
   });
   await rm(log);
-  assert.deepEqual(await goOn(stateOf('one', 0)), [['stream_went_back', '1-3']]);
+  assert.deepEqual(await goOn(buildConsumerState('one', 0)), [['stream_went_back', '1-3']]);
   assert.equal((await verifyLog(log, [])).fault, undefined);
 });
 
 test('reports records before the first file at the next start if the writer was killed before reporting them', async () => {
-  const { goOn, log } = await prepare();
+  const { goOn, log } = await createFixture();
   const names = namesOf(log);
-  const { files } = await recover(log, names, started(7, 'one'));
+  const { files } = await recover(log, names, buildStartPoint(7, 'one'));
   await files.log.close();
   await files.journal.close();
-  assert.deepEqual(await goOn(stateOf('one', 7)), [['before_this_file', '1-7']]);
-  assert.equal((await goOn(stateOf('one', 7))).length, 1);
+  assert.deepEqual(await goOn(buildConsumerState('one', 7)), [['before_this_file', '1-7']]);
+  assert.equal((await goOn(buildConsumerState('one', 7))).length, 1);
 });
 
 test('reports no gap if a new file continues the numbering', async () => {
-  const { killedAfter, goOn } = await prepare();
+  const { killedAfter, goOn } = await createFixture();
   await killedAfter(async (writer) => {
     await writer.append([1, 2, 3].map(entry));
-    await writer.startOver(started(3, 'one'));
+    await writer.startOver(buildStartPoint(3, 'one'));
   });
-  assert.deepEqual(await goOn(stateOf('one', 3)), []);
+  assert.deepEqual(await goOn(buildConsumerState('one', 3)), []);
 });
 
 test('detects an unreported change in numbering, even across an empty file', async () => {
   for (const moved of [false, true]) {
-    const { log, killedAfter } = await prepare();
+    const { log, killedAfter } = await createFixture();
     await killedAfter(async (writer) => {
       await writer.append([1, 2, 3].map(entry));
-      await writer.startOver(started(0, 'one'));
+      await writer.startOver(buildStartPoint(0, 'one'));
     });
     if (moved) await rm(log);
     await killedAfter((writer) => writer.append([entry(1)]));

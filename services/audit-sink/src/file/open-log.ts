@@ -25,10 +25,10 @@ export type OpenLogOptions = {
 
 export function gapEntry(
   gap: Omit<Gap, 'backend'>,
-  at: { seq: number; storedAtNs: bigint; stream: string },
+  position: { seq: number; storedAtNs: bigint; stream: string },
   format: LogFormat,
 ): Entry {
-  return entryOf(gapEvent({ backend: 'file', ...gap }, at.stream, microTime()), at, format);
+  return toEntry(gapEvent({ backend: 'file', ...gap }, position.stream, microTime()), position, format);
 }
 
 /**
@@ -37,17 +37,17 @@ export function gapEntry(
  */
 export function removalEntry(
   { keptFrom, from, to }: Removal,
-  at: { seq: number; storedAtNs: bigint; stream: string },
+  position: { seq: number; storedAtNs: bigint; stream: string },
   format: LogFormat,
 ): Entry {
   const gap = { backend: 'file', reason: 'removed_by_rotation', from, to, count: to - from + 1 } as const;
-  const event = { ...gapEvent(gap, at.stream, microTime()), requestURI: removalUri(keptFrom) };
-  return entryOf(event, at, format);
+  const event = { ...gapEvent(gap, position.stream, microTime()), requestURI: removalUri(keptFrom) };
+  return toEntry(event, position, format);
 }
 
-function entryOf(event: AuditEvent, at: { seq: number; storedAtNs: bigint }, format: LogFormat): Entry {
+function toEntry(event: AuditEvent, position: { seq: number; storedAtNs: bigint }, format: LogFormat): Entry {
   const line = format === 'legacy' ? legacyLine(event) : encodeText(zAuditEvent, event);
-  return { kind: 'g', seq: at.seq, storedAtNs: at.storedAtNs, lines: [Buffer.from(line)] };
+  return { kind: 'g', seq: position.seq, storedAtNs: position.storedAtNs, lines: [Buffer.from(line)] };
 }
 
 /**
@@ -77,8 +77,8 @@ export async function openLog(
       return [gapEntry(gap, writer.point(), format)];
     },
   });
-  const before = writer.point();
-  telemetry.becameWriter(path, found, before.seq);
+  const recoveredPoint = writer.point();
+  telemetry.becameWriter(path, found, recoveredPoint.seq);
   const reportGap = async () => {
     const gap = await findUnreportedGap(names, writer.point());
     if (gap === undefined) return;
@@ -89,14 +89,14 @@ export async function openLog(
   try {
     await reportGap();
     if (found === 'shrunk' || found === 'moved') await writer.noteLoss();
-    if (before.stream !== created) {
+    if (recoveredPoint.stream !== created) {
       await writer.startOver(base);
       await reportGap();
     }
     return writer;
-  } catch (thrown) {
+  } catch (error) {
     // The next attempt reopens the log.
     await writer.close();
-    throw thrown;
+    throw error;
   }
 }

@@ -12,7 +12,7 @@ const event = (id: string) =>
     stage: 'Panic',
     level: 'None',
   });
-const delivery = (seq: number, text = event(`e${seq}`), storedAtNs = BigInt(seq)): Delivery => ({
+const buildDelivery = (seq: number, text = event(`e${seq}`), storedAtNs = BigInt(seq)): Delivery => ({
   seq,
   storedAtNs,
   tries: 1,
@@ -24,7 +24,7 @@ const json = { format: 'json' } as const;
 
 test('skips messages that the file already has, and turns the rest into lines in order', () => {
   const plan = planBatch(
-    [9, 10, 11, 12].map((n) => delivery(n)),
+    [9, 10, 11, 12].map((seq) => buildDelivery(seq)),
     point,
     json,
   );
@@ -41,7 +41,7 @@ test('skips messages that the file already has, and turns the rest into lines in
 
 test('stops at a hole in the sequence', () => {
   const plan = planBatch(
-    [11, 14, 15].map((n) => delivery(n)),
+    [11, 14, 15].map((seq) => buildDelivery(seq)),
     point,
     json,
   );
@@ -54,7 +54,10 @@ test('stops at a hole in the sequence', () => {
 
 test('writes no line for a filtered or invalid event, but accounts for its sequence number', () => {
   const filter: EventFilter = ({ auditID }) => (auditID === 'e11' ? 'None' : 'RequestResponse');
-  const plan = planBatch([delivery(11), delivery(12, 'x'), delivery(13)], point, { ...json, filter });
+  const plan = planBatch([buildDelivery(11), buildDelivery(12, 'x'), buildDelivery(13)], point, {
+    ...json,
+    filter,
+  });
   assert.deepEqual(
     plan.entries.map(({ kind, seq }) => [kind, seq]),
     [
@@ -71,7 +74,7 @@ test('writes no line for a filtered or invalid event, but accounts for its seque
 
 test('writes a line for each event in a list, and sets invalid items aside individually', () => {
   const list = `{"apiVersion":"audit.k8s.io/v1","items":[${event('a')},7,${event('b')}],"kind":"EventList"}`;
-  const plan = planBatch([delivery(11, list), delivery(12)], point, json);
+  const plan = planBatch([buildDelivery(11, list), buildDelivery(12)], point, json);
   assert.deepEqual(
     plan.entries.map(({ kind, seq, lines }) => [
       kind,
@@ -93,35 +96,39 @@ test('writes a line for each event in a list, and sets invalid items aside indiv
 
 test('writes no line for a message stored again under a new number, but accounts for that number', () => {
   const seen = createSeenIds();
-  const at = (seq: number, msgId: string) => ({ ...delivery(seq), msgId });
-  const kinds = (batch: Delivery[], from = 10) =>
+  const deliveryWithId = (seq: number, msgId: string) => ({ ...buildDelivery(seq), msgId });
+  const planKinds = (batch: Delivery[], from = 10) =>
     planBatch(batch, { seq: from }, { ...json, seen }).entries.map(({ kind, seq }) => `${kind}${seq}`);
-  assert.deepEqual(kinds([at(11, 'a'), at(12, 'b'), at(13, 'a')]), ['e11', 'e12', 's13']);
-  assert.deepEqual(kinds([at(14, 'b'), at(15, 'c')], 13), ['s14', 'e15']);
+  assert.deepEqual(planKinds([deliveryWithId(11, 'a'), deliveryWithId(12, 'b'), deliveryWithId(13, 'a')]), [
+    'e11',
+    'e12',
+    's13',
+  ]);
+  assert.deepEqual(planKinds([deliveryWithId(14, 'b'), deliveryWithId(15, 'c')], 13), ['s14', 'e15']);
   // A batch that could not be written is redelivered with the same numbers.
-  assert.deepEqual(kinds([at(15, 'c')], 14), ['e15']);
-  assert.deepEqual(kinds([delivery(16), delivery(17)], 15), ['e16', 'e17']);
+  assert.deepEqual(planKinds([deliveryWithId(15, 'c')], 14), ['e15']);
+  assert.deepEqual(planKinds([buildDelivery(16), buildDelivery(17)], 15), ['e16', 'e17']);
 });
 
 test('remembers only a limited number of recent IDs', () => {
   const seen = createSeenIds(2);
-  const ask = (seq: number, msgId: string) => seen.isRepeated({ seq, msgId });
-  assert.deepEqual([ask(1, 'a'), ask(2, 'b'), ask(3, 'c')], [false, false, false]);
-  assert.deepEqual([ask(4, 'c'), ask(5, 'b'), ask(6, 'a')], [true, true, false]);
+  const isRepeated = (seq: number, msgId: string) => seen.isRepeated({ seq, msgId });
+  assert.deepEqual([isRepeated(1, 'a'), isRepeated(2, 'b'), isRepeated(3, 'c')], [false, false, false]);
+  assert.deepEqual([isRepeated(4, 'c'), isRepeated(5, 'b'), isRepeated(6, 'a')], [true, true, false]);
 });
 
 test('treats an old number with a newer time as a different message', () => {
-  assert.equal(findNewNumbering([delivery(9), delivery(10)], point), undefined);
-  assert.equal(findNewNumbering([delivery(9), delivery(3, '', 11n)], point)?.seq, 3);
+  assert.equal(findNewNumbering([buildDelivery(9), buildDelivery(10)], point), undefined);
+  assert.equal(findNewNumbering([buildDelivery(9), buildDelivery(3, '', 11n)], point)?.seq, 3);
 });
 
 test('the acknowledged or removed part of a hole is lost, but the rest may still arrive', () => {
   const stream = { created: '', firstSeq: 5, lastSeq: 20, messages: 16, bytes: 0, maxBytes: 1 };
-  const lost = (ackedSeq: number, firstSeq: number) =>
+  const findLost = (ackedSeq: number, firstSeq: number) =>
     lostOf({ from: 11, to: 14 }, { ackedSeq, waiting: 0, stream: { ...stream, firstSeq } });
-  assert.equal(lost(10, 5), undefined);
-  assert.equal(lost(0, 11), undefined);
-  assert.deepEqual(lost(12, 5), { from: 11, to: 12 });
-  assert.deepEqual(lost(0, 13), { from: 11, to: 12 });
-  assert.deepEqual(lost(19, 5), { from: 11, to: 14 });
+  assert.equal(findLost(10, 5), undefined);
+  assert.equal(findLost(0, 11), undefined);
+  assert.deepEqual(findLost(12, 5), { from: 11, to: 12 });
+  assert.deepEqual(findLost(0, 13), { from: 11, to: 12 });
+  assert.deepEqual(findLost(19, 5), { from: 11, to: 14 });
 });

@@ -39,43 +39,43 @@ export function planBatch(
     hole: undefined,
     counts: { taken: 0, again: 0, filtered: 0 },
   };
-  let at = point.seq;
+  let lastSeq = point.seq;
   for (const delivery of batch) {
     const { seq } = delivery;
-    if (seq <= at) {
+    if (seq <= lastSeq) {
       plan.counts.again += 1;
       continue;
     }
-    if (seq > at + 1) {
-      plan.hole = { from: at + 1, to: seq - 1 };
+    if (seq > lastSeq + 1) {
+      plan.hole = { from: lastSeq + 1, to: seq - 1 };
       break;
     }
     if (options.seen?.isRepeated(delivery) === true) {
       plan.counts.again += 1;
       plan.entries.push({ kind: 's', seq, storedAtNs: delivery.storedAtNs, lines: [] });
-    } else plan.entries.push(entryOf(delivery, options, plan));
-    at = seq;
+    } else plan.entries.push(planEntry(delivery, options, plan));
+    lastSeq = seq;
   }
   return plan;
 }
 
-function entryOf(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan): Entry {
+function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan): Entry {
   const { seq, storedAtNs, payload } = delivery;
   const lines: Uint8Array[] = [];
   const routineAt: (string | undefined)[] = [];
-  for (const [index, read] of readMessage(payload).entries()) {
-    if (!read.ok) {
-      const { reason, detail, bytes } = read;
+  for (const [index, parsed] of readMessage(payload).entries()) {
+    if (!parsed.ok) {
+      const { reason, detail, bytes } = parsed;
       plan.poison.push({ delivery: { ...delivery, payload: bytes }, reason, detail, index });
       continue;
     }
-    const taken = applyFilter(read, filter);
-    if (taken === undefined) {
+    const accepted = applyFilter(parsed, filter);
+    if (accepted === undefined) {
       plan.counts.filtered += 1;
       continue;
     }
-    lines.push(lineOf(format, taken.bytes, taken.text, taken.event));
-    routineAt.push(isRoutine(taken.event) ? statedTime(taken.event) : undefined);
+    lines.push(lineOf(format, accepted.bytes, accepted.text, accepted.event));
+    routineAt.push(isRoutine(accepted.event) ? statedTime(accepted.event) : undefined);
   }
   plan.counts.taken += lines.length;
   return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines, routineAt };
@@ -96,8 +96,8 @@ export function findNewNumbering(batch: readonly Delivery[], point: ChainPoint):
  * @returns undefined if all of it may still arrive
  */
 export function lostOf(hole: Hole, { ackedSeq, stream }: ConsumerState): Hole | undefined {
-  const gone = Math.max(ackedSeq, stream.firstSeq - 1);
-  return gone < hole.from ? undefined : { from: hole.from, to: Math.min(hole.to, gone) };
+  const lastGoneSeq = Math.max(ackedSeq, stream.firstSeq - 1);
+  return lastGoneSeq < hole.from ? undefined : { from: hole.from, to: Math.min(hole.to, lastGoneSeq) };
 }
 
 /** Detects messages that the stream has stored twice. */
@@ -125,9 +125,9 @@ export function createSeenIds(limit = MAX_IDS): SeenIds {
   return {
     isRepeated({ seq, msgId }) {
       if (msgId === undefined) return false;
-      const first = newer.get(msgId) ?? older.get(msgId);
+      const firstSeq = newer.get(msgId) ?? older.get(msgId);
       // The same sequence number means a redelivery, which the caller detects on its own.
-      if (first !== undefined) return first !== seq;
+      if (firstSeq !== undefined) return firstSeq !== seq;
       if (newer.size >= limit / 2) {
         older = newer;
         newer = new Map();

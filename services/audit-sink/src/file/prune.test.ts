@@ -21,8 +21,8 @@ test('removes a log only after the directory entry of its compressed copy is on 
     steps.push(`remove ${path.basename(file)}`);
     await rm(file, options);
   });
-  t.mock.method(fs, 'open', async (file: string, ...more: unknown[]) => {
-    const handle = await (open as (...all: unknown[]) => ReturnType<typeof open>)(file, ...more);
+  t.mock.method(fs, 'open', async (file: string, ...rest: unknown[]) => {
+    const handle = await (open as (...args: unknown[]) => ReturnType<typeof open>)(file, ...rest);
     if (file !== dir.path) return handle;
     const sync = handle.sync.bind(handle);
     handle.sync = async () => {
@@ -34,15 +34,15 @@ test('removes a log only after the directory entry of its compressed copy is on 
   syncBuiltinESMExports();
   try {
     const names = namesOf(path.join(dir.path, 'audit.log'));
-    const keep = { maxBackups: 0, maxAgeDays: 0, compress: true };
-    await pruneRotated(names, keep, Date.now(), new AbortController().signal, async () => {});
+    const retention = { maxBackups: 0, maxAgeDays: 0, compress: true };
+    await pruneRotated(names, retention, Date.now(), new AbortController().signal, async () => {});
   } finally {
     t.mock.restoreAll();
     syncBuiltinESMExports();
   }
   const name = path.basename(log);
-  const renamedAt = steps.indexOf(`rename ${name}.gz`);
-  assert.deepEqual(steps.slice(renamedAt, renamedAt + 3), [
+  const renameIndex = steps.indexOf(`rename ${name}.gz`);
+  assert.deepEqual(steps.slice(renameIndex, renameIndex + 3), [
     `rename ${name}.gz`,
     'sync the folder',
     `remove ${name}`,

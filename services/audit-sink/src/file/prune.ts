@@ -18,7 +18,7 @@ export type KeepOptions = {
 };
 
 const DAY_MS = 86_400_000;
-const DRAFT = '.gz.new';
+const DRAFT_SUFFIX = '.gz.new';
 
 /** The range of sequence numbers being removed, and the chain's head at the start of the remaining log. */
 export type Removal = { from: number; to: number; keptFrom: string };
@@ -27,24 +27,25 @@ export type Removal = { from: number; to: number; keptFrom: string };
  * Applies the retention settings to rotated files, like lumberjack: removes the oldest and compresses the rest. A
  * journal is kept or removed along with its log.
  * @param nowMs undefined while the date is in doubt, so that only the number of files counts
- * @param record notes in the log that the sink itself is removing the files
+ * @param recordRemoval notes in the log that the sink itself is removing the files
  * @returns the logs that were removed
  */
 export async function pruneRotated(
   names: FileNames,
-  keep: KeepOptions,
+  retention: KeepOptions,
   nowMs: number | undefined,
   signal: AbortSignal,
-  record: (removal: Removal) => Promise<void>,
+  recordRemoval: (removal: Removal) => Promise<void>,
 ): Promise<string[]> {
   const rotated = await names.list();
-  const expired = new Set(rotated.filter((one) => nowMs !== undefined && isExpired(one, keep, nowMs)));
-  if (keep.maxBackups > 0) {
-    for (const one of rotated.slice(0, Math.max(0, rotated.length - keep.maxBackups))) expired.add(one);
+  const expired = new Set(rotated.filter((file) => nowMs !== undefined && isExpired(file, retention, nowMs)));
+  if (retention.maxBackups > 0) {
+    for (const file of rotated.slice(0, Math.max(0, rotated.length - retention.maxBackups)))
+      expired.add(file);
   }
-  const removed = await remove([...expired], record);
-  if (keep.compress) {
-    for (const { log } of rotated.filter((one) => !expired.has(one))) {
+  const removed = await removeExpired([...expired], recordRemoval);
+  if (retention.compress) {
+    for (const { log } of rotated.filter((file) => !expired.has(file))) {
       if (signal.aborted) break;
       if (log !== undefined) await compress(log, signal);
     }
@@ -54,32 +55,32 @@ export async function pruneRotated(
 }
 
 /** Removes the logs first, and their journals only once the removal has been recorded. */
-async function remove(
+async function removeExpired(
   expired: readonly Rotated[],
-  record: (removal: Removal) => Promise<void>,
+  recordRemoval: (removal: Removal) => Promise<void>,
 ): Promise<string[]> {
-  const removal = await removalOf(expired);
-  const told =
+  const removal = await readRemovedRange(expired);
+  const isRecorded =
     removal === undefined ||
-    (await record(removal).then(
+    (await recordRemoval(removal).then(
       () => true,
       () => false,
     ));
   const logs = expired.flatMap(({ log, gz }) => [log ?? [], gz ?? []].flat());
   for (const file of logs) await rm(file, { force: true });
   // If the first attempt failed on a full disk, removing the logs has made room.
-  if (!told) await record(removal);
+  if (!isRecorded) await recordRemoval(removal);
   for (const { journal } of expired) if (journal !== undefined) await rm(journal, { force: true });
   return logs.map((file) => path.basename(file));
 }
 
-async function removalOf(expired: readonly Rotated[]): Promise<Removal | undefined> {
-  const ends: JournalEnd[] = [];
+async function readRemovedRange(expired: readonly Rotated[]): Promise<Removal | undefined> {
+  const journalEnds: JournalEnd[] = [];
   for (const { journal } of expired) {
     const end = journal === undefined ? undefined : await readJournalEnd(journal);
-    if (end !== undefined) ends.push(end);
+    if (end !== undefined) journalEnds.push(end);
   }
-  const [first, last] = [ends[0], ends.at(-1)];
+  const [first, last] = [journalEnds[0], journalEnds.at(-1)];
   if (first === undefined || last === undefined) return undefined;
   const { seq, head } = pointOf(last);
   return { from: first.header.seq + 1, to: seq, keptFrom: head };
@@ -97,7 +98,7 @@ export async function cacheLatestTimes(names: FileNames, signal: AbortSignal): P
 /** Removes compressed copies that a killed process left unfinished. */
 export async function removeDrafts(names: FileNames): Promise<void> {
   for (const name of await readdir(names.dir)) {
-    if (name.endsWith(DRAFT)) await rm(path.join(names.dir, name), { force: true });
+    if (name.endsWith(DRAFT_SUFFIX)) await rm(path.join(names.dir, name), { force: true });
   }
 }
 
@@ -111,12 +112,12 @@ async function compress(log: string, signal: AbortSignal): Promise<void> {
   // Pipeline errors surface in the reader of the last stream, so the callback can ignore them.
   const compressed = pipeline(createReadStream(log, { signal }), createGzip(), () => {});
   try {
-    await replaceFile(`${log}.gz`, compressed, { mode: FILE_MODE, draft: `${log}${DRAFT}` });
+    await replaceFile(`${log}.gz`, compressed, { mode: FILE_MODE, draft: `${log}${DRAFT_SUFFIX}` });
     await using copy = await open(`${log}.gz`);
     await keepMode(copy, await stat(log));
     await rm(log, { force: true });
-  } catch (thrown) {
+  } catch (error) {
     compressed.destroy();
-    if (!signal.aborted) throw thrown;
+    if (!signal.aborted) throw error;
   }
 }

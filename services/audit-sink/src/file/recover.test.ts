@@ -24,7 +24,7 @@ after(async () => {
 });
 
 const FRESH = { stream: 'made', seq: 0, storedAtNs: 0n };
-const entry = (seq: number): Entry => ({
+const buildEntry = (seq: number): Entry => ({
   kind: 'e',
   seq,
   storedAtNs: BigInt(seq),
@@ -50,7 +50,7 @@ async function prepare() {
       describeLoss: async () => [],
     });
     const point = writer.point();
-    await writer.append(seqs.map(entry));
+    await writer.append(seqs.map(buildEntry));
     await writer.close();
     return { found, point };
   };
@@ -58,10 +58,10 @@ async function prepare() {
   return { dir, log, journal: names.journal, open };
 }
 
-async function expectWhole(log: string, lines: number): Promise<void> {
-  const { fault, lines: found } = await verifyLog(log, []);
+async function assertLogIntact(log: string, lines: number): Promise<void> {
+  const { fault, lines: actualLines } = await verifyLog(log, []);
   assert.equal(fault, undefined);
-  assert.equal(found, lines);
+  assert.equal(actualLines, lines);
 }
 
 const STAMP = '2026-01-31T12-00-00.000';
@@ -70,12 +70,12 @@ test('truncates complete and partial lines that have no journal record', async (
   const { log, open } = await prepare();
   await appendFile(log, 'line 6\nline 7\nlin');
   await open();
-  assert.equal(await readFile(log, 'utf8'), [1, 2, 3, 4, 5].map((n) => `line ${n}\n`).join(''));
+  assert.equal(await readFile(log, 'utf8'), [1, 2, 3, 4, 5].map((seq) => `line ${seq}\n`).join(''));
   await appendFile(log, 'line 6\nline 7\nlin');
   const { found, point } = await open(6);
   assert.deepEqual([found, point.seq], ['intact', 5]);
-  assert.equal(await readFile(log, 'utf8'), [1, 2, 3, 4, 5, 6].map((n) => `line ${n}\n`).join(''));
-  await expectWhole(log, 6);
+  assert.equal(await readFile(log, 'utf8'), [1, 2, 3, 4, 5, 6].map((seq) => `line ${seq}\n`).join(''));
+  await assertLogIntact(log, 6);
 });
 
 for (const torn of [
@@ -90,7 +90,7 @@ for (const torn of [
     await appendFile(log, 'line 6\n');
     await appendFile(journal, torn);
     assert.equal((await open(6)).point.seq, 5);
-    await expectWhole(log, 6);
+    await assertLogIntact(log, 6);
   });
 }
 
@@ -111,14 +111,14 @@ test('keeps all the lines of a message or none', async () => {
   await appendFile(log, chunk.data);
   await appendFile(journal, chunk.records);
   assert.equal((await open(7)).point.seq, 6);
-  await expectWhole(log, 9);
+  await assertLogIntact(log, 9);
 });
 
 test('drops the line of a truncated record', async () => {
   const { log, journal, open } = await prepare();
   await truncate(journal, (await readFile(journal)).length - 10);
   assert.equal((await open(5, 6)).point.seq, 4);
-  await expectWhole(log, 6);
+  await assertLogIntact(log, 6);
 });
 
 test('cleanly finishes a rotation that was killed between its two renames', async () => {
@@ -129,7 +129,7 @@ test('cleanly finishes a rotation that was killed between its two renames', asyn
   assert.deepEqual([found, point.seq], ['intact', 5]);
   const names = (await readdir(dir)).sort();
   assert.deepEqual(names, [`audit-${STAMP}.log`, `audit-${STAMP}.log.chain`, 'audit.log', 'audit.log.chain']);
-  await expectWhole(log, 6);
+  await assertLogIntact(log, 6);
 });
 
 test('recovers from a kill after both renames, with or without the next file', async () => {
@@ -140,22 +140,22 @@ test('recovers from a kill after both renames, with or without the next file', a
     if (next) await writeFile(log, '');
     await writeFile(`${journal}.new`, '{"half of a header');
     assert.equal((await open(6)).point.seq, 5);
-    await expectWhole(log, 6);
+    await assertLogIntact(log, 6);
   }
 });
 
 test('continues the chain after a log is moved, deleted or replaced, and verification reports the loss', async () => {
-  for (const replace of [undefined, '', 'foreign line\n', 'foreign line without its end']) {
+  for (const replacement of [undefined, '', 'foreign line\n', 'foreign line without its end']) {
     const { dir, log, open } = await prepare();
     await rename(log, path.join(dir, 'elsewhere'));
-    if (replace !== undefined) await writeFile(log, replace);
+    if (replacement !== undefined) await writeFile(log, replacement);
     const { found, point } = await open(6);
     assert.deepEqual([found, point.seq], ['moved', 5]);
     // No journal covers the foreign file, so it has been renamed.
     assert.equal(await readFile(log, 'utf8'), 'line 6\n');
     const foreign = (await readdir(dir)).filter((name) => name.startsWith('audit.log.foreign-'));
     const texts = await Promise.all(foreign.map((name) => readFile(path.join(dir, name), 'utf8')));
-    assert.deepEqual(texts, replace ? [replace] : []);
+    assert.deepEqual(texts, replacement ? [replacement] : []);
     const { fault, withoutLog } = await verifyLog(log, []);
     assert.equal(fault?.what, 'file_missing');
     assert.equal(withoutLog.length, 1);
@@ -168,7 +168,7 @@ test('resumes a log restored from a backup, but not one with a different line of
   await cp(path.join(dir, 'elsewhere'), log);
   const { found, point } = await open(6);
   assert.deepEqual([found, point.seq], ['intact', 5]);
-  await expectWhole(log, 6);
+  await assertLogIntact(log, 6);
   const text = await readFile(log, 'utf8');
   await rm(log);
   await writeFile(log, text.replace('line 2', 'line X'));
@@ -185,10 +185,10 @@ test('keeps the lines of a copy made during a write, and reports those that are 
     assert.deepEqual([found, point.seq], ['shrunk', 5]);
     const names = await readdir(dir);
     assert.ok(!names.some((name) => name.includes('foreign')), names.join(' '));
-    const kept = names.find((name) => /^audit-.*\.log$/u.test(name)) ?? '';
-    assert.match(await readFile(path.join(dir, kept), 'utf8'), /^line 1\nline 2\nline 3\n/u);
+    const rotatedName = names.find((name) => /^audit-.*\.log$/u.test(name)) ?? '';
+    assert.match(await readFile(path.join(dir, rotatedName), 'utf8'), /^line 1\nline 2\nline 3\n/u);
     const { fault } = await verifyLog(log, []);
-    assert.deepEqual([fault?.what, fault?.line, fault?.file], ['line_missing', 4, kept]);
+    assert.deepEqual([fault?.what, fault?.line, fault?.file], ['line_missing', 4, rotatedName]);
   }
 });
 
@@ -198,7 +198,7 @@ test('recognizes a backup made between the two renames of a rotation by its line
   await rename(log, path.join(dir, 'original'));
   await cp(path.join(dir, 'original'), log);
   assert.deepEqual([(await open(6)).found, (await readdir(dir)).length], ['intact', 5]);
-  await expectWhole(log, 6);
+  await assertLogIntact(log, 6);
 });
 
 test('reports a log that is shorter than its journal as shrunk, and continues', async () => {
@@ -223,8 +223,8 @@ test('starts over if there is no journal, and renames the existing log', async (
 
 test('names a file that is not a journal in the error, and leaves it untouched', async () => {
   const { journal, open } = await prepare();
-  const older = (await readFile(journal, 'utf8')).replace('chain/2', 'chain/1');
-  for (const text of ['something else\n', older]) {
+  const oldFormatJournal = (await readFile(journal, 'utf8')).replace('chain/2', 'chain/1');
+  for (const text of ['something else\n', oldFormatJournal]) {
     await writeFile(journal, text);
     await assert.rejects(open(6), { code: 'misconfigured', message: /audit\.log\.chain.*chain\/2/u });
     assert.equal(await readFile(journal, 'utf8'), text);

@@ -34,32 +34,34 @@ export type RecoveryState = 'intact' | 'fresh' | 'moved' | 'shrunk';
 /**
  * Opens the log as the last writer left it, even if that writer was killed. Lines without a journal record are
  * truncated, and an interrupted rotation is finished.
- * @param fresh where the log begins if it has no journal
+ * @param initialPoint where the log begins if it has no journal
  */
 export async function recover(
   logPath: string,
   names: FileNames,
-  fresh: Omit<ChainPoint, 'head'>,
+  initialPoint: Omit<ChainPoint, 'head'>,
 ): Promise<{ files: OpenFiles; found: RecoveryState }> {
   await finishRotation(logPath, names);
   const journal = await readJournalEnd(names.journal);
   if (journal === undefined) {
-    const newest = (await names.list()).findLast((r) => r.journal !== undefined)?.journal;
-    const before = newest === undefined ? undefined : await readJournalEnd(newest);
-    const point = before === undefined ? { ...fresh, head: CHAIN_START } : pointOf(before);
+    const newest = (await names.list()).findLast((file) => file.journal !== undefined)?.journal;
+    const previousJournal = newest === undefined ? undefined : await readJournalEnd(newest);
+    const point =
+      previousJournal === undefined ? { ...initialPoint, head: CHAIN_START } : pointOf(previousJournal);
     const previous = newest === undefined ? '' : path.basename(newest);
     return {
       files: await begin(logPath, names, point, previous),
-      found: before === undefined ? 'fresh' : 'intact',
+      found: previousJournal === undefined ? 'fresh' : 'intact',
     };
   }
   const log = await inodeOf(logPath);
   const end = journal.last?.end ?? 0;
-  const fits = log === undefined ? 'else' : await fitOf(log, end, journal, { log: logPath, ...names });
-  if (log !== undefined && fits === 'all') {
-    return { files: await resume(logPath, names, journal, end, log.inode), found: 'intact' };
+  const match =
+    log === undefined ? 'else' : await matchLogToJournal(log, end, journal, { log: logPath, ...names });
+  if (log !== undefined && match === 'all') {
+    return { files: await resumeLog(logPath, names, journal, end, log.inode), found: 'intact' };
   }
-  const found = fits === 'beginning' ? 'shrunk' : 'moved';
+  const found = match === 'beginning' ? 'shrunk' : 'moved';
   const previous = await archiveJournal(names, found === 'shrunk' ? logPath : undefined);
   return { files: await begin(logPath, names, pointOf(journal), previous), found };
 }
@@ -68,7 +70,7 @@ export async function recover(
  * Checks whether a log belongs to a journal. It compares inodes first, and falls back to comparing lines in case the
  * files were restored from a backup. A backup copies the log before its journal, so the end of the log may be missing.
  */
-async function fitOf(
+async function matchLogToJournal(
   { inode, size }: { inode: string; size: number },
   end: number,
   { header }: JournalEnd,
@@ -86,7 +88,8 @@ async function finishRotation(logPath: string, names: FileNames): Promise<void> 
   const [log, journal] = [await inodeOf(logPath), await readJournalEnd(newest.journal)];
   if (log === undefined || journal === undefined) return;
   const end = journal.last?.end ?? 0;
-  if ((await fitOf(log, end, journal, { log: logPath, journal: newest.journal })) === 'else') return;
+  if ((await matchLogToJournal(log, end, journal, { log: logPath, journal: newest.journal })) === 'else')
+    return;
   {
     await using handle = await openForWriting(logPath);
     await handle.truncate(Math.min(log.size, end));
@@ -96,7 +99,7 @@ async function finishRotation(logPath: string, names: FileNames): Promise<void> 
   await syncFolder(names.dir);
 }
 
-async function resume(
+async function resumeLog(
   logPath: string,
   names: FileNames,
   journal: JournalEnd,
@@ -124,7 +127,7 @@ export async function begin(
   point: ChainPoint,
   previous: string,
 ): Promise<OpenFiles> {
-  if (((await inodeOf(logPath))?.size ?? 0) > 0) await rename(logPath, foreignName(logPath));
+  if (((await inodeOf(logPath))?.size ?? 0) > 0) await rename(logPath, buildForeignName(logPath));
   const log = await openForWriting(logPath);
   try {
     const { ino, dev } = await log.stat({ bigint: true });
@@ -142,32 +145,32 @@ export async function begin(
     await replaceFile(names.journal, text, { mode: FILE_MODE, draft: `${names.journal}.new` });
     const journal = await openForWriting(names.journal);
     return { log, journal, inode, end: 0, journalEnd: Buffer.byteLength(text), point, previous };
-  } catch (thrown) {
+  } catch (error) {
     await log.close();
-    throw thrown;
+    throw error;
   }
 }
 
 /** Returns a name that can't be mistaken for a rotated file. */
-function foreignName(logPath: string): string {
+function buildForeignName(logPath: string): string {
   return `${logPath}.foreign-${new Date().toISOString().replaceAll(':', '-')}`;
 }
 
 /**
  * Renames the journal as if it had been rotated.
- * @param cutLog the journal's log, if it was truncated and should be renamed too
+ * @param truncatedLog the journal's log, if it was truncated and should be renamed too
  * @returns the new name, without the directory
  */
-export async function archiveJournal(names: FileNames, cutLog?: string): Promise<string> {
+export async function archiveJournal(names: FileNames, truncatedLog?: string): Promise<string> {
   const rotated = await names.list();
   // A rotation that failed halfway, for example on a full disk, has already renamed the journal.
   if ((await inodeOf(names.journal)) === undefined) {
-    return path.basename(rotated.findLast((r) => r.journal !== undefined)?.journal ?? '');
+    return path.basename(rotated.findLast((file) => file.journal !== undefined)?.journal ?? '');
   }
   const rotatedLog = names.rotatedAt(nextStamp(rotated, Date.now()));
   const archived = names.journalOf(rotatedLog);
   await rename(names.journal, archived);
-  if (cutLog !== undefined) await rename(cutLog, rotatedLog);
+  if (truncatedLog !== undefined) await rename(truncatedLog, rotatedLog);
   await syncFolder(names.dir);
   return path.basename(archived);
 }

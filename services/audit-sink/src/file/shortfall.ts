@@ -5,51 +5,58 @@ import type { OwnVitals } from '@colonnade/contracts';
 import type { AuditSinkConfig } from '../config.ts';
 
 type Limits = Pick<AuditSinkConfig, 'logMaxAgeDays' | 'logMaxBackups' | 'logMaxSizeMb'>;
-type Found = Pick<OwnVitals, 'audit_shortfall'>;
+type ShortfallVitals = Pick<OwnVitals, 'audit_shortfall'>;
 
 const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
 /** A shorter history may be just one import or load test, so it counts only once most of the files are used. */
-const LEAST_DAYS = 7;
-const MOST_FILES = 0.8;
+const MIN_HISTORY_DAYS = 7;
+const MIN_USED_FILES_RATIO = 0.8;
 const RECENT_DAYS = 30;
 /** The advice leaves room for growth, so that the warning doesn't return right away. */
 const HEADROOM = 1.25;
-const WITH_JOURNAL = 1.15;
+const JOURNAL_SIZE_FACTOR = 1.15;
 
-export async function readShortfall(config: Limits & { logPath: string }): Promise<Found> {
+export async function readShortfall(config: Limits & { logPath: string }): Promise<ShortfallVitals> {
   if (config.logPath === '-') return {};
   try {
     const rotated = await namesOf(config.logPath).list();
     const ages = rotated.map(({ stamp }) => (Date.now() - timeOfStamp(stamp)) / DAY_MS);
     return predictShortfall(config, ages, (await stat(config.logPath)).size);
-  } catch (thrown) {
+  } catch (error) {
     // The writer reports a log that it can't reach, and the other vitals must still be sent.
-    if ((thrown as NodeJS.ErrnoException).syscall !== undefined) return {};
-    throw thrown;
+    if ((error as NodeJS.ErrnoException).syscall !== undefined) return {};
+    throw error;
   }
 }
 
 /** @param ages the days since each file was rotated, oldest first */
-export function predictShortfall(limits: Limits, ages: readonly number[], activeBytes: number): Found {
-  const { logMaxAgeDays: wanted, logMaxBackups: files, logMaxSizeMb } = limits;
-  const past = ages.filter((age) => age > 0);
-  const [oldest] = past;
-  if (files === 0 || oldest === undefined) return {};
-  if (oldest < LEAST_DAYS && past.length < Math.max(2, MOST_FILES * files)) return {};
+export function predictShortfall(
+  limits: Limits,
+  ages: readonly number[],
+  activeBytes: number,
+): ShortfallVitals {
+  const { logMaxAgeDays: desiredDays, logMaxBackups: maxFiles, logMaxSizeMb } = limits;
+  const pastAges = ages.filter((age) => age > 0);
+  const [oldest] = pastAges;
+  if (maxFiles === 0 || oldest === undefined) return {};
+  if (oldest < MIN_HISTORY_DAYS && pastAges.length < Math.max(2, MIN_USED_FILES_RATIO * maxFiles)) return {};
   const fileBytes = logMaxSizeMb * MIB;
   const rateSince = (days: number) =>
-    (past.filter((age) => age < days).length + activeBytes / fileBytes) / days;
+    (pastAges.filter((age) => age < days).length + activeBytes / fileBytes) / days;
   // The average of a long history would hide that the fleet has just grown.
-  const perDay = Math.max(rateSince(oldest), rateSince(past.findLast((age) => age >= RECENT_DAYS) ?? oldest));
-  if (perDay * wanted <= files) return {};
-  const needed = Math.ceil(perDay * wanted * HEADROOM);
+  const filesPerDay = Math.max(
+    rateSince(oldest),
+    rateSince(pastAges.findLast((age) => age >= RECENT_DAYS) ?? oldest),
+  );
+  if (filesPerDay * desiredDays <= maxFiles) return {};
+  const neededFiles = Math.ceil(filesPerDay * desiredDays * HEADROOM);
   return {
     audit_shortfall: {
-      days: Math.floor(files / perDay),
-      wanted_days: wanted,
-      needed_files: needed,
-      needed_gib: Math.ceil((needed * logMaxSizeMb * WITH_JOURNAL) / 1024),
+      days: Math.floor(maxFiles / filesPerDay),
+      wanted_days: desiredDays,
+      needed_files: neededFiles,
+      needed_gib: Math.ceil((neededFiles * logMaxSizeMb * JOURNAL_SIZE_FACTOR) / 1024),
     },
   };
 }

@@ -18,7 +18,7 @@ after(async () => {
   for (const dir of folders) await rm(dir, { recursive: true, force: true });
 });
 
-const delivery = (seq: number, storedAtNs = seq): Delivery => ({
+const buildDelivery = (seq: number, storedAtNs = seq): Delivery => ({
   seq,
   storedAtNs: BigInt(storedAtNs),
   tries: 1,
@@ -27,7 +27,7 @@ const delivery = (seq: number, storedAtNs = seq): Delivery => ({
     `{"kind":"Event","apiVersion":"audit.k8s.io/v1","auditID":"e${seq}","stage":"Panic","level":"None"}`,
   ),
 });
-const batch = (...seqs: number[]) => seqs.map((seq) => delivery(seq));
+const buildBatch = (...seqs: number[]) => seqs.map((seq) => buildDelivery(seq));
 
 /** Creates a log with records 1 to 20 of a stream that has lost 21 to 25. */
 async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) {
@@ -52,28 +52,28 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   const persister = createPersister(telemetry, () => {});
   const stream = { created: 'made', firstSeq: 26, lastSeq: 40, messages: 15, bytes: 0, maxBytes: 1 };
   const bus = { consumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
-  const take = createBatchTaker(
+  const writeBatch = createBatchTaker(
     { format: 'json', acceptGapTo },
     { bus, names, persister, telemetry, publishDeadLetter: async () => {} },
   );
   return {
     persister,
     take: async (...seqs: number[]) => {
-      const verdicts = await take(writer, batch(...seqs), new AbortController().signal);
+      const verdicts = await writeBatch(writer, buildBatch(...seqs), new AbortController().signal);
       return verdicts.map(({ kind }) => kind);
     },
     /** Processes messages with explicit storage times. */
     takeAt: async (...times: [seq: number, storedAtNs: number][]) => {
-      const deliveries = times.map(([seq, time]) => delivery(seq, time));
-      return (await take(writer, deliveries, new AbortController().signal)).map(({ kind }) => kind);
+      const deliveries = times.map(([seq, time]) => buildDelivery(seq, time));
+      return (await writeBatch(writer, deliveries, new AbortController().signal)).map(({ kind }) => kind);
     },
-    written: () => idsIn(log),
+    written: () => readIds(log),
     /** Returns the IDs in the most recently rotated file. */
-    writtenBefore: async () => idsIn((await names.list()).at(-1)?.log ?? ''),
+    writtenBefore: async () => readIds((await names.list()).at(-1)?.log ?? ''),
   };
 }
 
-async function idsIn(log: string): Promise<string[]> {
+async function readIds(log: string): Promise<string[]> {
   const lines = (await readFile(log, 'utf8')).split('\n').slice(0, -1);
   return lines
     .map((line) => JSON.parse(line) as AuditEvent)

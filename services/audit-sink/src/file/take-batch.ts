@@ -26,7 +26,7 @@ type Deps = {
   telemetry: Telemetry;
 };
 
-const NAME = 'file';
+const BACKEND_NAME = 'file';
 const HOLE_RETRY_MS = 250;
 /**
  * How long to wait before treating a hole as a loss. Messages held by a dead writer would have been redelivered by
@@ -38,7 +38,7 @@ const HOLE_WAIT_MS = 4 * auditFileConsumer.ackWaitMs;
 export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
   const { bus, publishDeadLetter, persister, telemetry, consumer = auditFileConsumer } = deps;
   const seen = createSeenIds();
-  let open: (Hole & { sinceMs: number }) | undefined;
+  let openHole: (Hole & { sinceMs: number }) | undefined;
   return async (
     writer: Writer,
     batch: readonly Delivery[],
@@ -48,24 +48,25 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
     const plan = planBatch(batch, writer.point(), { ...options, seen });
     await publishPoison(plan, publishDeadLetter, writer.point().stream);
     if (plan.entries.length > 0) await persister.persist(() => writer.append(plan.entries), signal);
-    report(telemetry, batch, plan);
+    reportBatch(telemetry, batch, plan);
     if (plan.hole === undefined) {
-      open = undefined;
+      openHole = undefined;
       persister.refuse(undefined);
       return batch.map(() => DONE);
     }
     const { from } = plan.hole;
-    if (open?.from !== from) open = { ...plan.hole, sinceMs: performance.now() };
+    if (openHole?.from !== from) openHole = { ...plan.hole, sinceMs: performance.now() };
     // Any message that arrives may be the first one after the hole.
-    open.to = Math.min(open.to, plan.hole.to);
-    const late = performance.now() - open.sinceMs > HOLE_WAIT_MS;
-    const lost = lostOf(open, await bus.consumerState(consumer)) ?? (late ? open : undefined);
-    if (lost !== undefined) {
-      if (lost.to > options.acceptGapTo) persister.refuse(lost);
-      else await acceptGap(writer, lost, options, deps, signal);
+    openHole.to = Math.min(openHole.to, plan.hole.to);
+    const isOverdue = performance.now() - openHole.sinceMs > HOLE_WAIT_MS;
+    const lostRange =
+      lostOf(openHole, await bus.consumerState(consumer)) ?? (isOverdue ? openHole : undefined);
+    if (lostRange !== undefined) {
+      if (lostRange.to > options.acceptGapTo) persister.refuse(lostRange);
+      else await acceptGap(writer, lostRange, options, deps, signal);
     }
-    const later: Verdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
-    return batch.map(({ seq }) => (seq >= from ? later : DONE));
+    const retryLater: Verdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
+    return batch.map(({ seq }) => (seq >= from ? retryLater : DONE));
   };
 }
 
@@ -75,8 +76,8 @@ async function publishPoison(
   stream: string,
 ): Promise<void> {
   // Store dead letters before the journal marks their messages as done, because they are never read again after that.
-  for (const { delivery, index, ...why } of plan.poison)
-    await publishDeadLetter(delivery, { ...why, stream, index });
+  for (const { delivery, index, ...problem } of plan.poison)
+    await publishDeadLetter(delivery, { ...problem, stream, index });
 }
 
 async function startOverIfRenumbered(
@@ -89,13 +90,13 @@ async function startOverIfRenumbered(
   const point = writer.point();
   const first = await findOtherNumbering(batch, point, timesIn(names));
   if (first === undefined) return;
-  const at = { stream: point.stream, seq: first.seq - 1, storedAtNs: first.storedAtNs - 1n };
+  const position = { stream: point.stream, seq: first.seq - 1, storedAtNs: first.storedAtNs - 1n };
   const gap = { reason: 'stream_went_back', from: first.seq, to: point.seq, count: 0 } as const;
   await persister.persist(async () => {
-    if (writer.point().seq !== at.seq) await writer.startOver(at);
-    await writer.append([gapEntry(gap, at, format)]);
+    if (writer.point().seq !== position.seq) await writer.startOver(position);
+    await writer.append([gapEntry(gap, position, format)]);
   }, signal);
-  telemetry.gapWritten({ backend: NAME, ...gap });
+  telemetry.gapWritten({ backend: BACKEND_NAME, ...gap });
 }
 
 async function acceptGap(
@@ -108,14 +109,14 @@ async function acceptGap(
   const gap = { reason: 'lost_from_stream', from, to, count: to - from + 1 } as const;
   const entry = gapEntry(gap, { ...writer.point(), seq: to }, format);
   await persister.persist(() => writer.append([entry]), signal);
-  telemetry.gapWritten({ backend: NAME, ...gap });
+  telemetry.gapWritten({ backend: BACKEND_NAME, ...gap });
 }
 
-function report(telemetry: Telemetry, batch: readonly Delivery[], { counts, poison }: Plan): void {
-  telemetry.counted(NAME, 'taken', counts.taken);
-  telemetry.counted(NAME, 'again', counts.again);
-  telemetry.counted(NAME, 'filtered', counts.filtered);
+function reportBatch(telemetry: Telemetry, batch: readonly Delivery[], { counts, poison }: Plan): void {
+  telemetry.counted(BACKEND_NAME, 'taken', counts.taken);
+  telemetry.counted(BACKEND_NAME, 'again', counts.again);
+  telemetry.counted(BACKEND_NAME, 'filtered', counts.filtered);
   const [oldest] = batch;
   if (oldest === undefined || counts.taken + poison.length === 0) return;
-  telemetry.batchTaken(NAME, batch.length, Date.now() - Number(oldest.storedAtNs / 1_000_000n));
+  telemetry.batchTaken(BACKEND_NAME, batch.length, Date.now() - Number(oldest.storedAtNs / 1_000_000n));
 }

@@ -3,7 +3,7 @@ import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import type { Telemetry } from '../telemetry.ts';
 import type { Hole } from './plan.ts';
 
-const NAME = 'file';
+const BACKEND_NAME = 'file';
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
 
 export type Persister = ReturnType<typeof createPersister>;
@@ -14,20 +14,20 @@ export type Persister = ReturnType<typeof createPersister>;
  * @param requireLock throws if another process may be writing. Called before every operation
  */
 export function createPersister(telemetry: Telemetry, requireLock: () => void) {
-  let turn: Promise<unknown> = Promise.resolve();
-  let fault: string | undefined;
-  let refused: string | undefined;
-  const inTurn = <T>(work: () => Promise<T>): Promise<T> => {
-    const result = turn.then(() => {
+  let queueTail: Promise<unknown> = Promise.resolve();
+  let failure: string | undefined;
+  let refusal: string | undefined;
+  const runExclusive = <T>(work: () => Promise<T>): Promise<T> => {
+    const result = queueTail.then(() => {
       requireLock();
       return work();
     });
-    turn = result.catch(() => {});
+    queueTail = result.catch(() => {});
     return result;
   };
   return {
-    inTurn,
-    idle: () => turn,
+    inTurn: runExclusive,
+    idle: () => queueTail,
     /**
      * Retries until the work succeeds. The sink holds on to the messages in the meantime, so they stay in order.
      * @throws if the signal aborts or the lock is lost
@@ -35,33 +35,33 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
     async persist(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
       for (let failures = 1; ; failures += 1) {
         try {
-          await inTurn(work);
-          if (fault !== undefined) telemetry.backendWorks(NAME);
-          fault = undefined;
+          await runExclusive(work);
+          if (failure !== undefined) telemetry.backendWorks(BACKEND_NAME);
+          failure = undefined;
           return;
-        } catch (thrown) {
+        } catch (error) {
           // Retrying won't bring back a lost lock.
           requireLock();
-          if (fault === undefined) telemetry.backendFailing(NAME, thrown);
-          else telemetry.retryFailed(NAME, thrown);
-          fault = `the log cannot be written: ${(thrown as NodeJS.ErrnoException).code ?? 'unknown'}`;
+          if (failure === undefined) telemetry.backendFailing(BACKEND_NAME, error);
+          else telemetry.retryFailed(BACKEND_NAME, error);
+          failure = `the log cannot be written: ${(error as NodeJS.ErrnoException).code ?? 'unknown'}`;
           await pause(backoffMs(failures, BACKOFF), signal);
-          if (signal.aborted) throw thrown;
+          if (signal.aborted) throw error;
         }
       }
     },
     /** Reports a hole that blocks writing until an operator accepts it. Pass undefined to clear it. */
     refuse(hole: Hole | undefined) {
-      const why = hole && `records ${hole.from} to ${hole.to} are gone from the stream`;
-      if (hole !== undefined && why !== refused) {
-        telemetry.gapRefused({ backend: NAME, from: hole.from, to: hole.to });
+      const reason = hole && `records ${hole.from} to ${hole.to} are gone from the stream`;
+      if (hole !== undefined && reason !== refusal) {
+        telemetry.gapRefused({ backend: BACKEND_NAME, from: hole.from, to: hole.to });
       }
-      if (hole === undefined && refused !== undefined) telemetry.backendWorks(NAME);
-      refused = why;
+      if (hole === undefined && refusal !== undefined) telemetry.backendWorks(BACKEND_NAME);
+      refusal = reason;
     },
     check() {
-      const why = fault ?? refused;
-      if (why !== undefined) throw new Error(why);
+      const reason = failure ?? refusal;
+      if (reason !== undefined) throw new Error(reason);
     },
   };
 }

@@ -31,7 +31,7 @@ async function openWriter(maxBytes = 1_000_000) {
     maxBytes,
     sync: false,
     onRotated: (file) => rotated.push(file),
-    onReplaced: (how) => replaced.push(how),
+    onReplaced: (change) => replaced.push(change),
     async describeLoss(journal) {
       losses.push(journal);
       return [];
@@ -40,7 +40,7 @@ async function openWriter(maxBytes = 1_000_000) {
   return { log, names, writer, rotated, replaced, losses };
 }
 
-const entry = (seq: number, text = `line ${seq}`): Entry => ({
+const buildEntry = (seq: number, text = `line ${seq}`): Entry => ({
   kind: 'e',
   seq,
   storedAtNs: BigInt(seq),
@@ -51,7 +51,7 @@ test('a write that succeeds while the log is being deleted ends up in a file tha
   const { log, writer } = await openWriter();
   const deleted: string[] = [];
   for (let seq = 1; seq <= 140; seq += 1) {
-    const writing = writer.append([entry(seq)]);
+    const writing = writer.append([buildEntry(seq)]);
     for (let i = 0; i < seq % 7; i += 1) await tick();
     try {
       const handle = openSync(log, 'r');
@@ -63,8 +63,10 @@ test('a write that succeeds while the log is being deleted ends up in a file tha
     }
     await writing;
   }
-  const there = new Set([...deleted, readFileSync(log, 'utf8')].join('').split('\n'));
-  const missing = Array.from({ length: 140 }, (_, i) => `line ${i + 1}`).filter((line) => !there.has(line));
+  const writtenLines = new Set([...deleted, readFileSync(log, 'utf8')].join('').split('\n'));
+  const missing = Array.from({ length: 140 }, (_, i) => `line ${i + 1}`).filter(
+    (line) => !writtenLines.has(line),
+  );
   assert.deepEqual(missing, []);
   await writer.close();
 });
@@ -72,15 +74,22 @@ test('a write that succeeds while the log is being deleted ends up in a file tha
 test('rotates at the size limit without splitting a line, and gives an oversized line its own file', async () => {
   const { log, names, writer, rotated } = await openWriter(50);
   const long = 'x'.repeat(200);
-  const entries = [entry(1), entry(2), entry(3, long), ...Array.from({ length: 20 }, (_, i) => entry(i + 4))];
+  const entries = [
+    buildEntry(1),
+    buildEntry(2),
+    buildEntry(3, long),
+    ...Array.from({ length: 20 }, (_, i) => buildEntry(i + 4)),
+  ];
   const texts = entries.map(({ lines }) => Buffer.from(lines[0] as Uint8Array).toString());
   await writer.append(entries);
   assert.equal(entries.length, 0);
-  const parts = [...rotated, log].map((file) => readFileSync(file, 'utf8'));
-  assert.deepEqual(parts.join('').trimEnd().split('\n'), texts);
-  assert.ok(parts.every((part) => part.endsWith('\n') && (part.length <= 50 || part === `${long}\n`)));
+  const contents = [...rotated, log].map((file) => readFileSync(file, 'utf8'));
+  assert.deepEqual(contents.join('').trimEnd().split('\n'), texts);
+  assert.ok(
+    contents.every((content) => content.endsWith('\n') && (content.length <= 50 || content === `${long}\n`)),
+  );
   assert.deepEqual(
-    (await names.list()).map((r) => r.log),
+    (await names.list()).map((file) => file.log),
     rotated,
   );
   await writer.close();
@@ -88,9 +97,9 @@ test('rotates at the size limit without splitting a line, and gives an oversized
 
 test('truncates anything that another program appends to the log', async () => {
   const { log, writer } = await openWriter();
-  await writer.append([entry(1)]);
+  await writer.append([buildEntry(1)]);
   appendFileSync(log, 'foreign\n');
-  await writer.append([entry(2)]);
+  await writer.append([buildEntry(2)]);
   assert.equal(readFileSync(log, 'utf8'), 'line 1\nline 2\n');
   await writer.close();
 });
@@ -98,12 +107,12 @@ test('truncates anything that another program appends to the log', async () => {
 for (const cause of ['rotated', 'deleted']) {
   test(`continues once it can create the next file after the log is ${cause}`, async () => {
     const { log, names, writer, rotated, replaced, losses } = await openWriter(10);
-    await writer.append([entry(1)]);
+    await writer.append([buildEntry(1)]);
     if (cause === 'deleted') await rm(log);
     // Like a full disk, this prevents the next journal from being written.
     const obstacle = `${names.journal}.new`;
     await mkdir(obstacle);
-    const entries = [entry(2)];
+    const entries = [buildEntry(2)];
     await assert.rejects(writer.append(entries));
     await assert.rejects(writer.append(entries));
     await rmdir(obstacle);
@@ -117,14 +126,14 @@ for (const cause of ['rotated', 'deleted']) {
 
 test('retries starting a new numbering if its first log cannot be created', async () => {
   const { log, names, writer } = await openWriter();
-  await writer.append([entry(7)]);
+  await writer.append([buildEntry(7)]);
   const obstacle = `${names.journal}.new`;
   await mkdir(obstacle);
   const start = { stream: 'made again', seq: 0, storedAtNs: 0n };
   await assert.rejects(writer.startOver(start));
   await rmdir(obstacle);
   await writer.startOver(start);
-  await writer.append([entry(1)]);
+  await writer.append([buildEntry(1)]);
   assert.equal(readFileSync(log, 'utf8'), 'line 1\n');
   assert.equal(writer.point().stream, 'made again');
   await writer.close();
@@ -132,14 +141,14 @@ test('retries starting a new numbering if its first log cannot be created', asyn
 
 test("the next log, its journal and a compressed log keep an operator's permissions", async () => {
   const { log, names, writer, rotated } = await openWriter(10);
-  const modeOf = (file: string) => statSync(file).mode & 0o777;
-  await writer.append([entry(1), entry(2)]);
-  assert.deepEqual([log, names.journal].map(modeOf), [0o600, 0o600]);
+  const readMode = (file: string) => statSync(file).mode & 0o777;
+  await writer.append([buildEntry(1), buildEntry(2)]);
+  assert.deepEqual([log, names.journal].map(readMode), [0o600, 0o600]);
   chmodSync(log, 0o640);
   chmodSync(names.journal, 0o644);
-  await writer.append([entry(3), entry(4)]);
+  await writer.append([buildEntry(3), buildEntry(4)]);
   await writer.close();
-  const keep = { maxBackups: 0, maxAgeDays: 0, compress: true };
-  await pruneRotated(names, keep, Date.now(), new AbortController().signal, async () => {});
-  assert.deepEqual([log, names.journal, `${rotated.at(-1)}.gz`].map(modeOf), [0o640, 0o644, 0o640]);
+  const retention = { maxBackups: 0, maxAgeDays: 0, compress: true };
+  await pruneRotated(names, retention, Date.now(), new AbortController().signal, async () => {});
+  assert.deepEqual([log, names.journal, `${rotated.at(-1)}.gz`].map(readMode), [0o640, 0o644, 0o640]);
 });

@@ -23,7 +23,7 @@ export type WriterOptions = {
   known?: KnownStretches;
   onRotated: (file: string) => void;
   /** Called when another program has moved, deleted, truncated or appended to the log. */
-  onReplaced: (how: 'moved' | 'deleted' | 'shrunk' | 'grown') => void;
+  onReplaced: (change: 'moved' | 'deleted' | 'shrunk' | 'grown') => void;
   /**
    * Builds gap entries for the lines that a log lost, based on its journal.
    * @param size the log's current size in bytes, or undefined if it is gone
@@ -58,19 +58,19 @@ type State = {
   beginNext?: (() => Promise<void>) | undefined;
 };
 
-export function createWriter(opened: OpenFiles, options: WriterOptions): Writer {
-  const state: State = { files: opened, torn: false, notes: [] };
+export function createWriter(openFiles: OpenFiles, options: WriterOptions): Writer {
+  const state: State = { files: openFiles, torn: false, notes: [] };
   const append = async (entries: Entry[]) => {
     while (entries.length + state.notes.length > 0) {
       await reopen(state, options);
       const { end } = state.files;
       const queue = state.notes.length > 0 ? state.notes : entries;
-      const fitting = countFitting(queue, options.maxBytes - end);
-      if (fitting === 0 && end > 0) {
+      const fittingCount = countFitting(queue, options.maxBytes - end);
+      if (fittingCount === 0 && end > 0) {
         await rotate(state, options, state.files.point);
         continue;
       }
-      const count = Math.max(1, fitting);
+      const count = Math.max(1, fittingCount);
       const chunk = buildChunk(queue.slice(0, count), state.files);
       if (await writeChunk(state, chunk, options)) queue.splice(0, count);
     }
@@ -90,10 +90,10 @@ export function createWriter(opened: OpenFiles, options: WriterOptions): Writer 
 
 async function reopen(state: State, options: WriterOptions): Promise<void> {
   await state.beginNext?.();
-  const there = await inodeOf(options.path);
+  const fileOnDisk = await inodeOf(options.path);
   const { log, inode, end, point } = state.files;
-  if (there?.inode !== inode || there.size < end) {
-    const shrunk = there?.inode === inode;
+  if (fileOnDisk?.inode !== inode || fileOnDisk.size < end) {
+    const shrunk = fileOnDisk?.inode === inode;
     const deleted = !shrunk && (await log.stat()).nlink === 0;
     const previous = await archiveJournal(options.names, shrunk ? options.path : undefined);
     await startNextFile(state, options, { point, previous }, async () => {
@@ -102,16 +102,16 @@ async function reopen(state: State, options: WriterOptions): Promise<void> {
     });
     return;
   }
-  if (!state.torn && there.size === end) return;
+  if (!state.torn && fileOnDisk.size === end) return;
   if (!state.torn) options.onReplaced('grown');
-  await cut(state.files);
+  await truncatePartialWrite(state.files);
   state.torn = false;
 }
 
 async function rotate(state: State, options: WriterOptions, point: ChainPoint): Promise<void> {
   const { names } = options;
   await state.beginNext?.();
-  if (state.torn) await cut(state.files);
+  if (state.torn) await truncatePartialWrite(state.files);
   const rotated = names.rotatedAt(nextStamp(await names.list(), Date.now()));
   const journal = names.journalOf(rotated);
   // Rename the journal first, so that the next start can recognize and finish an interrupted rotation.
@@ -127,26 +127,26 @@ async function startNextFile(
   state: State,
   options: WriterOptions,
   { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,
-  onBegun: () => void | Promise<void>,
+  onStarted: () => void | Promise<void>,
 ): Promise<void> {
-  const earlier = { log: await state.files.log.stat(), journal: await state.files.journal.stat() };
+  const previousStats = { log: await state.files.log.stat(), journal: await state.files.journal.stat() };
   // Close first, because a deleted log frees its disk space only once it is closed.
   await closeFiles(state.files);
   state.beginNext = async () => {
     state.files = await begin(options.path, options.names, point, previous);
     state.torn = false;
     state.beginNext = undefined;
-    await onBegun();
-    await keepMode(state.files.log, earlier.log);
-    await keepMode(state.files.journal, earlier.journal);
+    await onStarted();
+    await keepMode(state.files.log, previousStats.log);
+    await keepMode(state.files.journal, previousStats.journal);
   };
   await state.beginNext();
 }
 
 async function collectLoss(state: State, { names, describeLoss }: WriterOptions): Promise<void> {
   const journal = path.join(names.dir, state.files.previous);
-  const left = await inodeOf(journal.slice(0, -path.extname(journal).length));
-  state.notes.push(...(await describeLoss(journal, left?.size)));
+  const remainingLog = await inodeOf(journal.slice(0, -path.extname(journal).length));
+  state.notes.push(...(await describeLoss(journal, remainingLog?.size)));
 }
 
 /** @returns false if the log has been deleted, in which case the chunk does not count as written */
@@ -161,10 +161,10 @@ async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOpt
     if ((await log.stat()).nlink === 0) return false;
     await writeAt(journal, chunk.records, journalEnd);
     if (sync) await journal.datasync();
-  } catch (thrown) {
+  } catch (error) {
     // Truncate now, because readers must not see a partial line and a full disk may delay the retry for a long time.
-    await cut(files).catch(() => {});
-    throw thrown;
+    await truncatePartialWrite(files).catch(() => {});
+    throw error;
   }
   state.files = {
     ...files,
@@ -180,7 +180,7 @@ async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOpt
 }
 
 /** Removes whatever a failed write left behind. */
-async function cut({ log, journal, end, journalEnd }: OpenFiles): Promise<void> {
+async function truncatePartialWrite({ log, journal, end, journalEnd }: OpenFiles): Promise<void> {
   await log.truncate(end);
   await journal.truncate(journalEnd);
 }

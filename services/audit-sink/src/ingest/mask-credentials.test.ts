@@ -4,15 +4,18 @@ import { maskCredentials } from './mask-credentials.ts';
 
 test("masks a mutating webhook's patch of a Secret, and keeps labels and the reason for a refusal", () => {
   const patch = 'patch.webhook.admission.k8s.io/round_0_index_0';
-  const kept = {
+  const harmlessEvent = {
     objectRef: { resource: 'secrets' },
     requestObject: [{ op: 'add', path: '/metadata/labels/team', value: 'shop' }],
     responseStatus: { code: 403n, message: 'ann may not patch secrets' },
   };
-  assert.deepEqual(maskCredentials({ ...kept, annotations: { [patch]: 'hunter2', other: 'kept' } }), {
-    ...kept,
-    annotations: { [patch]: '*******', other: 'kept' },
-  });
+  assert.deepEqual(
+    maskCredentials({ ...harmlessEvent, annotations: { [patch]: 'hunter2', other: 'kept' } }),
+    {
+      ...harmlessEvent,
+      annotations: { [patch]: '*******', other: 'kept' },
+    },
+  );
 });
 
 test('leaves other resources alone', () => {

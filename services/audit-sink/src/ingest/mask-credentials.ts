@@ -1,7 +1,11 @@
 import { SECRET_MASK } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 
-const WITH_CREDENTIALS: ReadonlySet<string> = new Set(['secrets', 'serviceaccounts/token', 'tokenreviews']);
+const CREDENTIAL_RESOURCES: ReadonlySet<string> = new Set([
+  'secrets',
+  'serviceaccounts/token',
+  'tokenreviews',
+]);
 /**
  * Annotations count because kubectl and other tools copy the whole object into one. Case is ignored because a patch is
  * recorded as it was typed.
@@ -20,8 +24,8 @@ const HARMLESS_CODES: ReadonlySet<unknown> = new Set([401n, 403n, 404n, 409n, 42
  */
 export function maskCredentials(event: ValueObject): ValueObject {
   const { resource, subresource } = isObject(event.objectRef) ? event.objectRef : ({} as ValueObject);
-  const named = [resource, subresource].filter((part) => typeof part === 'string' && part !== '');
-  if (!WITH_CREDENTIALS.has(named.join('/'))) return event;
+  const segments = [resource, subresource].filter((part) => typeof part === 'string' && part !== '');
+  if (!CREDENTIAL_RESOURCES.has(segments.join('/'))) return event;
   return mapFields(event, (key, value) => {
     if (key === 'requestObject') return Array.isArray(value) ? value.map(maskOperation) : maskBody(value);
     if (key === 'responseStatus') return maskStatus(value);
@@ -62,8 +66,8 @@ function maskAll(value: Value): Value {
   return value === null ? null : SECRET_MASK;
 }
 
-function mapFields(object: ValueObject, change: (key: string, value: Value) => Value): ValueObject {
-  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, change(key, value)]));
+function mapFields(object: ValueObject, transform: (key: string, value: Value) => Value): ValueObject {
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, transform(key, value)]));
 }
 
 export function isObject(value: Value | undefined): value is ValueObject {

@@ -39,10 +39,11 @@ export function normalise(parsed: unknown, maxDepth: number): Value {
   if (typeof parsed === 'number') return Number.isFinite(parsed) ? parsed : String(parsed);
   if (typeof parsed !== 'object' || parsed === null) return parsed as Value;
   if (maxDepth === 0) return '(nested too deep)';
-  if (Array.isArray(parsed)) return parsed.map((one) => normalise(one, maxDepth - 1));
-  const out: ValueObject = Object.create(null);
-  for (const [key, one] of Object.entries(parsed)) out[key.toWellFormed()] = normalise(one, maxDepth - 1);
-  return out;
+  if (Array.isArray(parsed)) return parsed.map((item) => normalise(item, maxDepth - 1));
+  const result: ValueObject = Object.create(null);
+  for (const [key, value] of Object.entries(parsed))
+    result[key.toWellFormed()] = normalise(value, maxDepth - 1);
+  return result;
 }
 
 /** One item of a list: an event ready to store, or the reason why it cannot be stored. */
@@ -57,7 +58,7 @@ const MAX_EVENT_BYTES = LIMITS.auditIngestEventBytes;
  * Errors that our strict parser raises for JSON that Kubernetes accepts. One such request body must not cost us the
  * whole list.
  */
-const NORMALISED: ReadonlySet<string> = new Set([
+const NORMALIZABLE_CODES: ReadonlySet<string> = new Set([
   'duplicate_key',
   'lone_surrogate',
   'number_range',
@@ -71,36 +72,37 @@ const NORMALISED: ReadonlySet<string> = new Set([
  */
 export function parseEventList({ text: body, slimmed }: SlimList, cluster: string): IngestedItem[] {
   const text = body.toString('utf8');
-  const list = parseOrNormalise(text, isUtf8(body));
-  const items = itemsOf(list.value);
-  const marks = { [AUDIT_CLUSTER]: cluster };
-  if (!list.normalised) return items.map((item, at) => ingestItem(item as Value, marks, slimmed.has(at)));
+  const list = parseOrNormalize(text, isUtf8(body));
+  const items = requireListItems(list.value);
+  const extraAnnotations = { [AUDIT_CLUSTER]: cluster };
+  if (!list.normalised)
+    return items.map((item, index) => ingestItem(item as Value, extraAnnotations, slimmed.has(index)));
   // Normalize only the offending events, and keep the others exactly as they are.
-  return sliceItems(text).map((item, at) => {
-    const { value, normalised } = parseOrNormalise(item, true);
+  return sliceItems(text).map((item, index) => {
+    const { value, normalised } = parseOrNormalize(item, true);
     return ingestItem(
       value,
-      normalised ? { ...marks, 'colonnade/normalised': 'true' } : marks,
-      slimmed.has(at),
+      normalised ? { ...extraAnnotations, 'colonnade/normalised': 'true' } : extraAnnotations,
+      slimmed.has(index),
     );
   });
 }
 
 /** @throws ColonnadeError `bad_request` if the text is not JSON */
-function parseOrNormalise(text: string, utf8: boolean): { value: Value; normalised: boolean } {
+function parseOrNormalize(text: string, utf8: boolean): { value: Value; normalised: boolean } {
   if (!utf8) throw new ColonnadeError('bad_request', 'not valid JSON: invalid_utf8');
   try {
     return { value: parseValue(text, { maxDepth: MAX_DEPTH }), normalised: false };
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    if (NORMALISED.has(thrown.code))
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    if (NORMALIZABLE_CODES.has(error.code))
       return { value: normalise(parseLoosely(text), MAX_DEPTH), normalised: true };
-    throw new ColonnadeError('bad_request', `not valid JSON: ${thrown.code}`, { cause: thrown });
+    throw new ColonnadeError('bad_request', `not valid JSON: ${error.code}`, { cause: error });
   }
 }
 
 /** @throws ColonnadeError `bad_request` if the value is not an EventList of this version */
-function itemsOf(list: unknown): readonly unknown[] {
+function requireListItems(list: unknown): readonly unknown[] {
   if (typeof list !== 'object' || list === null) throw new ColonnadeError('bad_request', 'not an object');
   const { kind, apiVersion, items } = list as Record<string, unknown>;
   if (kind !== 'EventList') throw new ColonnadeError('bad_request', 'kind is not EventList');
@@ -111,11 +113,11 @@ function itemsOf(list: unknown): readonly unknown[] {
   return (items ?? []) as readonly unknown[];
 }
 
-function ingestItem(item: Value, marks: ValueObject, isSlimmed: boolean): IngestedItem {
+function ingestItem(item: Value, extraAnnotations: ValueObject, isSlimmed: boolean): IngestedItem {
   if (!isObject(item)) {
     return { ok: false, payload: canonicalBytes(item), reason: 'not_an_event', detail: 'not an object' };
   }
-  const annotations = { ...(isObject(item.annotations) ? item.annotations : {}), ...marks };
+  const annotations = { ...(isObject(item.annotations) ? item.annotations : {}), ...extraAnnotations };
   const event: ValueObject = { kind: 'Event', apiVersion: 'audit.k8s.io/v1', ...item, annotations };
   let payload = canonicalBytes(maskCredentials(event));
   if (isSlimmed || payload.length > MAX_EVENT_BYTES) payload = truncateEvent(payload);
@@ -123,6 +125,8 @@ function ingestItem(item: Value, marks: ValueObject, isSlimmed: boolean): Ingest
     const detail = `over ${MAX_EVENT_BYTES} bytes without its bodies`;
     return { ok: false, payload, reason: 'too_large', detail };
   }
-  const read = readEvent(payload);
-  return read.ok ? { ok: true, payload } : { ok: false, payload, reason: read.reason, detail: read.detail };
+  const parsed = readEvent(payload);
+  return parsed.ok
+    ? { ok: true, payload }
+    : { ok: false, payload, reason: parsed.reason, detail: parsed.detail };
 }

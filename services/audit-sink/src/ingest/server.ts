@@ -59,9 +59,9 @@ export type IngestServer = AsyncDisposable & {
 };
 
 /** The maximum number of bodies in memory at once. Additional senders are told to retry. */
-const MAX_AT_ONCE = 4;
+const MAX_CONCURRENT_REQUESTS = 4;
 
-const STATUS: Partial<Record<ErrorCode, number>> = {
+const STATUS_BY_CODE: Partial<Record<ErrorCode, number>> = {
   bad_request: 400,
   unauthorized: 401,
   method_not_allowed: 405,
@@ -80,7 +80,7 @@ export async function startIngest(
   options: IngestOptions,
   deps: { bus: Bus; telemetry: Telemetry },
 ): Promise<IngestServer> {
-  let busy = 0;
+  let activeRequests = 0;
   const server = createServer(
     { ...readTls(options), requestTimeout: 60_000, headersTimeout: 10_000, maxHeaderSize: 16_384 },
     (request, response) => {
@@ -88,25 +88,25 @@ export async function startIngest(
     },
   );
   const handle = async (request: IncomingMessage, response: ServerResponse) => {
-    busy += 1;
+    activeRequests += 1;
     try {
-      validateRequest(request, options.credentials, busy);
-      const items = parseEventList(await readBody(request, options.maxBodyBytes), clusterOf(request));
-      answer(response, 200, await storeItems(deps.bus, items, deps.telemetry));
+      validateRequest(request, options.credentials, activeRequests);
+      const items = parseEventList(await readBody(request, options.maxBodyBytes), parseClusterName(request));
+      sendJson(response, 200, await storeItems(deps.bus, items, deps.telemetry));
       deps.telemetry.ingestAnswered(200);
-    } catch (thrown) {
-      if (request.errored !== null) return deps.telemetry.ingestAborted(clusterOf(request));
-      const error = toColonnadeError(thrown);
-      const status = STATUS[error.code] ?? 500;
+    } catch (cause) {
+      if (request.errored !== null) return deps.telemetry.ingestAborted(parseClusterName(request));
+      const error = toColonnadeError(cause);
+      const status = STATUS_BY_CODE[error.code] ?? 500;
       deps.telemetry.ingestAnswered(status);
       deps.telemetry.ingestFailed(error, status);
       // Close the connection, or the unread part of the body would tie it up.
       if (!request.complete) response.setHeader('connection', 'close');
       if (status === 429 || status === 503) response.setHeader('retry-after', '1');
       if (status === 405) response.setHeader('allow', 'POST');
-      answer(response, status, { code: error.code, message: error.message });
+      sendJson(response, status, { code: error.code, message: error.message });
     } finally {
-      busy -= 1;
+      activeRequests -= 1;
     }
   };
   await new Promise<void>((resolve, reject) => {
@@ -135,7 +135,7 @@ export async function startIngest(
 /**
  * Extracts NAME from `/clusters/NAME`. Every path is accepted, because an API server drops events that are rejected.
  */
-function clusterOf({ url = '' }: IncomingMessage): string {
+function parseClusterName({ url = '' }: IncomingMessage): string {
   const [, name = 'default'] = /\/clusters\/([^/?]+)/u.exec(url) ?? [];
   return decodePercent(name);
 }
@@ -157,7 +157,11 @@ function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {
   }
 }
 
-function validateRequest(request: IncomingMessage, credentials: IngestCredentials, busy: number): void {
+function validateRequest(
+  request: IncomingMessage,
+  credentials: IngestCredentials,
+  activeRequests: number,
+): void {
   if (!isAllowed(request, credentials)) {
     throw new ColonnadeError(
       'unauthorized',
@@ -169,28 +173,28 @@ function validateRequest(request: IncomingMessage, credentials: IngestCredential
   if (!/^application\/json\b/iu.test(type) || request.headers['content-encoding'] !== undefined) {
     throw new ColonnadeError('unsupported_media_type', 'send application/json without an encoding');
   }
-  if (busy > MAX_AT_ONCE)
+  if (activeRequests > MAX_CONCURRENT_REQUESTS)
     throw new ColonnadeError('overloaded', 'too many event lists at once: try again later');
 }
 
 /** @throws ColonnadeError `too_large` if the list exceeds `maxBytes` even without bodies */
 async function readBody(request: IncomingMessage, maxBytes: number): Promise<SlimList> {
-  const parts: Buffer[] = [];
+  const chunks: Buffer[] = [];
   let size = 0;
   let slimmer: ReturnType<typeof createListSlimmer> | undefined;
   // Keep the request intact on an error, so that the error response can still be sent.
-  for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    size += part.length;
-    parts.push(part);
+  for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    chunks.push(chunk);
     if (size <= maxBytes) continue;
     // Drop the events' bodies to make the list fit, because the API server would discard a rejected list.
     slimmer ??= createListSlimmer(maxBytes);
-    for (const waiting of parts.splice(0)) slimmer.write(waiting);
+    for (const pendingChunk of chunks.splice(0)) slimmer.write(pendingChunk);
   }
-  return slimmer?.end() ?? { text: Buffer.concat(parts), slimmed: new Set() };
+  return slimmer?.end() ?? { text: Buffer.concat(chunks), slimmed: new Set() };
 }
 
-function answer(response: ServerResponse, status: number, body: object): void {
+function sendJson(response: ServerResponse, status: number, body: object): void {
   if (response.headersSent) return;
   response.writeHead(status, { 'content-type': 'application/json' });
   response.end(JSON.stringify(body));

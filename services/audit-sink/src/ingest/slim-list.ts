@@ -10,15 +10,15 @@ export type SlimList = {
 
 type ListSlimmer = {
   /** @throws ColonnadeError `too_large`: the events do not fit even without their bodies */
-  write(part: Buffer): void;
+  write(chunk: Buffer): void;
   end(): SlimList;
 };
 
 /** A run of bytes: either an event's body or the text between two bodies. */
-type Piece = { parts: Buffer[]; bytes: number; event: number | undefined; isDropped: boolean };
+type Segment = { parts: Buffer[]; bytes: number; event: number | undefined; isDropped: boolean };
 
-const BODIES: ReadonlySet<string> = new Set(['requestObject', 'responseObject']);
-const LONGEST_KEY = 'responseObject'.length;
+const BODY_FIELDS: ReadonlySet<string> = new Set(['requestObject', 'responseObject']);
+const MAX_KEY_LENGTH = 'responseObject'.length;
 const DROPPED = Buffer.from('null');
 /** The nesting depth of an event's fields: the EventList, its `items`, and the event itself. */
 const EVENT_DEPTH = 3;
@@ -34,21 +34,21 @@ const CLOSING: ReadonlySet<number> = new Set([0x7d, 0x5d]);
  * first. It does not validate the JSON.
  */
 export function createListSlimmer(maxBytes: number): ListSlimmer {
-  const pieces: Piece[] = [];
-  let kept = 0;
-  const begin = (event?: number): Piece => {
-    const piece: Piece = { parts: [], bytes: 0, event, isDropped: false };
-    pieces.push(piece);
-    return piece;
+  const segments: Segment[] = [];
+  let keptBytes = 0;
+  const startSegment = (event?: number): Segment => {
+    const segment: Segment = { parts: [], bytes: 0, event, isDropped: false };
+    segments.push(segment);
+    return segment;
   };
-  let current = begin();
-  const keep = (part: Buffer) => {
-    if (current.isDropped || part.length === 0) return;
-    current.parts.push(part);
-    current.bytes += part.length;
-    kept += part.length;
-    if (kept > maxBytes) kept -= dropLargest(pieces, kept - maxBytes * TARGET_FILL);
-    if (kept > maxBytes)
+  let current = startSegment();
+  const appendChunk = (chunk: Buffer) => {
+    if (current.isDropped || chunk.length === 0) return;
+    current.parts.push(chunk);
+    current.bytes += chunk.length;
+    keptBytes += chunk.length;
+    if (keptBytes > maxBytes) keptBytes -= dropLargest(segments, keptBytes - maxBytes * TARGET_FILL);
+    if (keptBytes > maxBytes)
       throw new ColonnadeError(
         'too_large',
         `the list is larger than ${maxBytes} bytes even without its bodies`,
@@ -56,34 +56,34 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
   };
   const scan = createScanner();
   return {
-    write(part) {
+    write(chunk) {
       let from = 0;
-      scan(part, (at, event) => {
-        keep(part.subarray(from, at));
-        from = at;
-        current = begin(event);
+      scan(chunk, (offset, event) => {
+        appendChunk(chunk.subarray(from, offset));
+        from = offset;
+        current = startSegment(event);
       });
-      keep(part.subarray(from));
+      appendChunk(chunk.subarray(from));
     },
     end() {
-      const slimmed = pieces.flatMap(({ isDropped, event }) =>
+      const slimmed = segments.flatMap(({ isDropped, event }) =>
         isDropped && event !== undefined ? [event] : [],
       );
-      return { text: Buffer.concat(pieces.flatMap(({ parts }) => parts)), slimmed: new Set(slimmed) };
+      return { text: Buffer.concat(segments.flatMap(({ parts }) => parts)), slimmed: new Set(slimmed) };
     },
   };
 }
 
 /** @returns how many bytes were freed */
-function dropLargest(pieces: readonly Piece[], wanted: number): number {
-  const bodies = pieces.filter(({ event, isDropped }) => event !== undefined && !isDropped);
-  let given = 0;
+function dropLargest(segments: readonly Segment[], bytesToFree: number): number {
+  const bodies = segments.filter(({ event, isDropped }) => event !== undefined && !isDropped);
+  let freedBytes = 0;
   for (const body of bodies.sort((a, b) => b.bytes - a.bytes)) {
-    if (given >= wanted) break;
-    given += body.bytes - DROPPED.length;
+    if (freedBytes >= bytesToFree) break;
+    freedBytes += body.bytes - DROPPED.length;
     Object.assign(body, { parts: [DROPPED], bytes: DROPPED.length, isDropped: true });
   }
-  return given;
+  return freedBytes;
 }
 
 /**
@@ -97,32 +97,32 @@ function createScanner() {
   /** The last string read in the list object or an event. It is a key if a colon follows. */
   let text = '';
   let listKey = '';
-  return (part: Buffer, onEdge: (at: number, event?: number) => void) => {
-    const endBody = (at: number) => {
-      if (inBody && depth === EVENT_DEPTH) onEdge(at);
+  return (chunk: Buffer, onEdge: (offset: number, event?: number) => void) => {
+    const endBody = (offset: number) => {
+      if (inBody && depth === EVENT_DEPTH) onEdge(offset);
       if (depth === EVENT_DEPTH) inBody = false;
     };
-    for (let at = 0; at < part.length; at += 1) {
-      const code = part[at] as number;
+    for (let offset = 0; offset < chunk.length; offset += 1) {
+      const code = chunk[offset] as number;
       if (inString) {
         if (isEscaped) isEscaped = false;
         else if (code === BACKSLASH) isEscaped = true;
         else if (code === QUOTE) inString = false;
-        else if (depth <= EVENT_DEPTH && text.length <= LONGEST_KEY) text += String.fromCharCode(code);
+        else if (depth <= EVENT_DEPTH && text.length <= MAX_KEY_LENGTH) text += String.fromCharCode(code);
       } else if (code === QUOTE) {
         inString = true;
         if (depth <= EVENT_DEPTH) text = '';
       } else if (OPENING.has(code)) depth += 1;
       else if (CLOSING.has(code)) {
-        endBody(at);
+        endBody(offset);
         depth -= 1;
       } else if (code === COMMA) {
-        endBody(at);
+        endBody(offset);
         if (depth === 2 && listKey === 'items') event += 1;
       } else if (code === COLON && depth === 1) listKey = text;
-      else if (code === COLON && depth === EVENT_DEPTH && listKey === 'items' && BODIES.has(text)) {
+      else if (code === COLON && depth === EVENT_DEPTH && listKey === 'items' && BODY_FIELDS.has(text)) {
         inBody = true;
-        onEdge(at + 1, event);
+        onEdge(offset + 1, event);
       }
     }
   };

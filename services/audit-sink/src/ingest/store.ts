@@ -5,7 +5,7 @@ import { storeDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { IngestedItem } from './parse-list.ts';
 
-const AT_ONCE = 32;
+const CONCURRENCY = 32;
 /** Well below the 30 seconds that a kube-apiserver waits for its webhook. */
 const BUDGET_MS = 5000;
 
@@ -22,11 +22,11 @@ export async function storeItems(
   if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'the bus is not connected');
   const call = startCall(BUDGET_MS);
   const queue = [...items];
-  const work = async () => {
+  const drainQueue = async () => {
     for (let item = queue.shift(); item !== undefined; item = queue.shift())
       await storeItem(bus, item, call, telemetry);
   };
-  await Promise.all(Array.from({ length: Math.min(AT_ONCE, items.length) }, work));
+  await Promise.all(Array.from({ length: Math.min(CONCURRENCY, items.length) }, drainQueue));
   const stored = items.filter(({ ok }) => ok).length;
   return { stored, dead: items.length - stored };
 }

@@ -15,7 +15,7 @@ export type Authorities = {
   /** @throws ColonnadeError `unprocessable` if there is no such CA */
   signer(name: string): Promise<Signer>;
   /** @throws ColonnadeError `already_exists` | `conflict` */
-  create(asked: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
+  create(request: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
   /**
    * Advances a rotation from `step` to the next step.
    * @throws ColonnadeError `not_found` | `conflict`
@@ -23,16 +23,16 @@ export type Authorities = {
   rotate(name: string, step: number): Promise<Authority>;
 };
 
-/** @param entries undefined if there is no root key */
+/** @param store undefined if there is no root key */
 export function createAuthorities(
-  entries: Entries | undefined,
+  store: Entries | undefined,
   keyring: Pick<Keyring, 'refresh' | 'isMoved'> | undefined,
   thread: KeyThread,
 ): Authorities {
-  const find = async (name: string) => (await entries?.read())?.find((one) => one.name === name);
-  const makeRoot = (name: string) => thread.make('root', { name, validMs: ROOT_VALID_MS });
+  const find = async (name: string) => (await store?.read())?.find((authority) => authority.name === name);
+  const generateRoot = (name: string) => thread.make('root', { name, validMs: ROOT_VALID_MS });
   const add = async (authority: DecryptedAuthority): Promise<boolean> => {
-    if (entries === undefined || keyring === undefined)
+    if (store === undefined || keyring === undefined)
       throw new ColonnadeError('conflict', 'a CA needs a keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
     await keyring.refresh();
     if (keyring.isMoved())
@@ -40,22 +40,23 @@ export function createAuthorities(
         'conflict',
         'the root key has changed: restart every crypto-kms with the new one',
       );
-    return await entries.add(authority);
+    return await store.add(authority);
   };
-  const stepAfter = async ({
+  const buildNextStep = async ({
     name,
     state,
     roots,
   }: DecryptedAuthority): Promise<Pick<DecryptedAuthority, 'state' | 'roots'>> => {
-    if (state === 'steady') return { state: 'trusting-new', roots: [...roots, await makeRoot(name)] };
+    if (state === 'steady') return { state: 'trusting-new', roots: [...roots, await generateRoot(name)] };
     if (state === 'trusting-new') return { state: 'signing-with-new', roots: roots.toReversed() };
     return { state: 'steady', roots: roots.slice(0, 1) };
   };
   return {
-    list: async () => (await entries?.read())?.map(viewOf) ?? [],
+    list: async () => (await store?.read())?.map(toAuthorityView) ?? [],
     async signer(name) {
-      const found = await find(name);
-      if (found !== undefined) return { authority: viewOf(found), root: found.roots[0] as Root };
+      const authority = await find(name);
+      if (authority !== undefined)
+        return { authority: toAuthorityView(authority), root: authority.roots[0] as Root };
       throw new ColonnadeError('unprocessable', 'there is no such CA; "colonnade ca create" creates it');
     },
     async create({ name, hosts, names }) {
@@ -65,16 +66,17 @@ export function createAuthorities(
         names,
         state: 'steady',
         step: 1,
-        roots: [await makeRoot(name)],
+        roots: [await generateRoot(name)],
       };
-      if ((await find(name)) === undefined && (await add(first))) return viewOf(first);
+      if ((await find(name)) === undefined && (await add(first))) return toAuthorityView(first);
       throw new ColonnadeError('already_exists', `the CA ${name} already exists`);
     },
     async rotate(name, step) {
-      const now = await find(name);
-      if (now === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
-      const next = now.step === step ? { ...now, ...(await stepAfter(now)), step: step + 1 } : undefined;
-      if (next !== undefined && (await add(next))) return viewOf(next);
+      const current = await find(name);
+      if (current === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
+      const next =
+        current.step === step ? { ...current, ...(await buildNextStep(current)), step: step + 1 } : undefined;
+      if (next !== undefined && (await add(next))) return toAuthorityView(next);
       throw new ColonnadeError(
         'conflict',
         `another request has just completed this rotation step for the CA ${name}`,
@@ -83,7 +85,7 @@ export function createAuthorities(
   };
 }
 
-function viewOf({ name, hosts, names, state, step, roots }: DecryptedAuthority): Authority {
+function toAuthorityView({ name, hosts, names, state, step, roots }: DecryptedAuthority): Authority {
   const bundle = roots.map(({ cert }) => cert).join('');
   const expiresAtMs = new X509Certificate(bundle).validToDate.getTime();
   return { name, hosts, names, state, step, bundle, expires_at_ms: expiresAtMs };

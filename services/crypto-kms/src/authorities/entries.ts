@@ -46,10 +46,10 @@ export async function openEntries(
   state.open(GROUP);
   // Cache decrypted keys, so that they stay usable if another process changes the root key.
   const secrets = new Map<string, Uint8Array>();
-  const open = (entry: Entry): DecryptedAuthority => ({
+  const decryptEntry = (entry: Entry): DecryptedAuthority => ({
     ...entry,
     roots: entry.roots.map(({ cert, key }) => {
-      const context = contextOf(entry, cert);
+      const context = buildKeyContext(entry, cert);
       const secret =
         secrets.get(context) ??
         new Uint8Array(openKey(key.root === oldRoot?.id ? oldRoot : root, context, key));
@@ -62,19 +62,19 @@ export async function openEntries(
     format: 'colonnade-authority/1',
     roots: authority.roots.map(({ cert, secret }) => ({
       cert,
-      key: sealKey(root, contextOf(authority, cert), secret),
+      key: sealKey(root, buildKeyContext(authority, cert), secret),
     })),
   });
   for (const entry of await readLatest(state)) {
-    const opened = open(entry);
+    const decrypted = decryptEntry(entry);
     if (entry.roots.some(({ key }) => key.root !== root.id))
-      await state.replace(placeOf(entry), zEntry, seal(opened));
+      await state.replace(getEntryPath(entry), zEntry, seal(decrypted));
     await removeEarlier(state, entry);
   }
   return {
-    read: async () => (await readLatest(state)).map(open),
+    read: async () => (await readLatest(state)).map(decryptEntry),
     async add(authority) {
-      if (!(await state.create(placeOf(authority), zEntry, seal(authority)))) return false;
+      if (!(await state.create(getEntryPath(authority), zEntry, seal(authority)))) return false;
       await removeEarlier(state, authority);
       return true;
     },
@@ -88,25 +88,28 @@ async function readLatest(state: State): Promise<Entry[]> {
   const entries = await Promise.all(
     [...latest.values()].map((file) => state.read(`${GROUP}/${file}`, zEntry)),
   );
-  const found = entries.filter((entry) => entry !== undefined);
+  const existing = entries.filter((entry) => entry !== undefined);
   // Another process has advanced a rotation since we read the list.
-  if (found.length < entries.length && state.list(GROUP).sort().join() !== files.join())
+  if (existing.length < entries.length && state.list(GROUP).sort().join() !== files.join())
     return readLatest(state);
-  return found.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return existing.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 async function removeEarlier(state: State, latest: Pick<Entry, 'name' | 'step'>): Promise<void> {
   for (const file of state.list(GROUP)) {
-    const place = `${GROUP}/${file}`;
-    if (file.startsWith(`${latest.name}.`) && place < placeOf(latest)) await state.remove(place);
+    const entryPath = `${GROUP}/${file}`;
+    if (file.startsWith(`${latest.name}.`) && entryPath < getEntryPath(latest)) await state.remove(entryPath);
   }
 }
 
-function placeOf({ name, step }: Pick<Entry, 'name' | 'step'>): string {
+function getEntryPath({ name, step }: Pick<Entry, 'name' | 'step'>): string {
   return `${GROUP}/${name}.${String(step).padStart(6, '0')}.json`;
 }
 
 /** Binds a key to its certificate and allowed names, so that nobody can allow more names by editing the entry. */
-function contextOf({ name, hosts, names }: Pick<Entry, 'name' | 'hosts' | 'names'>, cert: string): string {
+function buildKeyContext(
+  { name, hosts, names }: Pick<Entry, 'name' | 'hosts' | 'names'>,
+  cert: string,
+): string {
   return `authority:${name}:${hash('sha256', JSON.stringify([hosts, names, cert]))}`;
 }

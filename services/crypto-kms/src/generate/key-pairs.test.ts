@@ -11,17 +11,17 @@ async function issue(rootDays: number, days: number, names = ['web.example']) {
   return { root: new X509Certificate(root.cert), cert: new X509Certificate(cert) };
 }
 
-const daysOf = (cert: X509Certificate) =>
+const getValidDays = (cert: X509Certificate) =>
   Math.round((cert.validToDate.getTime() - cert.validFromDate.getTime()) / DAY_MS);
 
 test('a certificate ends with its root at the latest', async () => {
   const { root, cert } = await issue(3650, 7300);
   assert.equal(cert.validTo, root.validTo);
-  assert.equal(daysOf((await issue(3650, 30)).cert), 30);
+  assert.equal(getValidDays((await issue(3650, 30)).cert), 30);
 });
 
 test('an expired root issues certificates for a day, so that its rotation can finish', async () => {
-  assert.equal(daysOf((await issue(0, 30)).cert), 1);
+  assert.equal(getValidDays((await issue(0, 30)).cert), 1);
 });
 
 test('an IP address is signed correctly however it is written', async () => {

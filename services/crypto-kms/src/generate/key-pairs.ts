@@ -29,7 +29,7 @@ export const KEY_PAIRS = {
   async root({ name, validMs }: { name: string; validMs: number }): Promise<Root> {
     const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
     const cert = await x509.X509CertificateGenerator.createSelfSigned({
-      ...lifeOf(validMs),
+      ...buildCommonCertFields(validMs),
       // Add a random suffix: during a rotation two roots are trusted at once, and some clients tell them apart only by
       // name.
       name: [{ CN: [`Colonnade ${name} ${randomBytes(4).toString('hex')}`] }],
@@ -41,19 +41,19 @@ export const KEY_PAIRS = {
       ],
     });
     const { d = '' } = KeyObject.from(keys.privateKey).export({ format: 'jwk' });
-    return { cert: pemOf(cert), secret: new Uint8Array(Buffer.from(d, 'base64url')) };
+    return { cert: toPem(cert), secret: new Uint8Array(Buffer.from(d, 'base64url')) };
   },
 
   /** Issues a certificate with a new key, valid for both server and client authentication. */
-  async certificate(asked: { ca: string; root: Root; names: readonly string[]; validMs: number }) {
-    const { ca, root, names, validMs } = asked;
+  async certificate(request: { ca: string; root: Root; names: readonly string[]; validMs: number }) {
+    const { ca, root, names, validMs } = request;
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const spki = new x509.PublicKey(publicKey.export({ type: 'spki', format: 'der' }));
     const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
     const [first = ''] = names;
-    const signer = await signerOf(root);
+    const signer = await getCachedSigner(root);
     const cert = await x509.X509CertificateGenerator.create({
-      ...lifeOf(validMs, signer.endMs),
+      ...buildCommonCertFields(validMs, signer.endMs),
       subject: [{ O: [ca] }, ...(first.length > COMMON_NAME_LENGTH ? [] : [{ CN: [first] }])],
       issuer: signer.name,
       signingKey: signer.key,
@@ -62,12 +62,12 @@ export const KEY_PAIRS = {
         new x509.BasicConstraintsExtension(false, undefined, true),
         new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
         new x509.ExtendedKeyUsageExtension([serverAuth, clientAuth]),
-        new x509.SubjectAlternativeNameExtension(names.map(alternativeName)),
+        new x509.SubjectAlternativeNameExtension(names.map(toAlternativeName)),
         await x509.SubjectKeyIdentifierExtension.create(spki),
         signer.keyId,
       ],
     });
-    return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: pemOf(cert) };
+    return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert: toPem(cert) };
   },
 };
 
@@ -76,7 +76,7 @@ export const KEY_PAIRS = {
  */
 let lastSigner: { cert: string; signer: Awaited<ReturnType<typeof readSigner>> } | undefined;
 
-async function signerOf(root: Root) {
+async function getCachedSigner(root: Root) {
   if (lastSigner?.cert !== root.cert) lastSigner = { cert: root.cert, signer: await readSigner(root) };
   return lastSigner.signer;
 }
@@ -96,23 +96,23 @@ async function readSigner({ cert, secret }: Root) {
   };
 }
 
-function alternativeName(name: string): x509.JsonGeneralName {
+function toAlternativeName(name: string): x509.JsonGeneralName {
   const version = isIP(name);
   if (version === 0) return { type: 'dns', value: name };
   // The library misreads an IPv6 address that ends in dotted IPv4 form, so let the URL parser rewrite it in hexadecimal.
   return { type: 'ip', value: version === 4 ? name : new URL(`tcp://[${name}]`).hostname.slice(1, -1) };
 }
 
-function lifeOf(validMs: number, rootEndMs = Infinity) {
+function buildCommonCertFields(validMs: number, rootExpiresAtMs = Infinity) {
   const nowMs = Date.now();
   return {
     serialNumber: `01${randomBytes(15).toString('hex')}`,
     notBefore: new Date(nowMs - BACKDATE_MS),
-    notAfter: new Date(Math.min(nowMs + validMs, Math.max(rootEndMs, nowMs + GRACE_MS))),
+    notAfter: new Date(Math.min(nowMs + validMs, Math.max(rootExpiresAtMs, nowMs + GRACE_MS))),
     signingAlgorithm: ALGORITHM,
   };
 }
 
-function pemOf(cert: x509.X509Certificate): string {
+function toPem(cert: x509.X509Certificate): string {
   return `${cert.toString('pem').trimEnd()}\n`;
 }

@@ -2,16 +2,16 @@ import { Worker } from 'node:worker_threads';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { KEY_PAIRS } from './key-pairs.ts';
 
-type Makers = typeof KEY_PAIRS;
-export type WorkerRequest = { id: number; kind: keyof Makers; asked: unknown };
+type Generators = typeof KEY_PAIRS;
+export type WorkerRequest = { id: number; kind: keyof Generators; asked: unknown };
 export type Reply = { id: number; made?: unknown; error?: unknown };
 
 export type KeyThread = AsyncDisposable & {
   /** @throws ColonnadeError `internal` */
-  make<Kind extends keyof Makers>(
+  make<Kind extends keyof Generators>(
     kind: Kind,
-    asked: Parameters<Makers[Kind]>[0],
-  ): Promise<Awaited<ReturnType<Makers[Kind]>>>;
+    params: Parameters<Generators[Kind]>[0],
+  ): Promise<Awaited<ReturnType<Generators[Kind]>>>;
 };
 
 /**
@@ -19,30 +19,30 @@ export type KeyThread = AsyncDisposable & {
  * libraries.
  */
 export function createKeyThread(): KeyThread {
-  const waiting = new Map<number, (reply: Reply) => void>();
+  const pendingReplies = new Map<number, (reply: Reply) => void>();
   let worker: Worker | undefined;
   let lastId = 0;
 
   const start = (): Worker => {
-    const started = new Worker(new URL('./worker.ts', import.meta.url));
+    const newWorker = new Worker(new URL('./worker.ts', import.meta.url));
     let error: unknown;
-    started.on('message', (reply: Reply) => waiting.get(reply.id)?.(reply));
-    started.on('error', (thrown) => {
-      error = thrown;
+    newWorker.on('message', (reply: Reply) => pendingReplies.get(reply.id)?.(reply));
+    newWorker.on('error', (workerError) => {
+      error = workerError;
     });
-    started.on('exit', () => {
+    newWorker.on('exit', () => {
       worker = undefined;
-      for (const [id, answer] of waiting) answer({ id, error });
+      for (const [id, resolve] of pendingReplies) resolve({ id, error });
     });
-    return started;
+    return newWorker;
   };
   return {
-    async make(kind, asked) {
+    async make(kind, params) {
       const id = ++lastId;
       worker ??= start();
-      worker.postMessage({ id, kind, asked } satisfies WorkerRequest);
-      const { made, error } = await new Promise<Reply>((resolve) => waiting.set(id, resolve));
-      waiting.delete(id);
+      worker.postMessage({ id, kind, asked: params } satisfies WorkerRequest);
+      const { made, error } = await new Promise<Reply>((resolve) => pendingReplies.set(id, resolve));
+      pendingReplies.delete(id);
       if (made === undefined)
         throw new ColonnadeError('internal', 'a key pair could not be generated', { cause: error });
       return made as never;

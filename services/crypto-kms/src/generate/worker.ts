@@ -6,7 +6,7 @@ import type { Reply, WorkerRequest } from './thread.ts';
 
 parentPort?.on('message', async ({ id, kind, asked }: WorkerRequest) => {
   const reply: Reply = await KEY_PAIRS[kind](asked as never).then(
-    (made) => ({ id, made }),
+    (result) => ({ id, made: result }),
     (error: unknown) => ({ id, error }),
   );
   parentPort?.postMessage(reply);

@@ -14,7 +14,7 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true }));
 
-async function fileOf(content: string | Buffer, mode = 0o600): Promise<string> {
+async function writeKeyFile(content: string | Buffer, mode = 0o600): Promise<string> {
   const file = path.join(dir, randomBytes(6).toString('hex'));
   await writeFile(file, content);
   await chmod(file, mode);
@@ -26,11 +26,11 @@ test('returns no KEK if none is configured', () => assert.equal(loadKek({ kid })
 describe('loads the same key from every supported form', () => {
   const table: [string, () => Promise<{ file?: string; base64?: string }>][] = [
     ['base64 in the environment', async () => ({ base64: key.toString('base64') })],
-    ['base64 in a file', async () => ({ file: await fileOf(key.toString('base64')) })],
-    ['base64 and a line end', async () => ({ file: await fileOf(`${key.toString('base64')}\n`) })],
-    ['base64 and CR LF', async () => ({ file: await fileOf(`${key.toString('base64')}\r\n`) })],
-    ['the bytes themselves', async () => ({ file: await fileOf(key) })],
-    ['a file nobody may write', async () => ({ file: await fileOf(key, 0o400) })],
+    ['base64 in a file', async () => ({ file: await writeKeyFile(key.toString('base64')) })],
+    ['base64 and a line end', async () => ({ file: await writeKeyFile(`${key.toString('base64')}\n`) })],
+    ['base64 and CR LF', async () => ({ file: await writeKeyFile(`${key.toString('base64')}\r\n`) })],
+    ['the bytes themselves', async () => ({ file: await writeKeyFile(key) })],
+    ['a file nobody may write', async () => ({ file: await writeKeyFile(key, 0o400) })],
   ];
   for (const [name, source] of table) {
     test(name, async () => {
@@ -55,30 +55,34 @@ describe('rejects a bad key, explaining why without printing it', () => {
     ['no padding', async () => ({ base64: b64(32).slice(0, -1) }), /not standard base64/u],
     [
       'a passphrase',
-      async () => ({ file: await fileOf('correct horse battery staple') }),
+      async () => ({ file: await writeKeyFile('correct horse battery staple') }),
       /not standard base64/u,
     ],
     [
       'a passphrase of 32 letters',
-      async () => ({ file: await fileOf('a'.repeat(32)) }),
+      async () => ({ file: await writeKeyFile('a'.repeat(32)) }),
       /32 characters of text/u,
     ],
-    ['31 raw bytes', async () => ({ file: await fileOf(Buffer.alloc(31, 0x80)) }), /not standard base64/u],
-    ['an empty file', async () => ({ file: await fileOf('') }), /holds 0 bytes/u],
-    ['two lines', async () => ({ file: await fileOf(`${b64(32)}\n\n`) }), /not standard base64/u],
-    ['a file its group may read', async () => ({ file: await fileOf(key, 0o640) }), /chmod 600/u],
-    ['a file everyone may read', async () => ({ file: await fileOf(key, 0o604) }), /chmod 600/u],
+    [
+      '31 raw bytes',
+      async () => ({ file: await writeKeyFile(Buffer.alloc(31, 0x80)) }),
+      /not standard base64/u,
+    ],
+    ['an empty file', async () => ({ file: await writeKeyFile('') }), /holds 0 bytes/u],
+    ['two lines', async () => ({ file: await writeKeyFile(`${b64(32)}\n\n`) }), /not standard base64/u],
+    ['a file its group may read', async () => ({ file: await writeKeyFile(key, 0o640) }), /chmod 600/u],
+    ['a file everyone may read', async () => ({ file: await writeKeyFile(key, 0o604) }), /chmod 600/u],
     ['a folder', async () => ({ file: dir }), /cannot be read/u],
   ];
   for (const [name, source, message] of table) {
     test(name, async () => {
-      const from = await source();
+      const keySource = await source();
       assert.throws(
-        () => loadKek({ ...from, kid }),
+        () => loadKek({ ...keySource, kid }),
         (error: Error & { code?: string }) => {
           assert.equal(error.code, 'misconfigured');
           assert.match(error.message, message);
-          if (from.base64 !== undefined) assert.ok(!error.message.includes(from.base64.trim()));
+          if (keySource.base64 !== undefined) assert.ok(!error.message.includes(keySource.base64.trim()));
           return true;
         },
       );

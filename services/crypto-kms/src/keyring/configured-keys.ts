@@ -63,15 +63,15 @@ export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> 
     base64: config.rootKeyBase64?.reveal(),
     command: config.rootKeyCommand?.reveal(),
   });
-  const old = { file: config.oldRootKeyFile, command: config.oldRootKeyCommand?.reveal() };
-  if (root === undefined && (old.file ?? old.command) !== undefined) {
-    const how = old.file === undefined ? 'COMMAND' : 'FILE';
+  const oldSource = { file: config.oldRootKeyFile, command: config.oldRootKeyCommand?.reveal() };
+  if (root === undefined && (oldSource.file ?? oldSource.command) !== undefined) {
+    const suffix = oldSource.file === undefined ? 'COMMAND' : 'FILE';
     throw misconfigured(
-      `KMS_OLD_ROOT_KEY_${how} is set, but there is no new root key: set KMS_ROOT_KEY_${how}`,
+      `KMS_OLD_ROOT_KEY_${suffix} is set, but there is no new root key: set KMS_ROOT_KEY_${suffix}`,
     );
   }
-  const ofOld = await loadRootKey('KMS_OLD_ROOT_KEY', old);
-  return { root, oldRoot: ofOld.key, warning: warning ?? ofOld.warning };
+  const oldResult = await loadRootKey('KMS_OLD_ROOT_KEY', oldSource);
+  return { root, oldRoot: oldResult.key, warning: warning ?? oldResult.warning };
 }
 
 async function loadRootKey(
@@ -94,7 +94,7 @@ async function loadRootKey(
   return { key: toRootKey(toKey(bytes, setting, names.what)), warning };
 }
 
-const HOW_TO = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;
+const GENERATE_KEY_HINT = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;
 
 /** The source of a 32-byte key: a file or a base64 string. */
 type KeySource = { file?: string | undefined; base64?: string | undefined };
@@ -132,7 +132,7 @@ function readKeyFile(path: string, name: string): Buffer | undefined {
     // entropy.
     if (/^[A-Za-z0-9+/=]{32}$/u.test(bytes.toString('latin1'))) {
       throw misconfigured(
-        `${name} holds 32 characters of text, not ${KEY_BYTES} bytes or their base64; ${HOW_TO}`,
+        `${name} holds 32 characters of text, not ${KEY_BYTES} bytes or their base64; ${GENERATE_KEY_HINT}`,
       );
     }
     return Buffer.from(bytes);
@@ -141,12 +141,13 @@ function readKeyFile(path: string, name: string): Buffer | undefined {
   }
 }
 
-function toKey(bytes: Buffer | undefined, from: string, what: string): KeyObject {
-  if (bytes === undefined) throw misconfigured(`${from} is not standard base64 on one line; ${HOW_TO}`);
+function toKey(bytes: Buffer | undefined, setting: string, label: string): KeyObject {
+  if (bytes === undefined)
+    throw misconfigured(`${setting} is not standard base64 on one line; ${GENERATE_KEY_HINT}`);
   try {
     if (bytes.length === KEY_BYTES) return createSecretKey(bytes);
     throw misconfigured(
-      `${from} holds ${quantity(bytes.length, 'byte')}, but the ${what} must be exactly ${KEY_BYTES}; ${HOW_TO}`,
+      `${setting} holds ${quantity(bytes.length, 'byte')}, but the ${label} must be exactly ${KEY_BYTES}; ${GENERATE_KEY_HINT}`,
     );
   } finally {
     bytes.fill(0);

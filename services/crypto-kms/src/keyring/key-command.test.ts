@@ -20,7 +20,7 @@ test('loads the current and old root keys from commands', async () => {
 });
 
 test('errors name the setting and never include the key', async () => {
-  const good = { KMS_ROOT_KEY_COMMAND: `echo ${KEY}` };
+  const validEnv = { KMS_ROOT_KEY_COMMAND: `echo ${KEY}` };
   const cases: [Record<string, string>, RegExp][] = [
     [
       { KMS_ROOT_KEY_COMMAND: `echo ${KEY}; echo sealed >&2; exit 3` },
@@ -29,14 +29,17 @@ test('errors name the setting and never include the key', async () => {
     [{ KMS_ROOT_KEY_COMMAND: `set -x; echo ${KEY}; false` }, /exit code 1: .*echo \[key\]/u],
     [{ KMS_ROOT_KEY_COMMAND: `echo key: ${KEY}` }, /must print the base64 of 32 bytes/u],
     [{ KMS_ROOT_KEY_COMMAND: 'true' }, /must print the base64 of 32 bytes/u],
-    [{ ...good, KMS_ROOT_KEY_FILE: '/unused' }, /KMS_ROOT_KEY_FILE and KMS_ROOT_KEY_COMMAND are both set/u],
-    [{ ...good, KMS_ROOT_KEY_B64: KEY }, /KMS_ROOT_KEY_B64 and KMS_ROOT_KEY_COMMAND are both set/u],
-    [{ ...good, KMS_OLD_ROOT_KEY_COMMAND: 'false' }, /^KMS_OLD_ROOT_KEY_COMMAND failed/u],
+    [
+      { ...validEnv, KMS_ROOT_KEY_FILE: '/unused' },
+      /KMS_ROOT_KEY_FILE and KMS_ROOT_KEY_COMMAND are both set/u,
+    ],
+    [{ ...validEnv, KMS_ROOT_KEY_B64: KEY }, /KMS_ROOT_KEY_B64 and KMS_ROOT_KEY_COMMAND are both set/u],
+    [{ ...validEnv, KMS_OLD_ROOT_KEY_COMMAND: 'false' }, /^KMS_OLD_ROOT_KEY_COMMAND failed/u],
     [{ KMS_OLD_ROOT_KEY_COMMAND: `echo ${KEY}` }, /no new root key: set KMS_ROOT_KEY_COMMAND/u],
   ];
   for (const [env, message] of cases) {
     await assert.rejects(load(env), { code: 'misconfigured', message });
-    await assert.rejects(load(env), (thrown: Error) => !thrown.message.includes(KEY));
+    await assert.rejects(load(env), (error: Error) => !error.message.includes(KEY));
   }
 });
 

@@ -17,9 +17,9 @@ type KeyCommandResult = { ending: number | string; printed: string; errors: stri
 export async function runKeyCommand(
   command: string,
   setting: string,
-  limitS?: number,
+  timeoutS?: number,
 ): Promise<{ printed: string; warning: string | undefined }> {
-  const { ending, printed, errors } = await tryKeyCommand(command, setting, { limitS });
+  const { ending, printed, errors } = await tryKeyCommand(command, setting, { limitS: timeoutS });
   if (ending === 0) return { printed, warning: warningIn(errors) };
   throw new ColonnadeError('misconfigured', `${setting} ${explainKeyCommand(ending, errors)}`);
 }
@@ -31,7 +31,7 @@ export async function runKeyCommand(
 export async function tryKeyCommand(
   command: string,
   setting: string,
-  { limitS = KEY_COMMAND_LIMIT_S, env, signal: stop }: Options,
+  { limitS = KEY_COMMAND_LIMIT_S, env, signal: stopSignal }: Options,
 ): Promise<KeyCommandResult> {
   // Use a separate process group, so that a timeout kills the whole pipeline.
   const child = spawn('/bin/sh', ['-c', command], {
@@ -40,31 +40,31 @@ export async function tryKeyCommand(
     env: { ...process.env, ...env },
   });
   const timeout = AbortSignal.timeout(limitS * 1000);
-  const [[code, endedBy], printed, errors] = await Promise.all([
-    once(child, 'close', { signal: stop ? AbortSignal.any([timeout, stop]) : timeout }),
+  const [[code, exitSignal], stdout, stderr] = await Promise.all([
+    once(child, 'close', { signal: stopSignal ? AbortSignal.any([timeout, stopSignal]) : timeout }),
     text(child.stdout),
     text(child.stderr),
-  ]).catch((thrown: Error) => {
-    if (!timeout.aborted && !stop?.aborted)
-      throw new ColonnadeError('misconfigured', `${setting} did not start: ${thrown.message}`);
+  ]).catch((error: Error) => {
+    if (!timeout.aborted && !stopSignal?.aborted)
+      throw new ColonnadeError('misconfigured', `${setting} did not start: ${error.message}`);
     killGroup(Number(child.pid));
-    stop?.throwIfAborted();
+    stopSignal?.throwIfAborted();
     throw new ColonnadeError('misconfigured', `${setting} did not finish within ${limitS} s`);
   });
-  return { ending: code ?? endedBy, printed: printed.trim(), errors };
+  return { ending: code ?? exitSignal, printed: stdout.trim(), errors: stderr };
 }
 
 /** Finds the line in which a command warns of a problem that doesn't yet make it fail. */
-export function warningIn(errors: string): string | undefined {
-  const warning = /^root key warning: (.+)$/mu.exec(errors)?.[1];
+export function warningIn(stderr: string): string | undefined {
+  const warning = /^root key warning: (.+)$/mu.exec(stderr)?.[1];
   return warning === undefined ? undefined : withoutKeys(warning);
 }
 
 function killGroup(leader: number): void {
   try {
     process.kill(-leader, 'SIGKILL');
-  } catch (thrown) {
+  } catch (error) {
     // The process group may already be gone, with the output held open by a daemon that left the group.
-    if ((thrown as NodeJS.ErrnoException).code !== 'ESRCH') throw thrown;
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }

@@ -11,34 +11,34 @@ import { loadRootKeys } from './configured-keys.ts';
 import { openRootKeyCheck } from './root-key-check.ts';
 
 const KEY = randomBytes(32).toString('base64');
-const WORKS = `echo ${KEY}`;
+const WORKING_SCRIPT = `echo ${KEY}`;
 
 async function prepare(t: TestContext) {
   const temp = await tempDir('root-key-check');
   t.after(() => temp[Symbol.asyncDispose]());
   const [script, runs] = [path.join(temp.path, 'unwrap'), path.join(temp.path, 'runs')];
   const state = folderState(temp.path);
-  const behave = (text: string) => Promise.all([writeFile(script, text), writeFile(runs, '')]);
-  async function open(env: Record<string, string> = {}, through: State = state) {
+  const setScript = (text: string) => Promise.all([writeFile(script, text), writeFile(runs, '')]);
+  async function open(env: Record<string, string> = {}, sharedState: State = state) {
     const config = readKmsConfig({
       KMS_STATE_DIR: temp.path,
       NATS_NKEY_SEED: 'unused',
       KMS_ROOT_KEY_COMMAND: `echo >>${runs}; . ${script}`,
       ...env,
     });
-    return await openRootKeyCheck(config, await loadRootKeys(config), through, { rootKeyAtRisk() {} });
+    return await openRootKeyCheck(config, await loadRootKeys(config), sharedState, { rootKeyAtRisk() {} });
   }
   /** Starts a replica, and returns a function that runs one check. */
-  async function start(through?: State) {
-    const check = await open({}, through);
+  async function start(sharedState?: State) {
+    const check = await open({}, sharedState);
     assert.ok(check);
     return async () => {
       await check.run(t.signal);
       return `${check.last().state}: ${check.last().cause}`;
     };
   }
-  await behave(WORKS);
-  return { state, behave, open, start, countRuns: async () => (await readFile(runs)).length };
+  await setScript(WORKING_SCRIPT);
+  return { state, behave: setScript, open, start, countRuns: async () => (await readFile(runs)).length };
 }
 
 test('repeats a check after a harmless failure, and never reports the key', async (t) => {
@@ -46,12 +46,15 @@ test('repeats a check after a harmless failure, and never reports the key', asyn
   const check = await start();
   const cases: [string, RegExp][] = [
     [
-      `${WORKS} >&2; exit $RETRY_EXIT_CODE`,
+      `${WORKING_SCRIPT} >&2; exit $RETRY_EXIT_CODE`,
       /^failed: the root key's unwrap command failed with exit code 75: \[key\]$/u,
     ],
-    [`${WORKS}; echo 'root key warning: expires soon' >&2`, /^warning: expires soon$/u],
-    [`${WORKS}; echo 'Using slot 0' >&2`, /^ok: $/u],
-    [`echo ${randomBytes(32).toString('base64')}; ${WORKS} >&2`, /^paused: .* started with: \[key\]$/u],
+    [`${WORKING_SCRIPT}; echo 'root key warning: expires soon' >&2`, /^warning: expires soon$/u],
+    [`${WORKING_SCRIPT}; echo 'Using slot 0' >&2`, /^ok: $/u],
+    [
+      `echo ${randomBytes(32).toString('base64')}; ${WORKING_SCRIPT} >&2`,
+      /^paused: .* started with: \[key\]$/u,
+    ],
   ];
   for (const [script, expected] of cases) {
     await behave(script);
@@ -61,7 +64,7 @@ test('repeats a check after a harmless failure, and never reports the key', asyn
 
 test('reports a warning from startup without running the command again', async (t) => {
   const { behave, open, countRuns } = await prepare(t);
-  await behave(`${WORKS}; echo 'root key warning: expires soon' >&2`);
+  await behave(`${WORKING_SCRIPT}; echo 'root key warning: expires soon' >&2`);
   const last = (await open())?.last();
   assert.deepEqual([last?.state, last?.cause, await countRuns()], ['warning', 'expires soon', 1]);
 });
@@ -72,7 +75,7 @@ test('all replicas together try a wrong PIN once, until one of them starts again
   await behave('echo wrong PIN >&2; exit 1');
   for (const check of [first, second, first, second]) assert.match(await check(), /^paused: .*wrong PIN$/u);
   assert.equal(await countRuns(), 1);
-  await behave(WORKS);
+  await behave(WORKING_SCRIPT);
   await start();
   assert.deepEqual([await first(), await second()], ['ok: ', 'ok: ']);
 });

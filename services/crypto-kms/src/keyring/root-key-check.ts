@@ -19,12 +19,12 @@ export type RootKeyCheck = {
 };
 
 /** While this entry exists, no replica runs a check. */
-const PAUSE = 'root-key-check.json';
+const PAUSE_FILE = 'root-key-check.json';
 const zPause = z.object({ cause: z.string() });
 
 /** EX_TEMPFAIL. A command exits with this code to say that trying again cannot lock anything. */
 const RETRY_EXIT_CODE = 75;
-const CAUSE_CHARS = 600;
+const MAX_CAUSE_CHARS = 600;
 const OK: Result = { state: 'ok', cause: '' };
 
 /**
@@ -42,41 +42,43 @@ export async function openRootKeyCheck(
   const commands = [
     { name: "the root key's unwrap command", command: config.rootKeyCommand?.reveal(), root },
     { name: "the old root key's unwrap command", command: config.oldRootKeyCommand?.reveal(), root: oldRoot },
-  ].filter((one): one is KeyCommand => one.command !== undefined && one.root !== undefined);
+  ].filter(
+    (candidate): candidate is KeyCommand => candidate.command !== undefined && candidate.root !== undefined,
+  );
   if (commands.length === 0 || config.rootKeyCheckS === 0) return undefined;
-  if (await state.has(PAUSE)) await state.remove(PAUSE);
-  let last: Report = { ...OK, at_ms: Date.now() };
+  if (await state.has(PAUSE_FILE)) await state.remove(PAUSE_FILE);
+  let lastReport: Report = { ...OK, at_ms: Date.now() };
   let isPauseUnsaved = false;
 
   function report(result: Result): void {
     if (result.state !== 'ok') telemetry.rootKeyAtRisk(result.cause);
-    last = { ...result, cause: clipText(result.cause, CAUSE_CHARS), at_ms: Date.now() };
+    lastReport = { ...result, cause: clipText(result.cause, MAX_CAUSE_CHARS), at_ms: Date.now() };
   }
 
   async function run(signal: AbortSignal): Promise<void> {
     if (!isPauseUnsaved) {
       await state.refresh();
-      const pause = await state.read(PAUSE, zPause);
+      const pause = await state.read(PAUSE_FILE, zPause);
       if (pause !== undefined) return report({ state: 'paused', cause: pause.cause });
       report(await checkAll(commands, signal));
-      isPauseUnsaved = last.state === 'paused';
+      isPauseUnsaved = lastReport.state === 'paused';
     }
-    const cause = `on ${config.hostName ?? hostname()}, ${last.cause}`;
-    if (isPauseUnsaved) await state.create(PAUSE, zPause, { cause });
+    const cause = `on ${config.hostName ?? hostname()}, ${lastReport.cause}`;
+    if (isPauseUnsaved) await state.create(PAUSE_FILE, zPause, { cause });
     isPauseUnsaved = false;
   }
 
   if (warning !== undefined) report({ state: 'warning', cause: warning });
-  return { last: () => last, run };
+  return { last: () => lastReport, run };
 }
 
 /** Stops at the first failure, because the next command probably uses the same PIN. */
 async function checkAll(commands: readonly KeyCommand[], signal: AbortSignal): Promise<Result> {
   let worst = OK;
   for (const command of commands) {
-    const result = await check(command, signal).catch((thrown: unknown): Result => {
-      if (signal.aborted || !(thrown instanceof ColonnadeError)) throw thrown;
-      return { state: 'paused', cause: thrown.message };
+    const result = await check(command, signal).catch((error: unknown): Result => {
+      if (signal.aborted || !(error instanceof ColonnadeError)) throw error;
+      return { state: 'paused', cause: error.message };
     });
     if (result.state === 'warning') worst = result;
     else if (result.state !== 'ok') return result;
@@ -93,8 +95,8 @@ async function check({ name, command, root }: KeyCommand, signal: AbortSignal): 
   }
   // A pipeline such as `hsm-tool | base64` exits with 0 even after a wrong PIN, so this isn't safe to repeat either.
   if (!decodeBase64(printed)?.equals(root.key.export())) {
-    const what = `${name} no longer prints the key that crypto-kms started with`;
-    return { state: 'paused', cause: [what, withoutKeys(errors)].filter(Boolean).join(': ') };
+    const message = `${name} no longer prints the key that crypto-kms started with`;
+    return { state: 'paused', cause: [message, withoutKeys(errors)].filter(Boolean).join(': ') };
   }
   const warning = warningIn(errors);
   return warning === undefined ? OK : { state: 'warning', cause: warning };

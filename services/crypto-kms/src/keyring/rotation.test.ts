@@ -23,31 +23,31 @@ test('rotates a key that is old enough, once across all replicas', async () => {
   await using dir = await tempDir('rotation');
   const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 200 };
   const rings = await Promise.all([openKeyring(options), openKeyring(options)]);
-  const made: string[] = [];
-  const faults: unknown[] = [];
+  const rotatedKids: string[] = [];
+  const errors: unknown[] = [];
   await using stack = new AsyncDisposableStack();
   for (const keyring of rings) {
-    const onRotated = ({ kid }: { kid: string }) => void made.push(kid);
+    const onRotated = ({ kid }: { kid: string }) => void rotatedKids.push(kid);
     const run = () => maintainKey({ ...silent, keyring, maxAgeMs: 1000, onRotated });
-    stack.use(startJob({ everyMs: 20, run, logFailure: (error) => faults.push(error) }));
+    stack.use(startJob({ everyMs: 20, run, logFailure: (error) => errors.push(error) }));
   }
   await waitFor('a third version on both', () => rings.every((ring) => ring.active().kid === 'pillars-v3'));
   // Both replicas share one sequence, so no version was created twice.
-  assert.deepEqual(made.slice(0, 2), ['pillars-v2', 'pillars-v3']);
-  assert.equal(new Set(made).size, made.length);
-  assert.deepEqual(faults, []);
+  assert.deepEqual(rotatedKids.slice(0, 2), ['pillars-v2', 'pillars-v3']);
+  assert.equal(new Set(rotatedKids).size, rotatedKids.length);
+  assert.deepEqual(errors, []);
 });
 
 test('only loads versions from other replicas if there is no maximum age', async () => {
   await using dir = await tempDir('rotation');
   const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
-  const [mine, theirs] = [await openKeyring(options), await openKeyring(options)];
-  const seen: number[] = [];
-  const onRefreshed = (versions: readonly unknown[]) => void seen.push(versions.length);
-  await theirs.rotate();
-  await maintainKey({ ...silent, keyring: mine, maxAgeMs: undefined, onRefreshed });
-  assert.equal(mine.active().kid, 'pillars-v2');
-  assert.deepEqual(seen, [2]);
+  const [localKeyring, otherKeyring] = [await openKeyring(options), await openKeyring(options)];
+  const versionCounts: number[] = [];
+  const onRefreshed = (versions: readonly unknown[]) => void versionCounts.push(versions.length);
+  await otherKeyring.rotate();
+  await maintainKey({ ...silent, keyring: localKeyring, maxAgeMs: undefined, onRefreshed });
+  assert.equal(localKeyring.active().kid, 'pillars-v2');
+  assert.deepEqual(versionCounts, [2]);
 });
 
 test('does nothing automatically that cannot be audited', async () => {
@@ -57,25 +57,25 @@ test('does nothing automatically that cannot be audited', async () => {
   await keyring.rotate();
   await keyring.setMinVersion(2);
   await keyring.destroy(1, 0);
-  const asked: string[] = [];
-  let isAway = true;
-  const recorded: RecordOwnAct = (act, version, work) => {
-    asked.push(`${act} ${version}`);
-    if (isAway) throw new ColonnadeError('bus_unavailable', 'the stream is away');
+  const auditedActions: string[] = [];
+  let isBusDown = true;
+  const recordAction: RecordOwnAct = (act, version, work) => {
+    auditedActions.push(`${act} ${version}`);
+    if (isBusDown) throw new ColonnadeError('bus_unavailable', 'the stream is away');
     return work();
   };
-  const maintain = () => maintainKey({ ...silent, keyring, maxAgeMs: 0, record: recorded });
+  const maintain = () => maintainKey({ ...silent, keyring, maxAgeMs: 0, record: recordAction });
   await assert.rejects(maintain(), { code: 'bus_unavailable' });
   assert.deepEqual(
     keyring.versions().map(({ state, version }) => `${version} ${state}`),
     ['1 destroyed', '2 active'],
   );
   assert.equal((await openKeyring(options)).active().kid, 'pillars-v2');
-  assert.deepEqual([...new Set(asked)], ['erase 1']);
-  isAway = false;
+  assert.deepEqual([...new Set(auditedActions)], ['erase 1']);
+  isBusDown = false;
   await maintain();
   assert.equal(keyring.active().kid, 'pillars-v3');
-  assert.ok(asked.includes('rotate undefined'));
+  assert.ok(auditedActions.includes('rotate undefined'));
   const next = await openKeyring(options);
   await assert.rejects(next.undestroy(1), { code: 'conflict', message: /is gone/u });
 });
@@ -96,7 +96,7 @@ async function scheduleIdentityKey(dir: string) {
       isPublic: true,
       dateGuard: { trustedNowMs: nowMs },
     });
-    return keyring.versions().map((one) => one.state);
+    return keyring.versions().map((version) => version.state);
   };
   return { keyring, statesAfter };
 }

@@ -7,7 +7,7 @@ import { auditedChange } from '../audit-trail.ts';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
 export type RecordOwnAct = (
-  act: 'rotate' | 'erase',
+  action: 'rotate' | 'erase',
   version: number | undefined,
   work: () => Promise<KeyVersion>,
 ) => Promise<KeyVersion>;
@@ -48,8 +48,8 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     const noticeMs = options.isPublic ? Math.min(MAX_NOTICE_MS, Math.floor(maxAgeMs / 2)) : 0;
     if (ageMs < maxAgeMs - noticeMs) return;
     onRotated(await record('rotate', undefined, () => keyring.rotate(noticeMs)));
-  } catch (thrown) {
-    const error = toColonnadeError(thrown);
+  } catch (cause) {
+    const error = toColonnadeError(cause);
     // A conflict means that another replica got there first. The next round loads its version.
     if (error.code !== 'conflict') throw error;
   }
@@ -57,18 +57,18 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
 
 /** A key that was created under a later date has no age, so only a rotation can start its schedule. */
 function isMisdated(versions: readonly KeyVersion[], nowMs: number): boolean {
-  return versions.every((one) => isFromFuture(one.created_at_ms, nowMs));
+  return versions.every((version) => isFromFuture(version.created_at_ms, nowMs));
 }
 
 /** Audits the service's own actions on a key just like an admin's: once before the action and once after. */
 export function recordOwnActs(auditor: Auditor, key: string): RecordOwnAct {
-  return (act, version, work) => {
+  return (action, version, work) => {
     const name = version === undefined ? key : versionRef(key, version);
     const span = auditor.begin({
-      verb: `key.${act}`,
+      verb: `key.${action}`,
       requestURI: `/keys/${key}`,
       user: { username: 'crypto-kms', groups: ['colonnade:services'] },
-      objectRef: { resource: 'keys', name, subresource: act },
+      objectRef: { resource: 'keys', name, subresource: action },
     });
     return auditedChange(span, work);
   };

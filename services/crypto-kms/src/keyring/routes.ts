@@ -15,7 +15,7 @@ import type { GrantGuard } from '../grants.ts';
 import type { Telemetry } from '../telemetry.ts';
 
 /** The endpoints that act on a single key version. */
-type Decision = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
+type VersionEndpoint = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
 
 /**
  * Routes for managing the keyring. They expose names, versions and times, but never key material.
@@ -27,8 +27,8 @@ export function keyRoutes(
   telemetry: Telemetry,
   undoMs: number,
 ): Route[] {
-  const decide = <T>(
-    endpoint: Decision,
+  const changeVersion = <T>(
+    endpoint: VersionEndpoint,
     message: { grant: string; name: string; version: number },
     call: Call,
     work: (keyring: Keyring) => Promise<T>,
@@ -43,8 +43,8 @@ export function keyRoutes(
   return [
     route(kmsListKeys, async () => {
       for (const keyring of keyrings) await keyring.refresh();
-      const keys = keyrings.map((one) => {
-        return { name: one.name, min_version: one.minVersion(), versions: [...one.versions()] };
+      const keys = keyrings.map((keyring) => {
+        return { name: keyring.name, min_version: keyring.minVersion(), versions: [...keyring.versions()] };
       });
       return { keys };
     }),
@@ -57,23 +57,23 @@ export function keyRoutes(
         return { version };
       });
     }),
-    route(kmsSetMinVersion, (asked, call) =>
-      decide(kmsSetMinVersion, asked, call, async (key) => {
-        await key.setMinVersion(asked.version);
-        telemetry.minVersionSet(asked);
+    route(kmsSetMinVersion, (request, call) =>
+      changeVersion(kmsSetMinVersion, request, call, async (key) => {
+        await key.setMinVersion(request.version);
+        telemetry.minVersionSet(request);
         return {};
       }),
     ),
-    route(kmsDestroyKey, (asked, call) =>
-      decide(kmsDestroyKey, asked, call, async (key) => {
-        const version = await key.destroy(asked.version, undoMs);
+    route(kmsDestroyKey, (request, call) =>
+      changeVersion(kmsDestroyKey, request, call, async (key) => {
+        const version = await key.destroy(request.version, undoMs);
         telemetry.keyDestroyed(version);
         return { version };
       }),
     ),
-    route(kmsUndestroyKey, (asked, call) =>
-      decide(kmsUndestroyKey, asked, call, async (key) => {
-        const version = await key.undestroy(asked.version);
+    route(kmsUndestroyKey, (request, call) =>
+      changeVersion(kmsUndestroyKey, request, call, async (key) => {
+        const version = await key.undestroy(request.version);
         telemetry.keyUndestroyed(version);
         return { version };
       }),
@@ -85,12 +85,15 @@ export function keyRoutes(
 function requireKeyring(keyrings: readonly Keyring[], name: string): Keyring {
   if (keyrings.length === 0)
     throw new ColonnadeError('conflict', 'there is no keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
-  const found = keyrings.find((one) => one.name === name);
-  if (found === undefined)
-    throw new ColonnadeError('not_found', `there is no such key, only ${keyrings.map(nameOf).join(' and ')}`);
-  return found;
+  const keyring = keyrings.find((candidate) => candidate.name === name);
+  if (keyring === undefined)
+    throw new ColonnadeError(
+      'not_found',
+      `there is no such key, only ${keyrings.map(getName).join(' and ')}`,
+    );
+  return keyring;
 }
 
-function nameOf({ name }: Keyring): string {
+function getName({ name }: Keyring): string {
   return name;
 }

@@ -15,7 +15,7 @@ test('routine changes to the state are not losses, but a regenerated key and a d
   await using dir = await tempDir('needed');
   const root = makeRoot();
   const { state, listFiles } = watchStateFolder(dir.path, root);
-  const faults = () => listFiles().flatMap((file) => file.findFault() ?? []);
+  const listProblems = () => listFiles().flatMap((file) => file.findFault() ?? []);
   const add = (name: string) => {
     state.open(path.dirname(name));
     return state.create(name, z.object({}), {});
@@ -23,22 +23,22 @@ test('routine changes to the state are not losses, but a regenerated key and a d
   const options = { state, root, name: 'pillars', prepublishMs: 0, nowMs: () => 1 };
   const keyring = await openKeyring(options);
   await keyring.rotate();
-  const passing = ['readers/a.json', 'authorities/web.000001.json'];
-  await Promise.all(passing.map(add));
-  assert.deepEqual(faults(), []);
+  const transientFiles = ['readers/a.json', 'authorities/web.000001.json'];
+  await Promise.all(transientFiles.map(add));
+  assert.deepEqual(listProblems(), []);
 
   await keyring.setMinVersion(2);
   await keyring.destroy(1, 0);
   await keyring.eraseDue();
   await openKeyring({ ...options, root: makeRoot(), oldRoot: root });
   await add('authorities/web.000002.json');
-  await Promise.all(passing.map(state.remove));
-  assert.deepEqual(faults(), []);
+  await Promise.all(transientFiles.map(state.remove));
+  assert.deepEqual(listProblems(), []);
 
   await state.remove('authorities/web.000002.json');
   rmSync(state.place('keyring/pillars'), { recursive: true });
   await openKeyring({ ...options, nowMs: () => 2 });
-  assert.deepEqual(faults().sort(), ['holds a different key', 'is missing', 'is missing']);
+  assert.deepEqual(listProblems().sort(), ['holds a different key', 'is missing', 'is missing']);
 });
 
 test('a folder that is written back has the changes made since the last check', async () => {
@@ -67,8 +67,8 @@ test('a configured KEK file is needed even if there is a keyring', async () => {
   const [kekFile, rootKeyFile] = [path.join(dir.path, 'kek'), path.join(dir.path, 'root')];
   for (const file of [kekFile, rootKeyFile]) writeFileSync(file, randomBytes(32), { mode: 0o600 });
   const list = keepCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
-  const faults = () => list().flatMap((file) => file.findFault() ?? []);
-  assert.deepEqual(faults(), []);
+  const listProblems = () => list().flatMap((file) => file.findFault() ?? []);
+  assert.deepEqual(listProblems(), []);
   rmSync(kekFile);
-  assert.deepEqual(faults(), ['is missing']);
+  assert.deepEqual(listProblems(), ['is missing']);
 });

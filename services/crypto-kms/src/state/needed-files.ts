@@ -5,7 +5,7 @@ import { checkJson, type FileRule, keepCopies, type NeededFile } from '@colonnad
 import type { KmsConfig } from '../config.ts';
 import { loadKek } from '../keyring/configured-keys.ts';
 
-const OTHER_KEY = 'holds a different key';
+const KEY_MISMATCH_MESSAGE = 'holds a different key';
 
 /** Lists the files of the root key and the KEK, which must keep the keys that they hold now. */
 export function listKeyFiles({
@@ -15,11 +15,11 @@ export function listKeyFiles({
 }: Pick<KmsConfig, 'rootKeyFile' | 'kekFile' | 'kid'>): FileRule[] {
   return [rootKeyFile, kekFile].flatMap((file) => {
     if (file === undefined) return [];
-    const check = (_: Buffer, earlier: Buffer) => {
+    const check = (_: Buffer, previous: Buffer) => {
       const key = loadKek({ file, kid })?.key.export();
-      return key?.equals(earlier) || key?.equals(Buffer.from(String(earlier), 'base64'))
+      return key?.equals(previous) || key?.equals(Buffer.from(String(previous), 'base64'))
         ? undefined
-        : OTHER_KEY;
+        : KEY_MISMATCH_MESSAGE;
     };
     return { path: file, isIrreplaceable: true, check };
   });
@@ -34,12 +34,12 @@ export function watchStateFolder(
   root: RootKey | undefined,
 ): { state: State; listFiles(): NeededFile[] } {
   const folder = folderState(dir);
-  const kinds = Object.entries(rulesByPattern(dir, root));
+  const kinds = Object.entries(buildRulesByPattern(dir, root));
   const listRules = (find: (pattern: string) => string[]) =>
-    kinds.flatMap(([pattern, ruleOf]) =>
+    kinds.flatMap(([pattern, buildRule]) =>
       find(pattern)
         .map(folder.place)
-        .map((file) => ({ path: file, isPrivate: true, check: checkJson, ...ruleOf(file) })),
+        .map((file) => ({ path: file, isPrivate: true, check: checkJson, ...buildRule(file) })),
     );
   const copies = keepCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));
   const update = (name: string) => () => {
@@ -56,12 +56,12 @@ export function watchStateFolder(
 }
 
 /** One-time tokens are left out, so that a used one never comes back. */
-function rulesByPattern(
+function buildRulesByPattern(
   dir: string,
   root: RootKey | undefined,
 ): Record<string, (file: string) => Partial<FileRule>> {
-  const checkVersion = (content: Buffer, earlier: Buffer) =>
-    isSameVersion(content, earlier, root) ? undefined : OTHER_KEY;
+  const checkVersion = (content: Buffer, previous: Buffer) =>
+    isSameVersion(content, previous, root) ? undefined : KEY_MISMATCH_MESSAGE;
   const hasLaterStep = (name: string) =>
     globSync(`${name.split('.')[0]}.*.json`, { cwd: path.join(dir, 'authorities') }).some(
       (other) => other > name,

@@ -23,12 +23,12 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
   return route(kmsPermitDelivery, (message, call) => {
     const { task, audience, algorithm } = message;
     const reveals = [{ tgt_type: 'task' as const }];
-    const asked = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: refOf(task) };
-    return guard(asked, audited, async () => {
+    const request = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: toObjectRef(task) };
+    return guard(request, audited, async () => {
       checkAudience(message, audiences);
       // Report a missing key to the creator now, rather than to the masters later.
       await signing.signer(algorithm ?? 'EdDSA');
-      return { audience, algorithm, permit: permitOf(mac, message) };
+      return { audience, algorithm, permit: computePermit(mac, message) };
     });
   });
 }
@@ -43,13 +43,13 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
         call,
         user,
         caller: 'pillar-api',
-        objectRef: refOf(task),
+        objectRef: toObjectRef(task),
       });
     const caller = await auditedVerify(begin, () => tokens.verify(message.token));
     return audited(begin(userOf(caller)), async () => {
       const { workload, sid, gen } = caller;
       if (workload.kind !== 'master') throw new ColonnadeError('forbidden', 'only masters deliver tokens');
-      if (!timingSafeEqual(Buffer.from(message.permit), Buffer.from(permitOf(mac, message)))) {
+      if (!timingSafeEqual(Buffer.from(message.permit), Buffer.from(computePermit(mac, message)))) {
         throw new ColonnadeError(
           'forbidden',
           "the task's identity block was not authorized by crypto-kms; create the task again",
@@ -66,11 +66,11 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
  * Computes a delivery permit as the MAC of a SHA-512 digest. SHA-256 would let pillar-api forge permits, because it can
  * request the MAC of any SHA-256 digest.
  */
-function permitOf(mac: Mac, asked: Ungranted<typeof kmsPermitDelivery.request>): string {
-  const { task, template, audience, algorithm } = asked;
+function computePermit(mac: Mac, request: Ungranted<typeof kmsPermitDelivery.request>): string {
+  const { task, template, audience, algorithm } = request;
   return mac(hash('sha512', JSON.stringify(['colonnade/delivery/v1', task, template, audience, algorithm])));
 }
 
-function refOf(task: string) {
+function toObjectRef(task: string) {
   return { resource: 'tasks', name: task, subresource: 'delivery' };
 }

@@ -36,10 +36,10 @@ test('each key signs and verifies, and reveals nothing about the other key or th
 });
 
 test('the same seed gives the same keys, and a different seed gives different ones', async () => {
-  const again = createSecretKey(SEED.export());
+  const sameSeed = createSecretKey(SEED.export());
   const other = createSecretKey(randomBytes(32));
   for (const derive of [deriveEd25519, deriveP256]) {
-    assert.equal((await derive(again)).kid, (await derive(SEED)).kid);
+    assert.equal((await derive(sameSeed)).kid, (await derive(SEED)).kid);
     assert.notEqual((await derive(other)).kid, (await derive(SEED)).kid);
   }
 });

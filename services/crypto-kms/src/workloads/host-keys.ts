@@ -43,21 +43,21 @@ export type HostKeys = {
   has(sid: string): Promise<boolean>;
 };
 
-const nameOf = (sid: string) => `${GROUP}/${sid}.json`;
+const getFilePath = (sid: string) => `${GROUP}/${sid}.json`;
 
 /** @throws ColonnadeError `misconfigured` when the state cannot be used */
-export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
+export function openHostKeys(state: State, enrollments: Enrolments): HostKeys {
   state.open(GROUP);
   const verifyPlatformToken = createPlatformVerifier();
   const verify = async (key: string): Promise<Host> => {
-    const [, sid = '', given = ''] = HOST_KEY.exec(key) ?? [];
+    const [, sid = '', credential = ''] = HOST_KEY.exec(key) ?? [];
     await state.refresh();
-    const found = await state.read(nameOf(sid), zHostKey);
-    if (found === undefined) throw refuse();
-    const { proof, workload } = found;
-    if ('issuer' in proof) await verifyPlatformToken(proof, given);
-    else if (!timingSafeEqual(Buffer.from(proof.secret_sha256, 'hex'), hash('sha256', given, 'buffer')))
-      throw refuse();
+    const entry = await state.read(getFilePath(sid), zHostKey);
+    if (entry === undefined) throw unknownKeyError();
+    const { proof, workload } = entry;
+    if ('issuer' in proof) await verifyPlatformToken(proof, credential);
+    else if (!timingSafeEqual(Buffer.from(proof.secret_sha256, 'hex'), hash('sha256', credential, 'buffer')))
+      throw unknownKeyError();
     return { workload, sid };
   };
   return {
@@ -66,22 +66,23 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
       // The ID becomes part of a file name.
       if (!/^[\w-]+$/u.test(sid)) return false;
       await state.refresh();
-      return (await state.read(nameOf(sid), zHostKey)) !== undefined;
+      return (await state.read(getFilePath(sid), zHostKey)) !== undefined;
     },
     async enrol(token, secret) {
       const [, sid = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
       const proof = { secret_sha256: hash('sha256', secret) };
       // Store the key before using up the token, so that a crash in between doesn't lock the host out.
-      const refusal = await enrolments
-        .use(token, (workload) => state.create(nameOf(sid), zHostKey, { format, workload, proof }))
+      const refusal = await enrollments
+        .use(token, (workload) => state.create(getFilePath(sid), zHostKey, { format, workload, proof }))
         .then(
           () => undefined,
-          (thrown: unknown) => thrown,
+          (error: unknown) => error,
         );
-      return await verify(hostKey(sid, secret)).catch((thrown) => Promise.reject(refusal ?? thrown));
+      return await verify(hostKey(sid, secret)).catch((error) => Promise.reject(refusal ?? error));
     },
     async trust({ workload, sid }, proof) {
-      if (await state.create(nameOf(sid), zHostKey, { format, workload, proof })) return hostKey(sid, '');
+      if (await state.create(getFilePath(sid), zHostKey, { format, workload, proof }))
+        return hostKey(sid, '');
       throw new ColonnadeError('conflict', 'an enrollment with this ID already exists');
     },
   };
@@ -96,12 +97,12 @@ export function deletingHostKeys(state: State, revocations: Revocations): Revoca
     ...revocations,
     async revoke(sid, untilS) {
       await revocations.revoke(sid, untilS);
-      await state.remove(nameOf(sid));
+      await state.remove(getFilePath(sid));
     },
   };
 }
 
-function refuse(): ColonnadeError {
+function unknownKeyError(): ColonnadeError {
   return new ColonnadeError(
     'unauthorized',
     'the key is unknown or revoked; ask an admin for a new enrollment',

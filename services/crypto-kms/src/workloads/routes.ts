@@ -40,7 +40,7 @@ export type IdentityDeps = {
 };
 
 /** The group that audit records and audit policies use for each kind of workload. */
-const GROUP_OF: Readonly<Record<Workload['kind'], string>> = {
+const GROUP_BY_KIND: Readonly<Record<Workload['kind'], string>> = {
   task: 'colonnade:tasks',
   minion: 'colonnade:minions',
   master: 'colonnade:masters',
@@ -49,11 +49,11 @@ const GROUP_OF: Readonly<Record<Workload['kind'], string>> = {
 
 /** Describes a workload as the user in an audit record. */
 export function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
-  return { username: sub, groups: [GROUP_OF[workload.kind]] };
+  return { username: sub, groups: [GROUP_BY_KIND[workload.kind]] };
 }
 
 export function workloadRoutes(deps: IdentityDeps): Route[] {
-  return [issueTaskRoute(deps), renewRoute(deps), makeEnrolmentRoute(deps), ...hostRoutes(deps)];
+  return [issueTaskRoute(deps), renewRoute(deps), createEnrollmentRoute(deps), ...hostRoutes(deps)];
 }
 
 /**
@@ -64,7 +64,7 @@ export function workloadRoutes(deps: IdentityDeps): Route[] {
 function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
   return route(kmsIssueTask, (message, call) => {
     const { task, template } = message;
-    const what = {
+    const request = {
       endpoint: kmsIssueTask,
       message,
       call,
@@ -72,13 +72,13 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
       reveals: [{ tgt_type: 'task' as const }],
       objectRef: { resource: 'tasks', name: task, subresource: 'token' },
     };
-    return guard(what, audited, ({ sub: owner }) => tokens.issue({ kind: 'task', task, template, owner }));
+    return guard(request, audited, ({ sub: owner }) => tokens.issue({ kind: 'task', task, template, owner }));
   });
 }
 
 /** A workload needs only its current token to renew it, but a task that has ended can't renew. */
 function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
-  return route(kmsRenewWorkload, async ({ token, minion, ...form }, call) => {
+  return route(kmsRenewWorkload, async ({ token, minion, ...issueOptions }, call) => {
     const begin = (user: Parameters<Trail['begin']>[0]['user'], objectRef?: ObjectRef) =>
       trail.begin({
         verb: 'renew',
@@ -90,11 +90,11 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
       });
     const identity = await auditedVerify(begin, () => tokens.verify(token));
     const { workload, sid, gen } = identity;
-    return audited(begin(userOf(identity), refOf(workload)), async () => {
+    return audited(begin(userOf(identity), toObjectRef(workload)), async () => {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
-      checkAudience(form, audiences);
-      return tokens.issue(minion === undefined ? workload : minionOf(workload, minion), {
-        ...form,
+      checkAudience(issueOptions, audiences);
+      return tokens.issue(minion === undefined ? workload : toMinionWorkload(workload, minion), {
+        ...issueOptions,
         sid,
         gen,
       });
@@ -120,23 +120,23 @@ export function checkAudience({ audience, algorithm, type }: IssueOptions, allow
   );
 }
 
-function minionOf(workload: Workload, minion: string): Workload {
+function toMinionWorkload(workload: Workload, minion: string): Workload {
   if (workload.kind === 'master') return { kind: 'minion', master: workload.master, minion };
   throw new ColonnadeError('forbidden', 'only a master can get identities for its minions');
 }
 
-function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Route {
+function createEnrollmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Route {
   return route(kmsMakeEnrolment, (message, call) => {
     const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
       throw new ColonnadeError('bad_request', 'only masters and services can enroll', { field: 'workload' });
-    const what = {
+    const request = {
       endpoint: kmsMakeEnrolment,
       message,
       call,
-      objectRef: { ...refOf(workload), subresource: 'enrolments' },
+      objectRef: { ...toObjectRef(workload), subresource: 'enrolments' },
     };
-    return guard(what, auditedChange, async () =>
+    return guard(request, auditedChange, async () =>
       trust === undefined
         ? enrolments.make(workload, sid, lifetime_s)
         : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 },
@@ -147,10 +147,10 @@ function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Rout
 /** Routes that issue a token to a host in exchange for its one-time token or its long-lived key. */
 function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
   const issue = async (
-    asked: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: Call },
+    request: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: Call },
     identify: () => ReturnType<HostKeys['verify']>,
   ) => {
-    const begin: BeginAs = (user) => trail.begin({ ...asked, user, caller: 'pillar-api' });
+    const begin: BeginAs = (user) => trail.begin({ ...request, user, caller: 'pillar-api' });
     const { workload, sid } = await auditedVerify(begin, async () => {
       const host = await identify();
       if (await revocations.isRevoked(host.sid))
@@ -172,7 +172,7 @@ function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: Identi
   ];
 }
 
-function refOf(workload: Workload): ObjectRef {
+function toObjectRef(workload: Workload): ObjectRef {
   switch (workload.kind) {
     case 'task':
       return { resource: 'tasks', name: workload.task };

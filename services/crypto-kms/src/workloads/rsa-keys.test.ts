@@ -7,9 +7,14 @@ import { loadRsaKey } from './rsa-keys.ts';
 
 test('rejects a short key, a key that others can read, and a file with no key', async () => {
   await using dir = await tempDir('rsa');
-  const [open, text] = [await writeRsaKey(dir.path, 'open'), `${dir.path}/text`];
-  await chmod(open, 0o644);
-  await writeFile(text, 'no key', { mode: 0o600 });
-  for (const file of [await writeRsaKey(dir.path, 'short', 1024), open, text, `${dir.path}/missing`])
+  const [readableFile, textFile] = [await writeRsaKey(dir.path, 'open'), `${dir.path}/text`];
+  await chmod(readableFile, 0o644);
+  await writeFile(textFile, 'no key', { mode: 0o600 });
+  for (const file of [
+    await writeRsaKey(dir.path, 'short', 1024),
+    readableFile,
+    textFile,
+    `${dir.path}/missing`,
+  ])
     await assert.rejects(loadRsaKey(file), { code: 'misconfigured', message: /KMS_IDENTITY_RSA_KEY_FILES/u });
 });

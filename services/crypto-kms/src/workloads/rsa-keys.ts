@@ -5,16 +5,16 @@ import { calculateJwkThumbprint } from 'jose';
 import type { SigningKey } from './signing-keys.ts';
 
 const SETTING = 'KMS_IDENTITY_RSA_KEY_FILES';
-const LEAST_BITS = 2048;
+const MIN_BITS = 2048;
 
 /** Reads a key for audiences that accept only RS256. @throws ColonnadeError `misconfigured` */
 export async function loadRsaKey(file: string): Promise<SigningKey> {
   const privateKey = parseKey(readPrivateFile(file, SETTING));
   const bits = privateKey?.asymmetricKeyDetails?.modulusLength ?? 0;
-  if (privateKey?.asymmetricKeyType !== 'rsa' || bits < LEAST_BITS) {
+  if (privateKey?.asymmetricKeyType !== 'rsa' || bits < MIN_BITS) {
     throw new ColonnadeError(
       'misconfigured',
-      `${SETTING}: ${file} is not an unencrypted RSA key of at least ${LEAST_BITS} bits; make one with "openssl genrsa 3072"`,
+      `${SETTING}: ${file} is not an unencrypted RSA key of at least ${MIN_BITS} bits; make one with "openssl genrsa 3072"`,
     );
   }
   const publicKey = createPublicKey(privateKey);

@@ -38,30 +38,30 @@ async function prepare() {
 
 test('publishes a new key before it signs, and the old one until its last token expires', async () => {
   await using world = await prepare();
-  const one = await world.open();
+  const primary = await world.open();
   const replica = await world.open();
-  const kids = async () => (await one.keys.jwks()).map(({ kid }) => kid);
-  const signer = async () => (await one.keys.signer('EdDSA')).kid;
-  const [first] = await kids();
-  assert.equal((await kids()).length, 2);
-  await one.keyring.rotate();
+  const listKids = async () => (await primary.keys.jwks()).map(({ kid }) => kid);
+  const getSignerKid = async () => (await primary.keys.signer('EdDSA')).kid;
+  const [first] = await listKids();
+  assert.equal((await listKids()).length, 2);
+  await primary.keyring.rotate();
   await replica.keyring.refresh();
-  const [, , next] = await kids();
-  assert.equal((await kids()).length, 4);
-  assert.equal(await signer(), first);
+  const [, , next] = await listKids();
+  assert.equal((await listKids()).length, 4);
+  assert.equal(await getSignerKid(), first);
   world.clock.ms += 59_999;
-  assert.equal(await signer(), first);
+  assert.equal(await getSignerKid(), first);
   // A replica whose clock is a second slow would still sign with the old key, and its tokens must verify everywhere
   // until they expire.
-  const last = await one.tokens.issue(TASK);
+  const last = await primary.tokens.issue(TASK);
   world.clock.ms += 1;
-  assert.equal(await signer(), next);
-  assert.equal((await replica.tokens.verify((await one.tokens.issue(TASK)).token)).sub, 'task:t1');
+  assert.equal(await getSignerKid(), next);
+  assert.equal((await replica.tokens.verify((await primary.tokens.issue(TASK)).token)).sub, 'task:t1');
   world.clock.ms += (WORKLOAD_LIFETIME_S - 1) * 1000;
   assert.equal((await replica.tokens.verify(last.token)).sub, 'task:t1');
   world.clock.ms += 3600_000;
-  assert.deepEqual((await kids()).length, 2);
-  assert.ok(!(await kids()).includes(first ?? ''));
+  assert.deepEqual((await listKids()).length, 2);
+  assert.ok(!(await listKids()).includes(first ?? ''));
   await assert.rejects(replica.tokens.verify(last.token), { code: 'unauthorized' });
 });
 
@@ -83,36 +83,41 @@ test('barring a key ends every renewal chain that started with it, whichever key
       .sign(old.privateKey);
   };
   // Someone who stole the key can claim any `gen`, and older tokens have none at all.
-  const lines = [first.token, await forge({}), await forge({ gen: 99 }), await forge({ gen: undefined })];
-  const renewed = await Promise.all(lines.map(renew));
-  const again = await Promise.all(renewed.map(renew));
+  const tokenChains = [
+    first.token,
+    await forge({}),
+    await forge({ gen: 99 }),
+    await forge({ gen: undefined }),
+  ];
+  const renewed = await Promise.all(tokenChains.map(renew));
+  const renewedTwice = await Promise.all(renewed.map(renew));
   const fresh = await tokens.issue(TASK);
-  for (const token of [...renewed, ...again]) assert.equal((await tokens.verify(token)).gen, 1);
+  for (const token of [...renewed, ...renewedTwice]) assert.equal((await tokens.verify(token)).gen, 1);
   assert.equal((await tokens.verify(await renew(fresh.token))).gen, 2);
   await keyring.setMinVersion(2);
-  for (const token of [...lines, ...renewed, ...again])
+  for (const token of [...tokenChains, ...renewed, ...renewedTwice])
     await assert.rejects(renew(token), { code: 'unauthorized', message: /barred|unknown key/u });
   assert.equal((await tokens.verify(await renew(fresh.token))).gen, 2);
 });
 
 test('a key barred on one replica is refused and unpublished on another within seconds, without an explicit refresh', async () => {
   await using world = await prepare();
-  const one = await world.open();
+  const primary = await world.open();
   const replica = await world.open();
-  const { token } = await one.tokens.issue(TASK);
-  await one.keyring.rotate();
+  const { token } = await primary.tokens.issue(TASK);
+  await primary.keyring.rotate();
   world.clock.ms += 60_000;
-  const published = async () => (await replica.keys.jwks()).length;
-  await waitFor('both versions', async () => (await published()) === 4);
+  const countPublished = async () => (await replica.keys.jwks()).length;
+  await waitFor('both versions', async () => (await countPublished()) === 4);
   assert.equal((await replica.tokens.verify(token)).gen, 1);
-  await one.keyring.setMinVersion(2);
-  const refused = () =>
+  await primary.keyring.setMinVersion(2);
+  const isRefused = () =>
     replica.tokens.verify(token).then(
       () => false,
       () => true,
     );
-  await waitFor('the refusal', refused, { limitMs: 5000 });
-  assert.equal(await published(), 2);
+  await waitFor('the refusal', isRefused, { limitMs: 5000 });
+  assert.equal(await countPublished(), 2);
 });
 
 test('a version dated far ahead by a wrong clock does not keep older ones published', async () => {
@@ -137,9 +142,9 @@ test('reloads keys from disk, and has none without a root key', async () => {
   await using world = await prepare();
   const { token } = await (await world.open()).tokens.issue(TASK, { algorithm: 'ES256' });
   assert.deepEqual((await (await world.open()).tokens.verify(token)).workload, TASK);
-  const none = createSigningKeys(undefined);
-  assert.deepEqual(await none.jwks(), []);
-  await assert.rejects(none.signer('EdDSA'), { code: 'key_not_configured' });
+  const keyless = createSigningKeys(undefined);
+  assert.deepEqual(await keyless.jwks(), []);
+  await assert.rejects(keyless.signer('EdDSA'), { code: 'key_not_configured' });
 });
 
 test('a token lasts at most 15 minutes', async () => {

@@ -35,7 +35,7 @@ export type SigningKeys = {
 /** How long a version stays published after it signs its last token. */
 const PUBLISHED_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
 /** The maximum delay before this replica notices that another one has raised the minimum version. */
-const READ_AGAIN_MS = 1000;
+const REFRESH_INTERVAL_MS = 1000;
 
 /**
  * @param keyring undefined if there is no root key, in which case identities are unavailable and signing fails
@@ -47,21 +47,21 @@ export function createSigningKeys(
   rsaKeys: readonly SigningKey[] = [],
 ): SigningKeys {
   const derived = new Map<string, Promise<readonly [VersionKey, VersionKey]>>();
-  const ofKid = (kid: string, version: number, key: KeyObject) => {
-    const known = derived.get(kid) ?? deriveBoth(version, key);
-    derived.set(kid, known);
-    return known;
+  const getDerivedKeys = (kid: string, version: number, key: KeyObject) => {
+    const keyPair = derived.get(kid) ?? deriveVersionKeys(version, key);
+    derived.set(kid, keyPair);
+    return keyPair;
   };
-  const readAgain = keyring === undefined ? undefined : readEvery(keyring, READ_AGAIN_MS);
-  const published = async (): Promise<VersionKey[]> => {
+  const refresh = keyring === undefined ? undefined : throttleRefresh(keyring, REFRESH_INTERVAL_MS);
+  const listPublished = async (): Promise<VersionKey[]> => {
     if (keyring === undefined) return [];
-    await readAgain?.();
+    await refresh?.();
     const versions = keyring
       .versions()
-      .filter((one, at, all) => isPublished(one, all.slice(at + 1), nowMs()));
+      .filter((version, index, allVersions) => isPublished(version, allVersions.slice(index + 1), nowMs()));
     const keys = versions.map(async ({ kid, version }) => {
       const key = keyring.find(kid)?.key;
-      return key === undefined ? [] : ofKid(kid, version, key);
+      return key === undefined ? [] : getDerivedKeys(kid, version, key);
     });
     return (await Promise.all(keys)).flat();
   };
@@ -73,24 +73,27 @@ export function createSigningKeys(
           'workload identities need a keyring: start crypto-kms with KMS_ROOT_KEY_FILE',
         );
       const { kid, key } = keyring.active();
-      const version = keyring.versions().find((one) => one.kid === kid)?.version as number;
-      if (alg === 'RS256') return { ...firstRsaKey(rsaKeys), version };
-      const [ed25519, p256] = await ofKid(kid, version, key);
+      const version = keyring.versions().find((candidate) => candidate.kid === kid)?.version as number;
+      if (alg === 'RS256') return { ...requireRsaKey(rsaKeys), version };
+      const [ed25519, p256] = await getDerivedKeys(kid, version, key);
       return alg === 'EdDSA' ? ed25519 : p256;
     },
-    find: async (kid) => (await published()).find((one) => one.kid === kid),
-    jwks: async () => [...(await published()), ...rsaKeys].map(({ jwk }) => jwk),
+    find: async (kid) => (await listPublished()).find((key) => key.kid === kid),
+    jwks: async () => [...(await listPublished()), ...rsaKeys].map(({ jwk }) => jwk),
     minVersion: () => keyring?.minVersion() ?? 1,
   };
 }
 
-function firstRsaKey([key]: readonly SigningKey[]): SigningKey {
+function requireRsaKey([key]: readonly SigningKey[]): SigningKey {
   if (key !== undefined) return key;
-  const why = 'algorithm: RS256 needs KMS_IDENTITY_RSA_KEY_FILES; ask an admin, or use ES256';
-  throw new ColonnadeError('unprocessable', why);
+  const reason = 'algorithm: RS256 needs KMS_IDENTITY_RSA_KEY_FILES; ask an admin, or use ES256';
+  throw new ColonnadeError('unprocessable', reason);
 }
 
-async function deriveBoth(version: number, key: KeyObject): Promise<readonly [VersionKey, VersionKey]> {
+async function deriveVersionKeys(
+  version: number,
+  key: KeyObject,
+): Promise<readonly [VersionKey, VersionKey]> {
   const [ed25519, p256] = await Promise.all([deriveEd25519(key), deriveP256(key)]);
   return [
     { ...ed25519, version },
@@ -99,7 +102,7 @@ async function deriveBoth(version: number, key: KeyObject): Promise<readonly [Ve
 }
 
 /** Returns a function that refreshes the keyring at most once per `everyMs`. Concurrent callers share one refresh. */
-function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
+function throttleRefresh(keyring: Keyring, everyMs: number): () => Promise<void> {
   let readAtMs = Number.NEGATIVE_INFINITY;
   const read = shareRun(async () => {
     const startedMs = performance.now();
@@ -112,8 +115,8 @@ function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
 }
 
 /** Whether a version must still be published. A version stops signing as soon as any `later` version becomes active. */
-function isPublished(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
-  if (one.state === 'destroyed') return false;
+function isPublished(version: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
+  if (version.state === 'destroyed') return false;
   return nowMs < Math.min(...later.map((next) => next.active_from_ms)) + PUBLISHED_AFTER_MS;
 }
 

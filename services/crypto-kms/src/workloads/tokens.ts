@@ -39,7 +39,7 @@ export type IssueOptions = {
  * `gen` is the key version that signed the first token in a chain of renewals. It is capped at the version that signed
  * the current token.
  */
-type KnownWorkload = WorkloadIdentity & { gen: number };
+type VerifiedWorkload = WorkloadIdentity & { gen: number };
 
 export type WorkloadTokens = {
   issuer: string;
@@ -50,17 +50,17 @@ export type WorkloadTokens = {
    * version, because a forged token could otherwise be renewed forever.
    * @throws ColonnadeError `unauthorized`, `unavailable`
    */
-  verify(token: string): Promise<KnownWorkload>;
+  verify(token: string): Promise<VerifiedWorkload>;
 };
 
 /** Issues and verifies workload tokens. Each lasts at most 15 minutes, and its holder can renew it. */
-export function createWorkloadTokens(parts: {
+export function createWorkloadTokens(deps: {
   keys: SigningKeys;
   issuer: string;
   revocations: Pick<Revocations, 'isRevoked'>;
   nowS: () => number;
 }): WorkloadTokens {
-  const { keys, issuer, revocations, nowS } = parts;
+  const { keys, issuer, revocations, nowS } = deps;
   const check = createWorkloadCheck({
     keys: { issuer: async () => issuer, find: (kid) => keys.find(kid) },
     audience: WORKLOAD_AUDIENCE,
@@ -103,7 +103,7 @@ export function createWorkloadTokens(parts: {
   };
 }
 
-const zEnrolment = z.strictObject({
+const zEnrollment = z.strictObject({
   format: z.literal('colonnade-enrolment/1'),
   workload: zWorkload,
   secret_sha256: z.string().regex(/^[0-9a-f]{64}$/u),
@@ -121,12 +121,12 @@ export type Enrolments = {
    */
   make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;
   /**
-   * Runs `first` for a valid token, and then uses the token up. When several callers try at once, exactly one succeeds.
+   * Runs `beforeUse` for a valid token, and then uses the token up. When several callers try at once, exactly one succeeds.
    * @throws ColonnadeError `unauthorized`
    */
   use(
     token: string,
-    first?: (workload: Workload) => Promise<unknown>,
+    beforeUse?: (workload: Workload) => Promise<unknown>,
   ): Promise<{ workload: Workload; sid: string }>;
 };
 
@@ -138,37 +138,38 @@ export async function openEnrolments(
 ): Promise<Enrolments> {
   const dir = 'enrolments';
   state.open(dir);
-  const fileOf = (sid: string) => path.join(dir, `${sid}.json`);
+  const getFilePath = (sid: string) => path.join(dir, `${sid}.json`);
   return {
     async make(workload, sid, lifetimeS) {
       await removeExpired(
         state,
         dir,
-        zEnrolment,
-        (one) => one.expires_at_ms <= (dateGuard.trustedNowMs() ?? 0),
+        zEnrollment,
+        (enrollment) => enrollment.expires_at_ms <= (dateGuard.trustedNowMs() ?? 0),
       );
       const secret = randomBytes(32).toString('base64url');
       const expires_at_ms = nowMs() + lifetimeS * 1000;
-      const made = await state.create(fileOf(sid), zEnrolment, {
+      const isCreated = await state.create(getFilePath(sid), zEnrollment, {
         format: 'colonnade-enrolment/1',
         workload,
         secret_sha256: hash(secret).toString('hex'),
         expires_at_ms,
       });
-      if (!made) throw new ColonnadeError('conflict', 'an enrollment with this ID already exists');
+      if (!isCreated) throw new ColonnadeError('conflict', 'an enrollment with this ID already exists');
       return { token: `cole_${sid}_${secret}`, expires_at_ms };
     },
-    async use(token, first) {
+    async use(token, beforeUse) {
       const [, sid = '', secret = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
       await state.refresh();
-      const found = sid === '' ? undefined : await state.read(fileOf(sid), zEnrolment);
-      const kept = Buffer.from(found?.secret_sha256 ?? '00'.repeat(32), 'hex');
-      const fits = timingSafeEqual(kept, hash(secret));
-      if (found === undefined || !fits || found.expires_at_ms <= nowMs()) throw refuse();
-      await first?.(found.workload);
+      const enrollment = sid === '' ? undefined : await state.read(getFilePath(sid), zEnrollment);
+      const storedHash = Buffer.from(enrollment?.secret_sha256 ?? '00'.repeat(32), 'hex');
+      const isMatch = timingSafeEqual(storedHash, hash(secret));
+      if (enrollment === undefined || !isMatch || enrollment.expires_at_ms <= nowMs())
+        throw invalidTokenError();
+      await beforeUse?.(enrollment.workload);
       // Removing the file is what uses up the token, so only one caller can succeed.
-      if (!(await state.remove(fileOf(sid)))) throw refuse();
-      return { workload: found.workload, sid };
+      if (!(await state.remove(getFilePath(sid)))) throw invalidTokenError();
+      return { workload: enrollment.workload, sid };
     },
   };
 }
@@ -177,6 +178,6 @@ function hash(secret: string): Buffer {
   return createHash('sha256').update(secret).digest();
 }
 
-function refuse(): ColonnadeError {
+function invalidTokenError(): ColonnadeError {
   return new ColonnadeError('unauthorized', 'the one-time token is unknown, used already or expired');
 }

@@ -42,9 +42,9 @@ export async function openWorkloadState(
     root === undefined
       ? undefined
       : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  const enrolments = await openEnrolments(state, Date.now, dateGuard);
+  const enrollments = await openEnrolments(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
-  return { keyring, rsaKeys, enrolments, hostKeys: openHostKeys(state, enrolments) };
+  return { keyring, rsaKeys, enrolments: enrollments, hostKeys: openHostKeys(state, enrollments) };
 }
 
 export type Workloads = {
@@ -59,7 +59,7 @@ export type Workloads = {
 export function createWorkloads(
   config: KmsConfig,
   state: WorkloadState,
-  parts: {
+  deps: {
     bus: Pick<Bus, 'readEntries'>;
     keys: Keys;
     mac: Mac;
@@ -71,7 +71,7 @@ export function createWorkloads(
     nowS: () => number;
   },
 ): Workloads {
-  const { bus, revocations, nowS, telemetry } = parts;
+  const { bus, revocations, nowS, telemetry } = deps;
   const signing = createSigningKeys(state.keyring, Date.now, state.rsaKeys);
   const tokens = createWorkloadTokens({ keys: signing, issuer: config.identityIssuer, revocations, nowS });
   const tasks = createTaskView({
@@ -85,9 +85,9 @@ export function createWorkloads(
   const audiences = config.identityAudiences ?? [];
   return {
     routes: [
-      ...workloadRoutes({ ...parts, tokens, enrolments, hostKeys, tasks, audiences }),
-      ...deliveryRoutes({ ...parts, tokens, signing, tasks, audiences }),
-      openForWorkloadRoute({ ...parts, tokens, tasks }),
+      ...workloadRoutes({ ...deps, tokens, enrolments, hostKeys, tasks, audiences }),
+      ...deliveryRoutes({ ...deps, tokens, signing, tasks, audiences }),
+      openForWorkloadRoute({ ...deps, tokens, tasks }),
     ],
     tokens,
     hostKeys,

@@ -23,31 +23,35 @@ test('regenerates only the minions whose folder does not match the recorded dige
     agent_type: 'salt',
     roles: [],
   }));
-  const foldersOf = (id: string) => policyFolders(dir.path, 'east', id);
-  const [before, now] = [0, 1].map((v) => policyOf({ pillar: fromPlain({ v }), secrets: [] }));
-  assert.ok(before !== undefined && now !== undefined);
+  const getFolders = (id: string) => policyFolders(dir.path, 'east', id);
+  const [before, current] = [0, 1].map((version) =>
+    policyOf({ pillar: fromPlain({ v: version }), secrets: [] }),
+  );
+  assert.ok(before !== undefined && current !== undefined);
   for (const id of ids) {
-    for (const { text } of [before, now]) {
-      await writeNext(foldersOf(id), text);
-      await swapFolders(foldersOf(id));
+    for (const { text } of [before, current]) {
+      await writeNext(getFolders(id), text);
+      await swapFolders(getFolders(id));
     }
   }
   store.noteSwapped(
-    minions.map((minion) => ({ minion, digest: now.digest })),
+    minions.map((minion) => ({ minion, digest: current.digest })),
     undefined,
   );
-  await writeFile(path.join(foldersOf('changed').current, 'pillar.json'), '');
-  await rm(path.dirname(foldersOf('gone').current), { recursive: true });
+  await writeFile(path.join(getFolders('changed').current, 'pillar.json'), '');
+  await rm(path.dirname(getFolders('gone').current), { recursive: true });
   // Simulate a crash between the two renames, and a crash before either rename reached the disk.
-  await rename(foldersOf('cut').current, foldersOf('cut').next);
-  await rm(foldersOf('back').current, { recursive: true });
+  await rename(getFolders('cut').current, getFolders('cut').next);
+  await rm(getFolders('back').current, { recursive: true });
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
   await checkFolders({ stateDir: dir.path }, store, telemetry, new AbortController().signal);
-  const wanted = ['back', 'changed', 'gone'];
-  const touched = (store.pending()?.touched ?? []).map((one) => (one.kind === 'minion' ? one.id : one.kind));
-  assert.deepEqual(touched.sort(), wanted);
+  const expected = ['back', 'changed', 'gone'];
+  const touched = (store.pending()?.touched ?? []).map((target) =>
+    target.kind === 'minion' ? target.id : target.kind,
+  );
+  assert.deepEqual(touched.sort(), expected);
   assert.deepEqual([...store.digests().keys()].sort(), ['east/cut', 'east/same']);
-  assert.equal(await readDigest(foldersOf('cut').current), now.digest);
-  assert.equal(await readDigest(foldersOf('back').current), before.digest);
+  assert.equal(await readDigest(getFolders('cut').current), current.digest);
+  assert.equal(await readDigest(getFolders('back').current), before.digest);
 });

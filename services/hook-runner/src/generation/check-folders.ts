@@ -6,7 +6,7 @@ import type { Telemetry } from '../telemetry.ts';
 import { listFolders, policyFolders, readDigest, repairFolders } from './policy-folders.ts';
 
 /** How many folders are checked at once. */
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 const LOG_EVERY = 2000;
 
 /**
@@ -20,25 +20,25 @@ export async function checkFolders(
   telemetry: Pick<Telemetry, 'policiesChecked' | 'policiesDiffer' | 'policiesUnusable'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const noted = store.digests();
-  const names = new Set([...noted.keys(), ...(await listFolders(stateDir)).map(nameOf)]);
-  const differ: string[] = [];
-  const beganMs = performance.now();
+  const storedDigests = store.digests();
+  const names = new Set([...storedDigests.keys(), ...(await listFolders(stateDir)).map(nameOf)]);
+  const mismatched: string[] = [];
+  const startedMs = performance.now();
   let checked = 0;
-  await forEachAtOnce([...names], AT_ONCE, async (name) => {
+  await forEachAtOnce([...names], CONCURRENCY, async (name) => {
     if (signal.aborted) return;
     const { master, id } = minionNamed(name);
     const folders = policyFolders(stateDir, master, id);
     // A folder that cannot be repaired only affects its own minion, which fails in its next generation.
     await repairFolders(folders).catch((error) => telemetry.policiesUnusable(name, error));
-    const digest = noted.get(name);
-    if (digest !== undefined && digest !== (await readDigest(folders.current))) differ.push(name);
+    const digest = storedDigests.get(name);
+    if (digest !== undefined && digest !== (await readDigest(folders.current))) mismatched.push(name);
     checked += 1;
     if (checked % LOG_EVERY === 0 || checked === names.size) {
-      telemetry.policiesChecked(checked, names.size, performance.now() - beganMs);
+      telemetry.policiesChecked(checked, names.size, performance.now() - startedMs);
     }
   });
-  if (differ.length === 0) return;
-  telemetry.policiesDiffer(differ);
-  store.forgetDigests(differ.map(minionNamed));
+  if (mismatched.length === 0) return;
+  telemetry.policiesDiffer(mismatched);
+  store.forgetDigests(mismatched.map(minionNamed));
 }

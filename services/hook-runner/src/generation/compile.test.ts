@@ -7,14 +7,14 @@ import { type Compiled, compileMinions, findTouched } from './compile.ts';
 type Bus = Parameters<typeof compileMinions>[0];
 type CompileRequest = { minions: { minion_id: string }[] };
 
-const minionsOf = (count: number): TouchedMinion[] =>
+const buildMinions = (count: number): TouchedMinion[] =>
   Array.from({ length: count }, (_, i) => {
     const id = `web-${i}`;
     return { master: 'east', id, hostname: id, agent_type: 'salt', roles: [] };
   });
 const result = { ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } };
-const busOf = (answer: (request: CompileRequest) => unknown): Bus => ({
-  request: (async (_: unknown, request: CompileRequest) => answer(request)) as unknown as Bus['request'],
+const fakeBus = (respond: (request: CompileRequest) => unknown): Bus => ({
+  request: (async (_: unknown, request: CompileRequest) => respond(request)) as unknown as Bus['request'],
 });
 
 async function compileAll(
@@ -22,21 +22,21 @@ async function compileAll(
   minions: readonly TouchedMinion[],
   signal = new AbortController().signal,
 ) {
-  const taken: Compiled[][] = [];
-  await compileMinions(bus, minions, async (some) => void taken.push([...some]), signal);
-  return taken;
+  const batches: Compiled[][] = [];
+  await compileMinions(bus, minions, async (batch) => void batches.push([...batch]), signal);
+  return batches;
 }
 
 describe('requests to the mergers', () => {
   test('requests the remaining minions after a partial response, until it has them all', async () => {
-    const asked: string[][] = [];
-    const bus = busOf(({ minions }) => {
-      asked.push(minions.map(({ minion_id }) => minion_id));
+    const requests: string[][] = [];
+    const bus = fakeBus(({ minions }) => {
+      requests.push(minions.map(({ minion_id }) => minion_id));
       return { clock: 1, items: minions.slice(0, 3).map(() => result) };
     });
-    const taken = await compileAll(bus, minionsOf(8));
+    const batches = await compileAll(bus, buildMinions(8));
     assert.deepEqual(
-      asked.map((ids) => [ids[0], ids.length]),
+      requests.map((ids) => [ids[0], ids.length]),
       [
         ['web-0', 8],
         ['web-3', 5],
@@ -44,7 +44,7 @@ describe('requests to the mergers', () => {
       ],
     );
     assert.deepEqual(
-      taken.map((some) => some.map(({ minion }) => minion.id)),
+      batches.map((batch) => batch.map(({ minion }) => minion.id)),
       [
         ['web-0', 'web-1', 'web-2'],
         ['web-3', 'web-4', 'web-5'],
@@ -55,11 +55,11 @@ describe('requests to the mergers', () => {
 
   test('splits many minions into batches and requests each minion once', async () => {
     const sizes: number[] = [];
-    const bus = busOf(({ minions }) => {
+    const bus = fakeBus(({ minions }) => {
       sizes.push(minions.length);
       return { clock: 1, items: minions.map(() => result) };
     });
-    const minions = minionsOf(2 * LIMITS.compileMinions + 1);
+    const minions = buildMinions(2 * LIMITS.compileMinions + 1);
     const ids = (await compileAll(bus, minions)).flat().map(({ minion }) => minion.id);
     assert.deepEqual(ids.sort(), minions.map(({ id }) => id).sort());
     assert.deepEqual(sizes.sort(), [1, LIMITS.compileMinions, LIMITS.compileMinions]);
@@ -67,7 +67,7 @@ describe('requests to the mergers', () => {
 
   test("a minion's error fails only that minion; a failed request or an empty response fails all remaining minions", async () => {
     let round = 0;
-    const bus = busOf(({ minions }) => {
+    const bus = fakeBus(({ minions }) => {
       round += 1;
       if (round === 1) {
         return { clock: 1, items: [result, { ok: false, error: { code: 'too_large', message: 'big' } }] };
@@ -75,70 +75,70 @@ describe('requests to the mergers', () => {
       if (minions.length === 2) throw new ColonnadeError('unavailable', 'nobody is there');
       return { clock: 1, items: [] };
     });
-    const codes = async (count: number) =>
-      (await compileAll(bus, minionsOf(count)))
+    const compileCodes = async (count: number) =>
+      (await compileAll(bus, buildMinions(count)))
         .flat()
-        .map((one) => (one.result instanceof ColonnadeError ? one.result.code : 'ok'));
-    assert.deepEqual(await codes(4), ['ok', 'too_large', 'unavailable', 'unavailable']);
-    assert.deepEqual(await codes(3), ['internal', 'internal', 'internal']);
+        .map((compiled) => (compiled.result instanceof ColonnadeError ? compiled.result.code : 'ok'));
+    assert.deepEqual(await compileCodes(4), ['ok', 'too_large', 'unavailable', 'unavailable']);
+    assert.deepEqual(await compileCodes(3), ['internal', 'internal', 'internal']);
   });
 
   test('stops requesting when the callback fails, and waits for requests in flight before it throws', async () => {
-    let asked = 0;
-    let open = 0;
-    const bus = busOf(({ minions }) => {
-      asked += 1;
+    let requestCount = 0;
+    let inFlight = 0;
+    const bus = fakeBus(({ minions }) => {
+      requestCount += 1;
       return { clock: 1, items: minions.map(() => result) };
     });
-    const take = async () => {
-      open += 1;
-      for (let turn = 0; turn < 10 * open; turn++) await new Promise(setImmediate);
-      open -= 1;
+    const onBatch = async () => {
+      inFlight += 1;
+      for (let tick = 0; tick < 10 * inFlight; tick++) await new Promise(setImmediate);
+      inFlight -= 1;
       throw new ColonnadeError('conflict', 'another leads');
     };
-    const all = minionsOf(20 * LIMITS.compileMinions);
-    const work = compileMinions(bus, all, take, new AbortController().signal);
+    const allMinions = buildMinions(20 * LIMITS.compileMinions);
+    const work = compileMinions(bus, allMinions, onBatch, new AbortController().signal);
     await assert.rejects(work, { code: 'conflict' });
-    assert.equal(open, 0);
-    assert.ok(asked <= 8, `${asked} requests`);
+    assert.equal(inFlight, 0);
+    assert.ok(requestCount <= 8, `${requestCount} requests`);
   });
 
   test('asks to bypass the cache in every request when `fresh` is set', async () => {
-    const asked: unknown[] = [];
-    const bus = busOf((request) => {
-      asked.push((request as { fresh?: boolean }).fresh);
+    const requests: unknown[] = [];
+    const bus = fakeBus((request) => {
+      requests.push((request as { fresh?: boolean }).fresh);
       return { clock: 1, items: [result] };
     });
-    const go = new AbortController().signal;
-    await compileMinions(bus, minionsOf(2), async () => {}, go, true);
-    await compileMinions(bus, minionsOf(1), async () => {}, go);
-    assert.deepEqual(asked, [true, true, undefined]);
+    const signal = new AbortController().signal;
+    await compileMinions(bus, buildMinions(2), async () => {}, signal, true);
+    await compileMinions(bus, buildMinions(1), async () => {}, signal);
+    assert.deepEqual(requests, [true, true, undefined]);
   });
 
   test('sends no more requests once the runner is stopping', async () => {
     const stop = new AbortController();
-    const bus = busOf(({ minions }) => {
+    const bus = fakeBus(({ minions }) => {
       stop.abort();
       return { clock: 1, items: minions.slice(0, 1).map(() => result) };
     });
-    assert.equal((await compileAll(bus, minionsOf(50), stop.signal)).flat().length, 1);
+    assert.equal((await compileAll(bus, buildMinions(50), stop.signal)).flat().length, 1);
   });
 });
 
 test('reads touched minions page by page without duplicates, and makes a single query when all are touched', async () => {
-  const asked: string[] = [];
-  const bus = busOf((request) => {
+  const requests: string[] = [];
+  const bus = fakeBus((request) => {
     const { touched, after } = request as unknown as { touched: { kind: string }; after?: string };
-    asked.push(`${touched.kind} ${after ?? ''}`);
-    const page = minionsOf(4);
+    requests.push(`${touched.kind} ${after ?? ''}`);
+    const page = buildMinions(4);
     return after === undefined ? { minions: page.slice(0, 2), next: 'n' } : { minions: page.slice(1) };
   });
-  const one = { kind: 'minion', master: 'east', id: 'web-1' } as const;
+  const singleMinion = { kind: 'minion', master: 'east', id: 'web-1' } as const;
   const web = { kind: 'collection', id: 'web' } as const;
-  const ids = async (...touched: Parameters<typeof findTouched>[1]) =>
+  const findIds = async (...touched: Parameters<typeof findTouched>[1]) =>
     (await findTouched(bus, touched)).map(({ id }) => id);
-  assert.deepEqual((await ids(one, web)).sort(), ['web-0', 'web-1', 'web-2', 'web-3']);
-  assert.deepEqual(asked.splice(0).sort(), ['collection ', 'collection n', 'minion ', 'minion n']);
-  await ids(one, { kind: 'all' }, web);
-  assert.deepEqual(asked, ['all ', 'all n']);
+  assert.deepEqual((await findIds(singleMinion, web)).sort(), ['web-0', 'web-1', 'web-2', 'web-3']);
+  assert.deepEqual(requests.splice(0).sort(), ['collection ', 'collection n', 'minion ', 'minion n']);
+  await findIds(singleMinion, { kind: 'all' }, web);
+  assert.deepEqual(requests, ['all ', 'all n']);
 });

@@ -23,7 +23,7 @@ const BUDGET_MS = 10_000;
 /** A long timeout, because no client is waiting for these requests and a merger serves its masters first. */
 const COMPILE_BUDGET_MS = 20_000;
 /** Maximum requests in flight. The queue group spreads them across the mergers. */
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 const TOTALS_BUDGET_MS = 2000;
 
 /** Returns the size of the estate, or undefined on failure, since only the log needs it. */
@@ -36,31 +36,31 @@ export function findTotals(bus: Requester) {
  * @throws ColonnadeError `unavailable`
  */
 export async function findTouched(bus: Requester, touched: readonly Touched[]): Promise<TouchedMinion[]> {
-  const found = new Map<string, TouchedMinion>();
-  const wanted = touched.some(({ kind }) => kind === 'all') ? [{ kind: 'all' } as const] : touched;
+  const minionsByName = new Map<string, TouchedMinion>();
+  const targets = touched.some(({ kind }) => kind === 'all') ? [{ kind: 'all' } as const] : touched;
   // An import can touch thousands of minions individually.
-  await forEachAtOnce(wanted, AT_ONCE, async (one) => {
+  await forEachAtOnce(targets, CONCURRENCY, async (target) => {
     let after: string | undefined;
     do {
-      const more = after === undefined ? {} : { after };
-      const request = { touched: one, limit: LIMITS.pageRows, ...more };
+      const cursor = after === undefined ? {} : { after };
+      const request = { touched: target, limit: LIMITS.pageRows, ...cursor };
       const page = await bus.request(estateListTouched, request, startCall(BUDGET_MS));
-      for (const minion of page.minions) found.set(nameOf(minion), minion);
+      for (const minion of page.minions) minionsByName.set(nameOf(minion), minion);
       after = page.next;
     } while (after !== undefined);
   });
-  return [...found.values()];
+  return [...minionsByName.values()];
 }
 
 /**
- * Compiles minions across the mergers and passes each batch of results to `take`. A minion's error is a result, and is
- * never thrown. If `take` throws, the error is rethrown once the requests in flight have finished.
+ * Compiles minions across the mergers and passes each batch of results to `onBatch`. A minion's error is a result, and is
+ * never thrown. If `onBatch` throws, the error is rethrown once the requests in flight have finished.
  * @param fresh read from the store, ignoring the mergers' caches
  */
 export async function compileMinions(
   bus: Requester,
   minions: readonly TouchedMinion[],
-  take: (compiled: readonly Compiled[]) => Promise<void>,
+  onBatch: (compiled: readonly Compiled[]) => Promise<void>,
   signal: AbortSignal,
   fresh = false,
 ): Promise<void> {
@@ -68,7 +68,7 @@ export async function compileMinions(
   for (let i = 0; i < minions.length; i += LIMITS.compileMinions) {
     batches.push(minions.slice(i, i + LIMITS.compileMinions));
   }
-  await forEachAtOnce(batches, AT_ONCE, (batch) => compileBatch(bus, batch, take, signal, fresh));
+  await forEachAtOnce(batches, CONCURRENCY, (batch) => compileBatch(bus, batch, onBatch, signal, fresh));
 }
 
 /**
@@ -77,38 +77,40 @@ export async function compileMinions(
 async function compileBatch(
   bus: Requester,
   minions: readonly TouchedMinion[],
-  take: (compiled: readonly Compiled[]) => Promise<void>,
+  onBatch: (compiled: readonly Compiled[]) => Promise<void>,
   signal: AbortSignal,
   fresh: boolean,
 ): Promise<void> {
   for (let rest = minions; rest.length > 0 && !signal.aborted; ) {
-    const answered = await askMerger(bus, rest, fresh);
-    await take(answered);
-    rest = rest.slice(answered.length);
+    const results = await requestCompile(bus, rest, fresh);
+    await onBatch(results);
+    rest = rest.slice(results.length);
   }
 }
 
 /** @returns results for the first one or more of `minions`. If the request fails, every minion gets the error. */
-async function askMerger(
+async function requestCompile(
   bus: Requester,
   minions: readonly TouchedMinion[],
   fresh: boolean,
 ): Promise<Compiled[]> {
-  const asked = minions.map(({ master, id }) => ({ master, minion_id: id }));
-  const request = fresh ? { minions: asked, fresh } : { minions: asked };
+  const minionRefs = minions.map(({ master, id }) => ({ master, minion_id: id }));
+  const request = fresh ? { minions: minionRefs, fresh } : { minions: minionRefs };
   try {
     const { items, clock } = await bus.request(mergerCompile, request, startCall(COMPILE_BUDGET_MS));
     if (items.length === 0) throw new ColonnadeError('internal', 'pillar-merger returned no results');
-    return minions.slice(0, items.length).map((minion, i) => ({ minion, result: resultOf(items[i]), clock }));
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    return minions.map((minion) => ({ minion, result: thrown }));
+    return minions
+      .slice(0, items.length)
+      .map((minion, i) => ({ minion, result: toCompileResult(items[i]), clock }));
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    return minions.map((minion) => ({ minion, result: error }));
   }
 }
 
 type Item = z.output<typeof mergerCompile.response>['items'][number];
 
-function resultOf(item: Item | undefined): Compiled['result'] {
+function toCompileResult(item: Item | undefined): Compiled['result'] {
   if (item?.ok) return item.result;
   const { code = 'internal', message = 'pillar-merger returned no result for this minion' } =
     item?.error ?? {};

@@ -32,7 +32,7 @@ export type GenerationDeps = {
  * Runs one generation: runs the start hooks, finds the touched minions, compiles their policies, runs each minion's
  * hooks, swaps the folders, and runs the end hooks. A minion that fails keeps its old policies while the others
  * continue, and the generation is marked as failed at the end.
- * @param counting the estate totals for the first log line
+ * @param totalsPromise the estate totals for the first log line
  * @throws ColonnadeError `conflict` (another runner is the leader), `unavailable` (the runner is stopping, or a service
  * is down). The changes then stay pending, and any policies already activated are complete.
  */
@@ -41,7 +41,7 @@ export async function generate(
   id: string,
   config: HookRunnerConfig,
   deps: GenerationDeps,
-  counting = findTotals(deps.bus),
+  totalsPromise = findTotals(deps.bus),
 ): Promise<GenerationRecord> {
   const { store, telemetry } = deps;
   const watch = createStopwatch();
@@ -49,7 +49,7 @@ export async function generate(
   const causes = store.causesOf(pending);
   const progress = { id, pending, causes, watch, minions: 0, done: 0 };
   deps.running?.add(progress);
-  using _shown = { [Symbol.dispose]: () => void deps.running?.delete(progress) };
+  using _progressEntry = { [Symbol.dispose]: () => void deps.running?.delete(progress) };
   const step = createMinionStep(pending.rewrite, config, {
     generation: id,
     store,
@@ -67,38 +67,52 @@ export async function generate(
     }
     return { minions: await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched)) };
   };
-  const logged = counting.then((totals) =>
+  const logged = totalsPromise.then((totals) =>
     telemetry.generationBegan(id, pending.touched.length, causes, totals),
   );
-  const begun = await begin().finally(() => logged);
-  const report = (minions: Pick<MinionReport, 'compiled' | 'failed'>, isOfAll: boolean) => {
-    const follows = isOfAll ? undefined : store.history(1)[0]?.id;
+  const startResult = await begin().finally(() => logged);
+  const report = (minions: Pick<MinionReport, 'compiled' | 'failed'>, coversAllMinions: boolean) => {
+    const follows = coversAllMinions ? undefined : store.history(1)[0]?.id;
     return reportMinions(deps.bus, config.stateDir, { generation: id, follows, ...minions }).catch((error) =>
       telemetry.minionsUnreported(id, error),
     );
   };
-  if ('reason' in begun) {
+  if ('reason' in startResult) {
     await report({ compiled: [], failed: [] }, false);
-    return await finish(id, { failed: [], ...begun, causes }, undefined, { config, deps, hooks, watch });
+    return await finish(id, { failed: [], ...startResult, causes }, undefined, {
+      config,
+      deps,
+      hooks,
+      watch,
+    });
   }
-  const { minions } = begun;
+  const { minions } = startResult;
   progress.minions = minions.length;
   telemetry.generationPlanned(id, minions.length);
   rewriteRecreatedMinions(pending, minions, store);
-  await compileMinions(timed(deps.bus, watch), minions, step.take, deps.stop.taking, pending.rewrite);
-  const gone = () => removeGone(pending, minions, config, store);
-  step.failed.push(...(await watch.time(STEPS.remove, gone)));
+  await compileMinions(
+    withCompileTiming(deps.bus, watch),
+    minions,
+    step.take,
+    deps.stop.taking,
+    pending.rewrite,
+  );
+  const removeDeleted = () => removeGone(pending, minions, config, store);
+  step.failed.push(...(await watch.time(STEPS.remove, removeDeleted)));
   if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
-  const isOfAll = pending.touched.some(({ kind }) => kind === 'all');
-  await report({ compiled: step.digested, failed: step.failed.map(({ minion }) => minion) }, isOfAll);
+  const coversAllMinions = pending.touched.some(({ kind }) => kind === 'all');
+  await report(
+    { compiled: step.digested, failed: step.failed.map(({ minion }) => minion) },
+    coversAllMinions,
+  );
   const failed = step.failed.map(({ minion, reason }) => ({ minion: nameOf(minion), reason }));
-  const again = planRetries(step.failed, pending.tries);
-  if (again.length > 0) telemetry.minionsWait(id, again);
+  const retries = planRetries(step.failed, pending.tries);
+  if (retries.length > 0) telemetry.minionsWait(id, retries);
   const reason =
     failed.length === 0
       ? undefined
       : `${quantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
-  const work = { pending, lookedAt: [...minions, ...pending.gone], again };
+  const work = { pending, lookedAt: [...minions, ...pending.gone], again: retries };
   return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
@@ -108,34 +122,34 @@ export async function generate(
  */
 function rewriteRecreatedMinions(
   { gone }: Pending,
-  found: readonly MinionName[],
+  minions: readonly MinionName[],
   store: Pick<GenerationStore, 'beginSwap'>,
 ): void {
-  const there = new Set(found.map(nameOf));
-  const returned = gone.filter((one) => there.has(nameOf(one)));
-  if (returned.length > 0) store.beginSwap(returned);
+  const existingNames = new Set(minions.map(nameOf));
+  const recreated = gone.filter((minion) => existingNames.has(nameOf(minion)));
+  if (recreated.length > 0) store.beginSwap(recreated);
 }
 
 /** Each failed minion has its own retry delay, so that it does not hold up changes to other minions. */
-function planRetries(failed: readonly Failure[], triesOf: Pending['tries']): MinionRetry[] {
-  const chance = Math.random();
+function planRetries(failed: readonly Failure[], triesByMinion: Pending['tries']): MinionRetry[] {
+  const jitter = Math.random();
   return failed
     .filter(({ retryable }) => retryable)
     .map(({ minion, gone = false }) => {
-      const tries = (triesOf.get(nameOf(minion)) ?? 0) + 1;
-      return { minion, inMs: retryInMs(tries, chance), tries, gone };
+      const tries = (triesByMinion.get(nameOf(minion)) ?? 0) + 1;
+      return { minion, inMs: retryInMs(tries, jitter), tries, gone };
     });
 }
 
 /** The changes that a generation handled, and the minions that it must retry. */
-type Work = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly MinionRetry[] };
+type CompletedWork = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly MinionRetry[] };
 
 /** Wraps the bus so that time spent on merger requests counts toward the compile step. */
-function timed(bus: GenerationDeps['bus'], watch: Stopwatch): GenerationDeps['bus'] {
-  return { request: (...asked) => watch.time(STEPS.compile, () => bus.request(...asked)) };
+function withCompileTiming(bus: GenerationDeps['bus'], watch: Stopwatch): GenerationDeps['bus'] {
+  return { request: (...args) => watch.time(STEPS.compile, () => bus.request(...args)) };
 }
 
-type Ending = {
+type FinishContext = {
   config: HookRunnerConfig;
   deps: GenerationDeps;
   hooks: GenerationHooks;
@@ -149,8 +163,8 @@ type Ending = {
 async function finish(
   id: string,
   outcome: Pick<GenerationRecord, 'failed' | 'reason' | 'causes'>,
-  work: Work | undefined,
-  { config, deps, hooks, watch }: Ending,
+  work: CompletedWork | undefined,
+  { config, deps, hooks, watch }: FinishContext,
 ): Promise<GenerationRecord> {
   const updated = deps.store.swapped();
   const record: GenerationRecord = {
@@ -181,7 +195,7 @@ async function writeUpdated(
   const nodes = updated.filter((minion) => !isPolicyServer(minion)).map(({ id }) => id);
   await writeNodeIds(files, nodeIdsText(record.id, servers, nodes));
   await writeMinions(files, record.id, record.updated);
-  if (record.status === 'failed') await writeFailure(files, record.id, messageOf(record));
+  if (record.status === 'failed') await writeFailure(files, record.id, formatFailureMessage(record));
 }
 
 /**
@@ -223,6 +237,6 @@ function isPolicyServer({ roles }: TouchedMinion): boolean {
   return roles.includes('root') || roles.includes('policy-server');
 }
 
-function messageOf({ reason, failed }: GenerationRecord): string {
-  return [reason ?? '', ...failed.map((one) => `${one.minion}: ${one.reason}`)].join('\n');
+function formatFailureMessage({ reason, failed }: GenerationRecord): string {
+  return [reason ?? '', ...failed.map((failure) => `${failure.minion}: ${failure.reason}`)].join('\n');
 }

@@ -6,10 +6,10 @@ import type { Runner } from '../runner.ts';
 import { nameOf } from '../store/touches.ts';
 
 /** The reason that hooks vetoed the action, or undefined if they did not. */
-type Refusal = string | undefined;
+type VetoReason = string | undefined;
 
 /** The outcome of the hook that tells Salt to refresh pillars. `off` means that the hook is disabled or missing. */
-type RefreshHook = 'ran' | 'failed' | 'off';
+type RefreshHookOutcome = 'ran' | 'failed' | 'off';
 
 export type GenerationHooks = {
   /** Runs hooks that apply to the whole generation rather than to one minion. */
@@ -17,15 +17,15 @@ export type GenerationHooks = {
     event: HookEventName,
     generation: string,
     parameters?: Readonly<Record<string, string>>,
-  ): Promise<Refusal>;
+  ): Promise<VetoReason>;
   end(
     event: 'policy-generation-finished' | 'policy-generation-failed',
     generation: string,
     parameters: Readonly<Record<string, string>>,
-  ): Promise<RefreshHook>;
+  ): Promise<RefreshHookOutcome>;
   /** @param folder the minion's new policies for `ready`, or its active policies for `finished` */
-  ready(generation: string, minion: TouchedMinion, folder: string): Promise<Refusal>;
-  finished(generation: string, minion: TouchedMinion, folder: string): Promise<Refusal>;
+  ready(generation: string, minion: TouchedMinion, folder: string): Promise<VetoReason>;
+  finished(generation: string, minion: TouchedMinion, folder: string): Promise<VetoReason>;
   /** Whether the event currently has any hooks. */
   any(event: HookEventName): Promise<boolean>;
 };
@@ -43,22 +43,27 @@ export function createGenerationHooks(
   const runAll = (
     event: HookEventName,
     generation: string,
-    more: Readonly<Record<string, string>>,
+    extraParameters: Readonly<Record<string, string>>,
     minion?: TouchedMinion,
   ): Promise<RunResult> => {
-    const of = minion === undefined ? '' : `:${nameOf(minion)}`;
+    const idSuffix = minion === undefined ? '' : `:${nameOf(minion)}`;
     const subject = minion === undefined ? '/generations' : `/masters/${minion.master}/minions/${minion.id}`;
-    const parameters = { RUDDER_GENERATION_DATETIME: generation, ...nodeParameters(minion), ...more };
-    const planned = { id: `${runIdOf(generation, event)}${of}`, event, subject, parameters };
+    const parameters = {
+      RUDDER_GENERATION_DATETIME: generation,
+      ...buildNodeParameters(minion),
+      ...extraParameters,
+    };
+    const planned = { id: `${runIdOf(generation, event)}${idSuffix}`, event, subject, parameters };
     return runner.run(planned, true, signal);
   };
-  const run = async (...asked: Parameters<typeof runAll>): Promise<Refusal> => {
-    const result = await runAll(...asked);
+  const run = async (...args: Parameters<typeof runAll>): Promise<VetoReason> => {
+    const result = await runAll(...args);
     return result.status === 'error' ? explainFailure(result) : undefined;
   };
   return {
     run: (event, generation, parameters = {}) => run(event, generation, parameters),
-    end: async (event, generation, parameters) => refreshHookOf(await runAll(event, generation, parameters)),
+    end: async (event, generation, parameters) =>
+      getRefreshHookOutcome(await runAll(event, generation, parameters)),
     ready: (generation, minion, folder) =>
       run('policy-generation-node-ready', generation, { RUDDER_POLICIES_DIRECTORY_NEW: folder }, minion),
     finished: (generation, minion, folder) =>
@@ -72,13 +77,13 @@ export function createGenerationHooks(
   };
 }
 
-function refreshHookOf({ results }: RunResult): RefreshHook {
-  const found = results.filter(({ hook }) => isRefreshHook(hook));
-  if (found.length === 0) return 'off';
-  return found.every(({ status }) => status === 'ok' || status === 'warning') ? 'ran' : 'failed';
+function getRefreshHookOutcome({ results }: RunResult): RefreshHookOutcome {
+  const refreshResults = results.filter(({ hook }) => isRefreshHook(hook));
+  if (refreshResults.length === 0) return 'off';
+  return refreshResults.every(({ status }) => status === 'ok' || status === 'warning') ? 'ran' : 'failed';
 }
 
-function nodeParameters(minion: TouchedMinion | undefined): Record<string, string> {
+function buildNodeParameters(minion: TouchedMinion | undefined): Record<string, string> {
   if (minion === undefined) return {};
   const { master, id, hostname, agent_type } = minion;
   return {

@@ -60,7 +60,7 @@ export async function writeMinions(
   minions: readonly string[],
 ): Promise<void> {
   const head = `# Minions whose policies the generation of ${generation} updated\n`;
-  await replaceKeepingOld(files.minions, head + minions.map((one) => `${one}\n`).join(''));
+  await replaceKeepingOld(files.minions, head + minions.map((minion) => `${minion}\n`).join(''));
 }
 
 export async function writeFailure(files: InfoFiles, generation: string, message: string): Promise<void> {

@@ -20,8 +20,8 @@ import { STEPS } from './step-times.ts';
 /**
  * Changed policies are buffered until all minions have been compared, or until the buffer holds this many characters.
  */
-const WAITING_CHARS = 8 * 2 ** 20;
-const BATCHES_AT_ONCE = 4;
+const MAX_BUFFERED_CHARS = 8 * 2 ** 20;
+const BATCH_CONCURRENCY = 4;
 
 type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency' | 'compatibility'>;
 type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTime'> & {
@@ -39,31 +39,31 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
   const { store, watch, progress } = deps;
   const failed: Failure[] = [];
   const { stateDir, compatibility } = config;
-  const putting = { ...deps, stateDir, compatibility, hooksTime: { leftMs: config.generationHooksMs } };
-  const write = createWriter(config.concurrency, putting, failed);
+  const context = { ...deps, stateDir, compatibility, hooksTime: { leftMs: config.generationHooksMs } };
+  const write = createWriter(config.concurrency, context, failed);
   const digested: Digested[] = [];
-  const waiting: NewPolicy[] = [];
+  const buffered: NewPolicy[] = [];
   const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
     failed,
     digested,
     /** Runs the hooks that an interrupted generation did not get to. */
     async runOwed(): Promise<void> {
-      for (const { minion, generation } of store.owed()) await runFinished(generation, minion, putting);
+      for (const { minion, generation } of store.owed()) await runFinished(generation, minion, context);
     },
     async take(compiled: readonly Compiled[]): Promise<void> {
-      failed.push(...compiled.flatMap(failureOf));
+      failed.push(...compiled.flatMap(toFailures));
       const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store, digested));
       progress.done += compiled.length - changed.length;
-      waiting.push(...changed);
+      buffered.push(...changed);
       counts.compared += compiled.length;
       counts.changed += changed.length;
       for (const { text } of changed) counts.waitingChars += text.length;
       const uncompared = progress.minions - counts.compared;
-      if (uncompared > 0 && counts.waitingChars < WAITING_CHARS) return;
+      if (uncompared > 0 && counts.waitingChars < MAX_BUFFERED_CHARS) return;
       counts.waitingChars = 0;
-      deps.telemetry.generationWrites(deps.generation, waiting.length, counts.changed, uncompared);
-      if (waiting.length > 0) await write(waiting.splice(0));
+      deps.telemetry.generationWrites(deps.generation, buffered.length, counts.changed, uncompared);
+      if (buffered.length > 0) await write(buffered.splice(0));
     },
   };
 }
@@ -72,22 +72,22 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
  * If there are per-minion hooks, minions are activated individually, at most `concurrency` at a time across the
  * generation. Otherwise they are activated in batches.
  */
-function createWriter(concurrency: number, putting: ActivationContext & StepDeps, failed: Failure[]) {
-  const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCHES_AT_ONCE)];
+function createWriter(concurrency: number, context: ActivationContext & StepDeps, failed: Failure[]) {
+  const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCH_CONCURRENCY)];
   return async (changed: NewPolicy[]): Promise<void> => {
-    const has = await findNodeHooks(putting.hooks);
+    const nodeHooks = await findNodeHooks(context.hooks);
     const [forEach, size] =
-      has.ready || has.finished ? [forEachMinion, 1] : [forEachBatch, LIMITS.compileMinions];
+      nodeHooks.ready || nodeHooks.finished ? [forEachMinion, 1] : [forEachBatch, LIMITS.compileMinions];
     const groups = Array.from({ length: Math.ceil(changed.length / size) }, () => changed.splice(0, size));
-    await forEach(groups, async (some) => {
-      if (putting.signal.aborted) return;
-      failed.push(...(await putPolicies(some, has, putting)));
-      putting.progress.done += some.length;
+    await forEach(groups, async (group) => {
+      if (context.signal.aborted) return;
+      failed.push(...(await putPolicies(group, nodeHooks, context)));
+      context.progress.done += group.length;
     });
   };
 }
 
-function failureOf({ minion, result }: Compiled): Failure[] {
+function toFailures({ minion, result }: Compiled): Failure[] {
   // If the minion was deleted in the meantime, its deletion event handles it.
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
   // An internal error is the merger's problem rather than the minion's, so another merger may succeed.
@@ -105,12 +105,12 @@ function findChanged(
   store: Pick<ActivationContext['store'], 'digestsOf'>,
   digested: Digested[],
 ): readonly NewPolicy[] {
-  const known = store.digestsOf(compiled.map(({ minion }) => minion));
+  const storedDigests = store.digestsOf(compiled.map(({ minion }) => minion));
   return compiled.flatMap(({ minion, result, clock = 0 }): NewPolicy[] => {
     if (result instanceof ColonnadeError) return [];
     const { text, digest } = policyOf(result);
     digested.push({ minion, digest, clock, isServed: result.sources !== undefined });
-    const before = known.get(nameOf(minion));
+    const before = storedDigests.get(nameOf(minion));
     if (!rewrite && before === digest) return [];
     const unknown = !rewrite && before === undefined;
     const { pillar, sources } = result;

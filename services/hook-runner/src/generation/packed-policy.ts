@@ -38,10 +38,10 @@ export async function unpackPolicy(
   folders: PolicyFolders,
   compatibility: Compatibility,
 ): Promise<void> {
-  const both = inflateRawSync(packed).toString();
-  const end = both.indexOf('\n');
-  const text = both.slice(end + 1);
-  await writeNext(folders, text, decode(zOrigin, both.slice(0, end)), compatibility);
+  const content = inflateRawSync(packed).toString();
+  const end = content.indexOf('\n');
+  const text = content.slice(end + 1);
+  await writeNext(folders, text, decode(zOrigin, content.slice(0, end)), compatibility);
   await swapFolders(folders);
   await dropUnsealed(folders, text);
 }

@@ -4,10 +4,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { folderFaultOf } from './policy-folders.ts';
 
 test('returns errors that affect one folder, and throws disk-wide errors and non-file errors', async () => {
-  const faultOf = (thrown: Error) => folderFaultOf(() => Promise.reject(thrown));
-  const ofFiles = (code: string) => Object.assign(new Error('no'), { code, syscall: 'open' });
-  assert.equal(await faultOf(ofFiles('ENOTDIR')), 'its folder cannot be used: ENOTDIR');
+  const captureFailure = (error: Error) => folderFaultOf(() => Promise.reject(error));
+  const fileSystemError = (code: string) => Object.assign(new Error('no'), { code, syscall: 'open' });
+  assert.equal(await captureFailure(fileSystemError('ENOTDIR')), 'its folder cannot be used: ENOTDIR');
   assert.equal(await folderFaultOf(async () => {}), undefined);
-  await assert.rejects(faultOf(ofFiles('ENOSPC')), { code: 'ENOSPC' });
-  await assert.rejects(faultOf(new ColonnadeError('conflict', 'another leads')), { code: 'conflict' });
+  await assert.rejects(captureFailure(fileSystemError('ENOSPC')), { code: 'ENOSPC' });
+  await assert.rejects(captureFailure(new ColonnadeError('conflict', 'another leads')), { code: 'conflict' });
 });

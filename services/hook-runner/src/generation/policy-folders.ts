@@ -60,7 +60,7 @@ export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefine
   return objectOf([...entriesOf(pillar), [COLLECTIONS_KEY, parseValue(collections)]]);
 }
 
-function filesOf(text: string, compatibility: Compatibility): Record<string, string> {
+function buildPolicyFiles(text: string, compatibility: Compatibility): Record<string, string> {
   if (compatibility !== '0.4') return { [POLICY_FILE]: text };
   const { [COLLECTIONS_KEY]: collections, ...pillar } = parseValue(text) as ValueObject;
   if (collections === undefined) return { [POLICY_FILE]: text };
@@ -105,16 +105,16 @@ export async function writeNext(
   compatibility?: Compatibility,
 ): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
-  const isMade = await mkdir(next, { mode: 0o700 }).then(
+  const isCreated = await mkdir(next, { mode: 0o700 }).then(
     () => true,
     () => false,
   );
-  if (!isMade) {
+  if (!isCreated) {
     await rm(next, { recursive: true, force: true });
     await mkdir(next, { recursive: true, mode: 0o700 });
   }
   const options = { flag: 'wx', mode: 0o600, flush: true };
-  for (const [name, content] of Object.entries(filesOf(text, compatibility)))
+  for (const [name, content] of Object.entries(buildPolicyFiles(text, compatibility)))
     await writeFile(path.join(next, name), content, options);
   if (origin !== undefined)
     await writeFile(path.join(next, ORIGIN_FILE), encodeOrdered(zOrigin, origin), options);
@@ -127,15 +127,15 @@ export async function writeNext(
  */
 export async function swapFolders({ current, next, archive }: PolicyFolders): Promise<void> {
   // If there are no active policies, the archive may hold the only copy, so keep it.
-  if (await isThere(current)) {
+  if (await exists(current)) {
     await removePolicies(archive);
     await rename(current, archive);
   }
   try {
     await rename(next, current);
-  } catch (thrown) {
+  } catch (error) {
     await rename(archive, current).catch(() => {});
-    throw thrown;
+    throw error;
   }
 }
 
@@ -158,14 +158,14 @@ export async function dropUnsealed({ archive }: PolicyFolders, text: string): Pr
   if (!text.includes('"$enc":')) return;
   const before = await readPolicy(archive).catch(() => undefined);
   if (before === undefined) return;
-  const now = Object.entries(parseValue(text) as ValueObject);
-  if (now.some(([name, value]) => wasSealed(before[name], value)))
+  const currentEntries = Object.entries(parseValue(text) as ValueObject);
+  if (currentEntries.some(([name, value]) => wasSealed(before[name], value)))
     await rm(archive, { recursive: true, force: true });
 }
 
 /** Completes an interrupted swap, and discards new policies that were never approved. */
 export async function repairFolders({ current, next, archive }: PolicyFolders): Promise<void> {
-  const [hasCurrent, hasNext, hasArchive] = await Promise.all([current, next, archive].map(isThere));
+  const [hasCurrent, hasNext, hasArchive] = await Promise.all([current, next, archive].map(exists));
   // An archive without active policies means that a swap was interrupted, so the new policies had already been
   // approved.
   if (!hasCurrent && hasArchive) return await rename(hasNext ? next : archive, current);
@@ -174,18 +174,18 @@ export async function repairFolders({ current, next, archive }: PolicyFolders): 
 
 export async function listFolders(stateDir: string): Promise<{ master: string; id: string }[]> {
   const share = path.join(stateDir, 'share');
-  const found: { master: string; id: string }[] = [];
+  const minions: { master: string; id: string }[] = [];
   for (const master of await readdir(share).catch(() => [])) {
-    for (const id of await readdir(path.join(share, master)).catch(() => [])) found.push({ master, id });
+    for (const id of await readdir(path.join(share, master)).catch(() => [])) minions.push({ master, id });
   }
-  return found;
+  return minions;
 }
 
 export async function removeFolders({ current }: PolicyFolders): Promise<void> {
   await rm(path.dirname(current), { recursive: true, force: true });
 }
 
-async function isThere(file: string): Promise<boolean> {
+async function exists(file: string): Promise<boolean> {
   return await stat(file).then(
     () => true,
     () => false,
@@ -212,9 +212,9 @@ export async function folderFaultOf(work: () => Promise<unknown>): Promise<strin
   try {
     await work();
     return undefined;
-  } catch (thrown) {
-    const { code, syscall } = thrown as NodeJS.ErrnoException;
-    if (syscall === undefined || code === undefined || DISK_WIDE_ERRORS.has(code)) throw thrown;
+  } catch (error) {
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    if (syscall === undefined || code === undefined || DISK_WIDE_ERRORS.has(code)) throw error;
     return `its folder cannot be used: ${code}`;
   }
 }

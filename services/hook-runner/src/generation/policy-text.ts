@@ -21,9 +21,11 @@ export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: 
     const { name } = member;
     const isSecret = sealed.has(name);
     const key = `${text === '' ? '' : ','}${canonicalText(name)}:`;
-    const shown = isSecret ? canonicalText(ciphertextOf((pillar as Pillar)[name] as Value)) : member.text;
+    const comparableText = isSecret
+      ? canonicalText(extractCiphertext((pillar as Pillar)[name] as Value))
+      : member.text;
     text += key + member.text;
-    content += `${key}[${isSecret},${shown}]`;
+    content += `${key}[${isSecret},${comparableText}]`;
   }
   if (sources !== undefined) content += canonicalText(sources);
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
@@ -41,7 +43,7 @@ export function contentOf(pillar: Pillar, secrets: readonly string[] = sealedNam
   const sealed = new Set(secrets);
   const content: { [name: string]: Value } = Object.create(null);
   for (const [name, value] of Object.entries(pillar)) {
-    content[name] = [sealed.has(name), sealed.has(name) ? ciphertextOf(value) : value];
+    content[name] = [sealed.has(name), sealed.has(name) ? extractCiphertext(value) : value];
   }
   return content;
 }
@@ -52,32 +54,35 @@ export function sealedNames(pillar: Pillar): string[] {
 }
 
 /**
- * Whether `before` may contain plaintext that is encrypted in `now`. A field may have been moved as well as encrypted.
+ * Whether `previous` may contain plaintext that is encrypted in `current`. A field may have been moved as well as encrypted.
  */
-export function wasSealed(before: Value | undefined, now: Value): boolean {
-  if (before === undefined || isSealed(before)) return false;
-  return countSealed(now) > countSealed(before) || coversPlain(before, now);
+export function wasSealed(previous: Value | undefined, current: Value): boolean {
+  if (previous === undefined || isSealed(previous)) return false;
+  return countSealed(current) > countSealed(previous) || sealsPlaintext(previous, current);
 }
 
-function coversPlain(before: Value | undefined, now: Value): boolean {
-  if (before === undefined || isSealed(before) || typeof now !== 'object' || now === null) return false;
-  if (isSealed(now)) return true;
-  return Object.entries(now).some(([key, member]) => coversPlain(Object(before)[key], member));
+function sealsPlaintext(previous: Value | undefined, current: Value): boolean {
+  if (previous === undefined || isSealed(previous) || typeof current !== 'object' || current === null)
+    return false;
+  if (isSealed(current)) return true;
+  return Object.entries(current).some(([key, member]) => sealsPlaintext(Object(previous)[key], member));
 }
 
 function countSealed(value: Value): number {
   if (typeof value !== 'object' || value === null) return 0;
-  return isSealed(value) ? 1 : Object.values(value).reduce<number>((sum, one) => sum + countSealed(one), 0);
+  return isSealed(value)
+    ? 1
+    : Object.values(value).reduce<number>((sum, member) => sum + countSealed(member), 0);
 }
 
 function isSealed(value: Value | undefined): boolean {
   return isObject(value) && value.$enc !== undefined;
 }
 
-function ciphertextOf(value: Value): Value {
+function extractCiphertext(value: Value): Value {
   const sealed = isObject(value) ? value.$enc : undefined;
   if (isObject(sealed) && Array.isArray(sealed.parts))
-    return orderedText([sealed.merge ?? null, ...sealed.parts.map(ciphertextOf)]);
+    return orderedText([sealed.merge ?? null, ...sealed.parts.map(extractCiphertext)]);
   // Anything that is not a well-formed secret is compared unchanged.
   return isObject(sealed) && typeof sealed.ct_b64 === 'string' ? sealed.ct_b64 : value;
 }

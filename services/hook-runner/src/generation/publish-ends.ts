@@ -23,13 +23,13 @@ export async function publishGenerationEnd(
   const id = store.nextUnpublished();
   if (id === undefined) return;
   const record = store.find(id);
-  if (record !== undefined) await bus.publishDurable(messageOf(record), startCall(BUDGET_MS));
+  if (record !== undefined) await bus.publishDurable(buildEndMessage(record), startCall(BUDGET_MS));
   store.notePublished(id);
   return 'more';
 }
 
 /** The event omits the failure reason, because that can contain arbitrary hook output. */
-function messageOf({ id, endedAt, status, updated, failed }: GenerationRecord) {
+function buildEndMessage({ id, endedAt, status, updated, failed }: GenerationRecord) {
   const type = `generation.${status}` as const;
   const event = buildOwnEvent({
     id,

@@ -17,7 +17,7 @@ import { COLLECTIONS_FILE, policyFolders, readDigest, readPolicy, repairFolders 
 import { createStopwatch } from './step-times.ts';
 
 const IDS = ['a', 'b', 'c'];
-const minionOf = (id: string): TouchedMinion => ({
+const buildMinion = (id: string): TouchedMinion => ({
   master: 'east',
   id,
   hostname: id,
@@ -28,12 +28,12 @@ const SEALED = { $enc: { v: 1, alg: 'A', kid: 'k', nonce_b64: 'n', ct_b64: 'c', 
 
 /** Sets up a state folder and database for running generations, each with its own hooks. */
 async function startWorld(compatibility?: Compatibility) {
-  const owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('put')).path;
+  const resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('put')).path;
   const file = path.join(dir, 'hooks.sqlite');
-  const open = () => owned.use(openRunStore(file)).generations;
+  const open = () => resources.use(openRunStore(file)).generations;
   const ran: string[] = [];
-  const announced: number[][] = [];
+  const loggedCounts: number[][] = [];
   const hooks: GenerationHooks = {
     run: async () => undefined,
     end: async () => 'off',
@@ -41,9 +41,9 @@ async function startWorld(compatibility?: Compatibility) {
     finished: async (generation, { id }) => void ran.push(`finished ${generation} ${id}`),
     any: async () => false,
   };
-  const stepOf = (
+  const createStep = (
     store: GenerationStore,
-    more: Partial<GenerationHooks> = {},
+    hookOverrides: Partial<GenerationHooks> = {},
     generation = 'g',
     { generationHooksMs = 60_000, concurrency = 1, minions = IDS.length, stop = new AbortController() } = {},
   ) =>
@@ -52,38 +52,38 @@ async function startWorld(compatibility?: Compatibility) {
       { stateDir: dir, generationHooksMs, concurrency, compatibility },
       {
         progress: { minions, done: 0 },
-        telemetry: { generationWrites: (_, ...counts) => void announced.push(counts) },
+        telemetry: { generationWrites: (_, ...counts) => void loggedCounts.push(counts) },
         signal: stop.signal,
         generation,
         store,
-        hooks: { ...hooks, ...more },
+        hooks: { ...hooks, ...hookOverrides },
         watch: createStopwatch(),
       },
     );
-  const foldersOf = (id: string) => policyFolders(dir, 'east', id);
-  const read = async (id: string, which: 'current' | 'archive' = 'current') => {
-    const text = await readFile(path.join(foldersOf(id)[which], 'pillar.json'), 'utf8').catch(() => 'null');
+  const getFolders = (id: string) => policyFolders(dir, 'east', id);
+  const read = async (id: string, folder: 'current' | 'archive' = 'current') => {
+    const text = await readFile(path.join(getFolders(id)[folder], 'pillar.json'), 'utf8').catch(() => 'null');
     return (JSON.parse(text) as { v?: unknown } | null)?.v;
   };
   return {
     ran,
-    announced,
+    announced: loggedCounts,
     open,
-    stepOf,
-    foldersOf,
+    stepOf: createStep,
+    foldersOf: getFolders,
     read,
     readAll: () => Promise.all(IDS.map((id) => read(id))),
     /** Repairs the folders, as a new leader does on startup. */
     repair: async () => {
-      for (const id of IDS) await repairFolders(foldersOf(id));
+      for (const id of IDS) await repairFolders(getFolders(id));
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
-const compiled = (v: unknown, secrets: string[] = [], ids = IDS) =>
-  ids.map((id) => ({ minion: minionOf(id), result: { pillar: fromPlain({ v }) as Value, secrets } }));
-const names = (store: GenerationStore) => store.swapped().map(({ id }) => id);
+const buildCompiled = (v: unknown, secrets: string[] = [], ids = IDS) =>
+  ids.map((id) => ({ minion: buildMinion(id), result: { pillar: fromPlain({ v }) as Value, secrets } }));
+const listSwappedIds = (store: GenerationStore) => store.swapped().map(({ id }) => id);
 const broken = () => {
   throw new ColonnadeError('unavailable', 'cut');
 };
@@ -96,9 +96,10 @@ test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the pol
     const pillar = parseValue(`{${values},"colonnade:collections":["${collection}"]}`);
     return world
       .stepOf(store, { any: async () => true }, collection, { minions: 1 })
-      .take([{ minion: minionOf('a'), result: { pillar, secrets: [], sources: [] } }]);
+      .take([{ minion: buildMinion('a'), result: { pillar, secrets: [], sources: [] } }]);
   };
-  const textOf = (id: string) => readFile(path.join(world.foldersOf(id).current, 'pillar.json'), 'utf8');
+  const readPillarText = (id: string) =>
+    readFile(path.join(world.foldersOf(id).current, 'pillar.json'), 'utf8');
   for (const collection of ['web', 'web', 'db']) await generate(collection);
   assert.deepEqual(world.ran, ['ready web a', 'finished web a', 'ready db a', 'finished db a']);
 
@@ -106,7 +107,7 @@ test('COMPATIBILITY=0.4 keeps the collections out of pillar.json, but in the pol
   assert.ok(packed);
   await unpackPolicy(packed, world.foldersOf('b'), '0.4');
   await unpackPolicy(packed, world.foldersOf('c'), undefined);
-  assert.deepEqual(await Promise.all(IDS.map(textOf)), [
+  assert.deepEqual(await Promise.all(IDS.map(readPillarText)), [
     `{${values}}\n`,
     `{${values}}\n`,
     `{${values},"colonnade:collections":["db"]}\n`,
@@ -123,11 +124,11 @@ describe('activating policies in a batch', () => {
   test('writes, records and reports every minion, and does nothing for unchanged policies', async () => {
     await using world = await startWorld();
     const store = world.open();
-    await world.stepOf(store).take(compiled(1));
+    await world.stepOf(store).take(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
-    assert.deepEqual(names(store).sort(), IDS);
+    assert.deepEqual(listSwappedIds(store).sort(), IDS);
     const before = await stat(world.foldersOf('a').current);
-    await world.stepOf(store).take(compiled(1));
+    await world.stepOf(store).take(buildCompiled(1));
     assert.equal((await stat(world.foldersOf('a').current)).ino, before.ino);
     assert.deepEqual(world.ran, []);
   });
@@ -137,9 +138,9 @@ describe('activating policies in a batch', () => {
     const store = world.open();
     const generate = async (first: unknown, second: unknown) => {
       const step = world.stepOf(store, {}, 'g', { minions: 3 });
-      await step.take(compiled(first, [], ['a']));
+      await step.take(buildCompiled(first, [], ['a']));
       const early = await world.read('a');
-      await step.take(compiled(second, [], ['b', 'c']));
+      await step.take(buildCompiled(second, [], ['b', 'c']));
       return { isEarly: early === first, lines: world.announced.splice(0) };
     };
     assert.deepEqual(await generate(1, 1), { isEarly: false, lines: [[3, 3, 0]] });
@@ -151,44 +152,44 @@ describe('activating policies in a batch', () => {
   test('a former leader swaps and records nothing', async () => {
     await using world = await startWorld();
     const old = world.open();
-    await world.stepOf(old).take(compiled(1));
+    await world.stepOf(old).take(buildCompiled(1));
     const leader = world.open();
-    await assert.rejects(world.stepOf(old).take(compiled(2)), { code: 'conflict' });
+    await assert.rejects(world.stepOf(old).take(buildCompiled(2)), { code: 'conflict' });
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
-    assert.equal(leader.digestsOf(IDS.map(minionOf)).size, 3);
+    assert.equal(leader.digestsOf(IDS.map(buildMinion)).size, 3);
     await world.repair();
-    await world.stepOf(leader).take(compiled(2));
+    await world.stepOf(leader).take(buildCompiled(2));
     assert.deepEqual(await world.readAll(), [2, 2, 2]);
   });
 
   /** Where the generation is interrupted, and which policies are active before the repair. */
-  const cuts: readonly [string, (store: GenerationStore) => GenerationStore, number][] = [
+  const interruptions: readonly [string, (store: GenerationStore) => GenerationStore, number][] = [
     ['before the fence', (store) => ({ ...store, beginSwap: broken }), 1],
     ['after the swaps, before their note', (store) => ({ ...store, noteSwapped: broken }), 2],
   ];
-  for (const [when, cut, inForce] of cuts) {
-    for (const wanted of [2, 1]) {
-      test(`interrupted ${when}, then asked for ${wanted}: every minion gets it, and the previous version is archived`, async () => {
+  for (const [when, interrupt, activeVersion] of interruptions) {
+    for (const desiredVersion of [2, 1]) {
+      test(`interrupted ${when}, then asked for ${desiredVersion}: every minion gets it, and the previous version is archived`, async () => {
         await using world = await startWorld();
         const store = world.open();
-        await world.stepOf(store).take(compiled(0));
-        await world.stepOf(store).take(compiled(1));
-        await assert.rejects(world.stepOf(cut(store)).take(compiled(2)), { code: 'unavailable' });
+        await world.stepOf(store).take(buildCompiled(0));
+        await world.stepOf(store).take(buildCompiled(1));
+        await assert.rejects(world.stepOf(interrupt(store)).take(buildCompiled(2)), { code: 'unavailable' });
         assert.deepEqual(
           await world.readAll(),
-          IDS.map(() => inForce),
+          IDS.map(() => activeVersion),
         );
         const next = world.open();
         await world.repair();
-        await world.stepOf(next).take(compiled(wanted));
+        await world.stepOf(next).take(buildCompiled(desiredVersion));
         assert.deepEqual(
           await world.readAll(),
-          IDS.map(() => wanted),
+          IDS.map(() => desiredVersion),
         );
-        const archived = wanted === 2 ? 1 : inForce === 2 ? 2 : 0;
+        const archived = desiredVersion === 2 ? 1 : activeVersion === 2 ? 2 : 0;
         assert.equal(await world.read('a', 'archive'), archived);
-        assert.deepEqual(names(next).sort(), IDS);
-        assert.equal(next.digestsOf(IDS.map(minionOf)).size, 3);
+        assert.deepEqual(listSwappedIds(next).sort(), IDS);
+        assert.equal(next.digestsOf(IDS.map(buildMinion)).size, 3);
       });
     }
   }
@@ -196,19 +197,19 @@ describe('activating policies in a batch', () => {
   test("one minion's failed swap leaves the others intact, and the next generation completes it", async () => {
     await using world = await startWorld();
     const store = world.open();
-    await world.stepOf(store).take(compiled(1));
+    await world.stepOf(store).take(buildCompiled(1));
     const beginSwap = (minions: Parameters<GenerationStore['beginSwap']>[0]) => {
       store.beginSwap(minions);
       rmSync(world.foldersOf('b').next, { recursive: true });
     };
     const step = world.stepOf({ ...store, beginSwap });
-    await step.take(compiled(2));
+    await step.take(buildCompiled(2));
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
       [['b', 'its folder cannot be used: ENOENT', true]],
     );
     assert.deepEqual(await world.readAll(), [2, 1, 2]);
-    await world.stepOf(store).take(compiled(2));
+    await world.stepOf(store).take(buildCompiled(2));
     assert.deepEqual(await world.readAll(), [2, 2, 2]);
     assert.equal(await world.read('b', 'archive'), 1);
   });
@@ -216,19 +217,19 @@ describe('activating policies in a batch', () => {
   test('a file in place of a folder fails only that minion, until the file is removed', async () => {
     await using world = await startWorld();
     const store = world.open();
-    const place = path.dirname(world.foldersOf('b').current);
-    await mkdir(path.dirname(place), { recursive: true });
-    await writeFile(place, '');
+    const minionDir = path.dirname(world.foldersOf('b').current);
+    await mkdir(path.dirname(minionDir), { recursive: true });
+    await writeFile(minionDir, '');
     const step = world.stepOf(store);
-    await step.take(compiled(1));
+    await step.take(buildCompiled(1));
     assert.deepEqual(
       step.failed.map(({ minion, retryable }) => [minion.id, retryable]),
       [['b', true]],
     );
     assert.deepEqual(await world.readAll(), [1, undefined, 1]);
-    assert.deepEqual(names(store).sort(), ['a', 'c']);
-    rmSync(place);
-    await world.stepOf(store).take(compiled(1));
+    assert.deepEqual(listSwappedIds(store).sort(), ['a', 'c']);
+    rmSync(minionDir);
+    await world.stepOf(store).take(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
   });
 
@@ -237,19 +238,19 @@ describe('activating policies in a batch', () => {
     const store = world.open();
     await mkdir(world.foldersOf('a').current, { recursive: true });
     await writeFile(path.join(world.foldersOf('a').current, 'pillar.json'), '{"v":');
-    await world.stepOf(store).take(compiled(1));
+    await world.stepOf(store).take(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
   });
 
   test("if interrupted before the archive is cleaned, the next generation removes the secret's plaintext", async () => {
     await using world = await startWorld();
     const store = world.open();
-    await world.stepOf(store).take(compiled('plain'));
-    const sealed = compiled(SEALED, ['v']);
+    await world.stepOf(store).take(buildCompiled('plain'));
+    const sealed = buildCompiled(SEALED, ['v']);
     // Swap the folders directly, to simulate a crash right after the swaps.
     const { swapFolders, writeNext } = await import('./policy-folders.ts');
     const { policyOf } = await import('./policy-text.ts');
-    store.beginSwap(IDS.map(minionOf));
+    store.beginSwap(IDS.map(buildMinion));
     for (const { minion, result } of sealed) {
       await writeNext(world.foldersOf(minion.id), policyOf(result).text);
       await swapFolders(world.foldersOf(minion.id));
@@ -261,17 +262,17 @@ describe('activating policies in a batch', () => {
 });
 
 describe('activating policies with per-minion hooks', () => {
-  const any = async () => true;
+  const hasHooks = async () => true;
 
   test('handles minions one at a time, and a veto affects only its own minion', async () => {
     await using world = await startWorld();
     const store = world.open();
     const ready: GenerationHooks['ready'] = async (_, { id }) => {
-      world.ran.push(`ready ${id} ${names(store)}`);
+      world.ran.push(`ready ${id} ${listSwappedIds(store)}`);
       return id === 'b' ? '10-check: exit code 1' : undefined;
     };
-    const step = world.stepOf(store, { any, ready });
-    await step.take(compiled(1));
+    const step = world.stepOf(store, { any: hasHooks, ready });
+    await step.take(buildCompiled(1));
     assert.deepEqual(world.ran, ['ready a ', 'finished g a', 'ready b a', 'ready c a', 'finished g c']);
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
@@ -285,18 +286,18 @@ describe('activating policies with per-minion hooks', () => {
   test('runs minions concurrently, within one limit for all merger responses', async () => {
     await using world = await startWorld();
     let running = 0;
-    let most = 0;
+    let maxRunning = 0;
     const ready = async () => {
       running += 1;
-      most = Math.max(most, running);
-      await waitFor('a second one', () => most === 2);
+      maxRunning = Math.max(maxRunning, running);
+      await waitFor('a second one', () => maxRunning === 2);
       await setImmediate();
       running -= 1;
       return undefined;
     };
-    const step = world.stepOf(world.open(), { any, ready }, 'g', { concurrency: 2 });
-    await Promise.all([step.take(compiled(1)), step.take(compiled(1, [], ['d', 'e', 'f']))]);
-    assert.equal(most, 2);
+    const step = world.stepOf(world.open(), { any: hasHooks, ready }, 'g', { concurrency: 2 });
+    await Promise.all([step.take(buildCompiled(1)), step.take(buildCompiled(1, [], ['d', 'e', 'f']))]);
+    assert.equal(maxRunning, 2);
     assert.deepEqual(step.failed, []);
     assert.deepEqual(
       await Promise.all([...IDS, 'd', 'e', 'f'].map((id) => world.read(id))),
@@ -314,12 +315,12 @@ describe('activating policies with per-minion hooks', () => {
     };
     const step = world.stepOf(
       store,
-      { any, ready: async () => void spend(30), finished: async () => void spend(50) },
+      { any: hasHooks, ready: async () => void spend(30), finished: async () => void spend(50) },
       'g',
       { generationHooksMs: 50 },
     );
     spend(60);
-    await step.take(compiled(1));
+    await step.take(buildCompiled(1));
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
       [['c', "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)", true]],
@@ -331,8 +332,8 @@ describe('activating policies with per-minion hooks', () => {
     await using world = await startWorld();
     const stop = new AbortController();
     await world
-      .stepOf(world.open(), { any, ready: async () => void stop.abort() }, 'g', { stop })
-      .take(compiled(1));
+      .stepOf(world.open(), { any: hasHooks, ready: async () => void stop.abort() }, 'g', { stop })
+      .take(buildCompiled(1));
     assert.deepEqual(await world.readAll(), [1, undefined, undefined]);
   });
 
@@ -341,7 +342,7 @@ describe('activating policies with per-minion hooks', () => {
     const step = world.stepOf(world.open());
     const codes = ['internal', 'unavailable', 'too_large'] as const;
     await step.take(
-      codes.map((code, i) => ({ minion: minionOf(`${IDS[i]}`), result: new ColonnadeError(code, 'x') })),
+      codes.map((code, i) => ({ minion: buildMinion(`${IDS[i]}`), result: new ColonnadeError(code, 'x') })),
     );
     assert.deepEqual(
       step.failed.map(({ retryable }) => retryable),
@@ -351,16 +352,16 @@ describe('activating policies with per-minion hooks', () => {
 
   test('the next generation runs the node-finished hooks that an interrupted one missed, under the original ID', async () => {
     await using world = await startWorld();
-    const step = world.stepOf(world.open(), { any, finished: broken });
-    await assert.rejects(step.take(compiled(1)), { code: 'unavailable' });
+    const step = world.stepOf(world.open(), { any: hasHooks, finished: broken });
+    await assert.rejects(step.take(buildCompiled(1)), { code: 'unavailable' });
     assert.deepEqual(world.ran, ['ready g a']);
     const next = world.open();
     await world.repair();
-    const later = world.stepOf(next, { any }, 'h');
+    const later = world.stepOf(next, { any: hasHooks }, 'h');
     await later.runOwed();
     assert.deepEqual(world.ran.splice(1), ['finished g a']);
     await later.runOwed();
-    await later.take(compiled(1));
+    await later.take(buildCompiled(1));
     assert.deepEqual(world.ran.splice(1), ['ready h b', 'finished h b', 'ready h c', 'finished h c']);
   });
 });

@@ -44,16 +44,17 @@ export type NodeHooks = { ready: boolean; finished: boolean };
  * @returns the minions for which `work` returns true
  */
 type FilterMinions = (
-  some: readonly NewPolicy[],
-  work: (next: NewPolicy) => Promise<boolean>,
+  policies: readonly NewPolicy[],
+  work: (policy: NewPolicy) => Promise<boolean>,
 ) => Promise<NewPolicy[]>;
 
-const NO_ROOM = 'its policies do not fit in the copy kept for standbys: raise streams.hook_history_mib';
+const STANDBY_COPY_FULL_REASON =
+  'its policies do not fit in the copy kept for standbys: raise streams.hook_history_mib';
 
 /**
  * How many minions have their files written or renamed at once. Node.js has four file I/O threads, and batches overlap.
  */
-const FILES_AT_ONCE = 8;
+const FILE_CONCURRENCY = 8;
 
 /**
  * Activates a group of policies with a single fence check and a single transaction. A crash partway through leaves
@@ -62,59 +63,66 @@ const FILES_AT_ONCE = 8;
  * @throws ColonnadeError `conflict`, `unavailable`
  */
 export async function putPolicies(
-  all: readonly NewPolicy[],
-  has: NodeHooks,
-  putting: ActivationContext,
+  allPolicies: readonly NewPolicy[],
+  nodeHooks: NodeHooks,
+  context: ActivationContext,
 ): Promise<readonly Failure[]> {
-  const { generation, store, watch } = putting;
-  const refused: Failure[] = [];
-  const choose: FilterMinions = async (some, work) => {
-    const chosen: NewPolicy[] = [];
-    await forEachAtOnce(some, FILES_AT_ONCE, async (next) => {
-      const reason = await folderFaultOf(async () => void ((await work(next)) && chosen.push(next)));
-      if (reason !== undefined) refused.push({ minion: next.minion, reason, retryable: true });
+  const { generation, store, watch } = context;
+  const failures: Failure[] = [];
+  const filterMinions: FilterMinions = async (policies, work) => {
+    const selected: NewPolicy[] = [];
+    await forEachAtOnce(policies, FILE_CONCURRENCY, async (policy) => {
+      const reason = await folderFaultOf(async () => void ((await work(policy)) && selected.push(policy)));
+      if (reason !== undefined) failures.push({ minion: policy.minion, reason, retryable: true });
     });
-    return chosen;
+    return selected;
   };
-  const share = (some: readonly NewPolicy[], folder: keyof PolicyFolders) =>
-    shareWithStandbys(some, folder, choose, refused, putting);
-  const news = await watch.time(STEPS.write, () => rebuildReported(all, choose, putting));
-  const there = await watch.time(STEPS.compare, () => choose(news, (next) => isInForce(next, putting)));
-  const missing = news.filter((next) => !there.includes(next));
+  const share = (policies: readonly NewPolicy[], folder: keyof PolicyFolders) =>
+    shareWithStandbys(policies, folder, filterMinions, failures, context);
+  const unreported = await watch.time(STEPS.write, () =>
+    rebuildReported(allPolicies, filterMinions, context),
+  );
+  const alreadyActive = await watch.time(STEPS.compare, () =>
+    filterMinions(unreported, (policy) => isAlreadyActive(policy, context)),
+  );
+  const missing = unreported.filter((policy) => !alreadyActive.includes(policy));
   const written = await watch.time(STEPS.write, () =>
-    choose(missing, async (next) => {
-      await writeNextOf(next, putting);
+    filterMinions(missing, async (policy) => {
+      await stagePolicy(policy, context);
       return true;
     }),
   );
-  const approved = !has.ready
+  const approved = !nodeHooks.ready
     ? written
-    : await choose(written, async (next) => {
-        const refusal = await refusalOf(next.minion, putting);
-        if (refusal !== undefined) refused.push({ minion: next.minion, ...refusal });
+    : await filterMinions(written, async (policy) => {
+        const refusal = await runReadyHooks(policy.minion, context);
+        if (refusal !== undefined) failures.push({ minion: policy.minion, ...refusal });
         return refusal === undefined;
       });
-  const inForce = await watch.time(STEPS.swap, async () => {
+  const activated = await watch.time(STEPS.swap, async () => {
     if (approved.length > 0) store.beginSwap(approved.map(({ minion }) => minion));
-    const [kept, shared] = [await share(there, 'current'), await share(approved, 'next')];
-    const swapped = await choose(shared, async (next) => {
-      await swapFolders(foldersOf(putting, next.minion));
+    const [sharedActive, sharedApproved] = [
+      await share(alreadyActive, 'current'),
+      await share(approved, 'next'),
+    ];
+    const swapped = await filterMinions(sharedApproved, async (policy) => {
+      await swapFolders(getFolders(context, policy.minion));
       return true;
     });
-    const clean = await choose([...kept, ...swapped], async (next) => {
-      await dropUnsealed(foldersOf(putting, next.minion), next.text);
+    const clean = await filterMinions([...sharedActive, ...swapped], async (policy) => {
+      await dropUnsealed(getFolders(context, policy.minion), policy.text);
       return true;
     });
-    if (clean.length > 0) store.noteSwapped(clean, has.finished ? generation : undefined);
+    if (clean.length > 0) store.noteSwapped(clean, nodeHooks.finished ? generation : undefined);
     return clean;
   });
-  if (has.finished) for (const { minion } of inForce) await runFinished(generation, minion, putting);
-  return refused;
+  if (nodeHooks.finished) for (const { minion } of activated) await runFinished(generation, minion, context);
+  return failures;
 }
 
-function writeNextOf({ minion, text, origin }: NewPolicy, putting: ActivationContext): Promise<void> {
-  const { generation, compatibility } = putting;
-  return writeNext(foldersOf(putting, minion), text, origin && { ...origin, generation }, compatibility);
+function stagePolicy({ minion, text, origin }: NewPolicy, context: ActivationContext): Promise<void> {
+  const { generation, compatibility } = context;
+  return writeNext(getFolders(context, minion), text, origin && { ...origin, generation }, compatibility);
 }
 
 /**
@@ -123,50 +131,50 @@ function writeNextOf({ minion, text, origin }: NewPolicy, putting: ActivationCon
  * @returns the remaining minions, including those whose folder holds different policies
  */
 async function rebuildReported(
-  all: readonly NewPolicy[],
-  choose: FilterMinions,
-  putting: ActivationContext,
+  allPolicies: readonly NewPolicy[],
+  filterMinions: FilterMinions,
+  context: ActivationContext,
 ): Promise<readonly NewPolicy[]> {
-  const { shared } = putting.store;
-  const reported = all.filter(
+  const { shared } = context.store;
+  const reported = allPolicies.filter(
     ({ unknown, minion, digest }) => unknown && shared.inherited(minion) === digest,
   );
-  if (reported.length === 0) return all;
+  if (reported.length === 0) return allPolicies;
   const handled = new Set(reported);
-  const rebuilt = await choose(reported, async (next) => {
-    const folders = foldersOf(putting, next.minion);
-    const found = await readDigest(folders.current);
-    if (found === next.digest) return true;
+  const rebuilt = await filterMinions(reported, async (policy) => {
+    const folders = getFolders(context, policy.minion);
+    const actualDigest = await readDigest(folders.current);
+    if (actualDigest === policy.digest) return true;
     // If a minion is served from its generation and has no folder, its policies must be shared with the standbys again.
-    if (found !== undefined || next.origin?.sources !== undefined) return !handled.delete(next);
-    await writeNextOf(next, putting);
+    if (actualDigest !== undefined || policy.origin?.sources !== undefined) return !handled.delete(policy);
+    await stagePolicy(policy, context);
     await swapFolders(folders);
     return true;
   });
   shared.noteRebuilt(rebuilt);
-  return all.filter((next) => !handled.has(next));
+  return allPolicies.filter((policy) => !handled.has(policy));
 }
 
 /**
  * Waits until the standbys can serve these policies. If a later change were vetoed, a standby would have no way to
  * recompute them.
- * @returns the minions that can be activated. The others are added to `refused`.
+ * @returns the minions that can be activated. The others are added to `failures`.
  */
 async function shareWithStandbys(
-  some: readonly NewPolicy[],
+  policies: readonly NewPolicy[],
   folder: keyof PolicyFolders,
-  choose: FilterMinions,
-  refused: Failure[],
-  putting: ActivationContext,
+  filterMinions: FilterMinions,
+  failures: Failure[],
+  context: ActivationContext,
 ): Promise<readonly NewPolicy[]> {
-  const { shared } = putting.store;
-  if (some.length === 0 || !shared.isOn()) return some;
+  const { shared } = context.store;
+  if (policies.length === 0 || !shared.isOn()) return policies;
   const accepted: Acceptance[] = [];
-  const readable = await choose(some, async ({ minion, origin }) => {
+  const readable = await filterMinions(policies, async ({ minion, origin }) => {
     const isServed = origin?.sources !== undefined;
     accepted.push({
       minion,
-      packed: isServed ? await packPolicy(foldersOf(putting, minion)[folder]) : undefined,
+      packed: isServed ? await packPolicy(getFolders(context, minion)[folder]) : undefined,
     });
     return true;
   });
@@ -174,33 +182,33 @@ async function shareWithStandbys(
   const tooLarge = shared.accept(accepted, isAnyServed ? 'synced' : 'unsynced');
   if (isAnyServed) await shared.copied();
   for (const minion of tooLarge) {
-    refused.push({ minion, reason: NO_ROOM, retryable: true });
-    await rm(foldersOf(putting, minion).next, { recursive: true, force: true });
+    failures.push({ minion, reason: STANDBY_COPY_FULL_REASON, retryable: true });
+    await rm(getFolders(context, minion).next, { recursive: true, force: true });
   }
   return readable.filter(({ minion }) => !tooLarge.includes(minion));
 }
 
 /** Whether an interrupted generation has already activated these policies. */
-async function isInForce(next: NewPolicy, putting: ActivationContext): Promise<boolean> {
-  return next.unknown && (await readDigest(foldersOf(putting, next.minion).current)) === next.digest;
+async function isAlreadyActive(policy: NewPolicy, context: ActivationContext): Promise<boolean> {
+  return policy.unknown && (await readDigest(getFolders(context, policy.minion).current)) === policy.digest;
 }
 
 /**
  * Returns the reason, if any, that a minion's new policies cannot be activated. As in Rudder, a vetoed minion is not
  * retried until something changes.
  */
-async function refusalOf(
+async function runReadyHooks(
   minion: TouchedMinion,
-  putting: ActivationContext,
+  context: ActivationContext,
 ): Promise<Omit<Failure, 'minion'> | undefined> {
-  const { generation, hooksTime, hooks, watch } = putting;
-  const { next } = foldersOf(putting, minion);
+  const { generation, hooksTime, hooks, watch } = context;
+  const { next } = getFolders(context, minion);
   const isLate = hooksTime.leftMs <= 0;
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const reason = isLate
     ? "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)"
     : await watch.time(STEPS.readyHooks, () => hooks.ready(generation, minion, next));
-  hooksTime.leftMs -= performance.now() - beganMs;
+  hooksTime.leftMs -= performance.now() - startedMs;
   if (reason === undefined) return undefined;
   await rm(next, { recursive: true, force: true });
   return { reason, retryable: isLate };
@@ -210,14 +218,14 @@ async function refusalOf(
 export async function runFinished(
   generation: string,
   minion: TouchedMinion,
-  putting: Pick<ActivationContext, 'stateDir' | 'store' | 'hooks' | 'watch'>,
+  context: Pick<ActivationContext, 'stateDir' | 'store' | 'hooks' | 'watch'>,
 ): Promise<void> {
-  const { store, hooks, watch } = putting;
-  const { current } = foldersOf(putting, minion);
+  const { store, hooks, watch } = context;
+  const { current } = getFolders(context, minion);
   await watch.time(STEPS.finishedHooks, () => hooks.finished(generation, minion, current));
   store.noteFinished(minion);
 }
 
-function foldersOf({ stateDir }: Pick<ActivationContext, 'stateDir'>, { master, id }: MinionName) {
+function getFolders({ stateDir }: Pick<ActivationContext, 'stateDir'>, { master, id }: MinionName) {
   return policyFolders(stateDir, master, id);
 }

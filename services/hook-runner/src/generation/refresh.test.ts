@@ -24,8 +24,8 @@ const FOLDER = 'policy-generation-finished';
  * Runs one generation that updates east/a, with the shipped hooks plus the given ones, and then notifies the masters.
  */
 async function generateWith(hooks: Readonly<Record<string, string | undefined>>) {
-  await using owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('refresh')).path;
+  await using resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('refresh')).path;
   const config = readHookRunnerConfig({
     HOOKS_DIR: path.join(dir, 'hooks.d'),
     HOOKS_STATE_DIR: dir,
@@ -39,22 +39,22 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
       await writeFile(path.join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     else await rename(path.join(folder, name), path.join(folder, `${name}.disabled`));
   }
-  const store = owned.use(openRunStore(path.join(dir, 'hooks.sqlite')));
+  const store = resources.use(openRunStore(path.join(dir, 'hooks.sqlite')));
   const log: { namespace?: string }[] = [];
   const destination = { write: (line: string) => log.push(JSON.parse(line)) };
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'), 'info');
   const auditor = { begin: () => ({ completeBatched: async () => {} }) } as unknown as Auditor;
   const runner = createRunner(config, { store, auditor, telemetry, env: process.env });
-  const told: unknown[] = [];
-  const request = (async (endpoint: unknown, asked: { generation?: string; minions: unknown }) => {
+  const refreshes: unknown[] = [];
+  const request = (async (endpoint: unknown, message: { generation?: string; minions: unknown }) => {
     const minion = { master: 'east', id: 'a', hostname: 'a', agent_type: 'salt', roles: [] };
     if (endpoint === estateListTouched) return { minions: [minion] };
     if (endpoint === estateTotals || endpoint === estateNoteVerdicts)
       throw new Error('a pillar-api of 0.1 does not answer');
-    if (asked.generation === undefined)
+    if (message.generation === undefined)
       return { clock: 1, items: [{ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } }] };
-    told.push(asked.minions);
+    refreshes.push(message.minions);
     return {};
   }) as unknown as GenerationDeps['bus']['request'];
   const stop = new AbortController();
@@ -69,8 +69,8 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const after = () => viewGenerationDetail({ id: ID }, generations).refresh;
   if (before === 'waiting') assert.equal(after(), 'notified');
   const [run] = viewRuns({ limit: 1, event: FOLDER }, store).runs;
-  const ran = run?.results.map(({ hook, status }) => `${hook} ${status}`);
-  const said = run?.results.flatMap(({ message }) => (message === '' ? [] : [message]));
+  const hookStatuses = run?.results.map(({ hook, status }) => `${hook} ${status}`);
+  const hookMessages = run?.results.flatMap(({ message }) => (message === '' ? [] : [message]));
   const { failed, is_fully_queued: isFullyQueued } = viewGenerationDetail(
     { id: ID, check_queue: true },
     generations,
@@ -80,10 +80,10 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
     log,
     isFullyQueued,
     before,
-    told,
-    ran,
+    told: refreshes,
+    ran: hookStatuses,
     notRun: run?.not_run,
-    said,
+    said: hookMessages,
     failed,
     message,
     atEnd: store.history(1)[0],

@@ -14,10 +14,10 @@ const east = (id: string) => ({ master: 'east', id });
 
 /** Creates folders for three minions, of which only `here` is in the estate. */
 async function startWorld() {
-  const owned = new AsyncDisposableStack();
-  const { path: stateDir } = owned.use(await tempDir('gone'));
+  const resources = new AsyncDisposableStack();
+  const { path: stateDir } = resources.use(await tempDir('gone'));
   let nowMs = Date.now();
-  const runs = owned.use(openRunStore(path.join(stateDir, 'hooks.sqlite'), { nowMs: () => nowMs }));
+  const runs = resources.use(openRunStore(path.join(stateDir, 'hooks.sqlite'), { nowMs: () => nowMs }));
   for (const id of ['here', 'deleted', 'moved']) {
     await mkdir(path.join(stateDir, 'share', 'east', id, 'rules'), { recursive: true });
   }
@@ -34,7 +34,7 @@ async function startWorld() {
     pass: (ms: number) => {
       nowMs += ms;
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -64,14 +64,14 @@ test('an orphaned folder is removed once its deletion event would have expired f
 
 test('a folder that cannot be removed is retried as a deletion', async () => {
   await using world = await startWorld();
-  const place = path.join(world.stateDir, 'share', 'west');
-  await writeFile(place, 'a file in the place of a folder');
+  const masterDir = path.join(world.stateDir, 'share', 'west');
+  await writeFile(masterDir, 'a file in the place of a folder');
   world.store.touch([{ kind: 'minion', master: 'west', id: 'x' }], { gone: true });
   assert.deepEqual(
     (await world.remove()).map(({ minion, retryable, gone }) => [minion, retryable, gone]),
     [[{ master: 'west', id: 'x' }, true, true]],
   );
-  await rm(place);
+  await rm(masterDir);
   assert.deepEqual(await world.remove(), []);
 });
 

@@ -8,7 +8,7 @@ import type { Failure } from './put-policies.ts';
  * How long to keep an orphaned folder while waiting for its deletion event. The stream keeps events for seven days, so
  * none will arrive after eight.
  */
-const LOST_MS = 8 * 86_400_000;
+const ORPHAN_RETENTION_MS = 8 * 86_400_000;
 
 /**
  * Removes the policies of deleted minions whose hooks have finished. A minion that is merely missing keeps its folder,
@@ -16,23 +16,26 @@ const LOST_MS = 8 * 86_400_000;
  */
 export async function removeGone(
   { touched, gone }: Pick<Pending, 'touched' | 'gone'>,
-  found: readonly MinionName[],
+  existingMinions: readonly MinionName[],
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
   store: Pick<GenerationStore, 'forget' | 'lost'>,
 ): Promise<readonly Failure[]> {
-  const there = new Set(found.map(nameOf));
-  const going = new Map(gone.filter((one) => !there.has(nameOf(one))).map((one) => [nameOf(one), one]));
+  const existingNames = new Set(existingMinions.map(nameOf));
+  const toRemove = new Map(
+    gone.filter((minion) => !existingNames.has(nameOf(minion))).map((minion) => [nameOf(minion), minion]),
+  );
   if (touched.some(({ kind }) => kind === 'all')) {
-    const orphans = (await listFolders(stateDir)).filter((one) => !there.has(nameOf(one)));
-    for (const one of store.lost(orphans, LOST_MS)) going.set(nameOf(one), one);
+    const orphans = (await listFolders(stateDir)).filter((minion) => !existingNames.has(nameOf(minion)));
+    for (const minion of store.lost(orphans, ORPHAN_RETENTION_MS)) toRemove.set(nameOf(minion), minion);
   }
   const failed: Failure[] = [];
-  for (const minion of going.values()) failed.push(...(await removePoliciesOf(minion, stateDir, store)));
+  for (const minion of toRemove.values())
+    failed.push(...(await removeMinionPolicies(minion, stateDir, store)));
   return failed;
 }
 
 /** @returns a failure if the folder cannot be removed now */
-async function removePoliciesOf(
+async function removeMinionPolicies(
   { master, id }: MinionName,
   stateDir: string,
   store: Pick<GenerationStore, 'forget'>,

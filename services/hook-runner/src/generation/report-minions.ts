@@ -16,7 +16,7 @@ export type MinionReport = {
 };
 
 const BUDGET_MS = 5000;
-const FILES_AT_ONCE = 8;
+const FILE_CONCURRENCY = 8;
 
 /**
  * Tells pillar-api what became of a generation's minions. A lost report needs no retry here, because pillar-api notices
@@ -29,17 +29,17 @@ export async function reportMinions(
   report: MinionReport,
 ): Promise<void> {
   const { generation, follows } = report;
-  const all = await listVerdicts(stateDir, report);
-  for (let at = 0; at === 0 || at < all.length; at += LIMITS.pageRows) {
-    const verdicts = all.slice(at, at + LIMITS.pageRows);
-    const end = at + verdicts.length === all.length ? { follows } : undefined;
+  const allVerdicts = await listVerdicts(stateDir, report);
+  for (let offset = 0; offset === 0 || offset < allVerdicts.length; offset += LIMITS.pageRows) {
+    const verdicts = allVerdicts.slice(offset, offset + LIMITS.pageRows);
+    const end = offset + verdicts.length === allVerdicts.length ? { follows } : undefined;
     await bus.request(estateNoteVerdicts, { generation, verdicts, end }, startCall(BUDGET_MS));
   }
 }
 
 async function listVerdicts(stateDir: string, { compiled, failed }: MinionReport): Promise<MinionVerdict[]> {
   const verdicts = new Map<string, MinionVerdict>();
-  await forEachAtOnce(compiled, FILES_AT_ONCE, async ({ minion, digest, clock, isServed }) => {
+  await forEachAtOnce(compiled, FILE_CONCURRENCY, async ({ minion, digest, clock, isServed }) => {
     const { master, id } = minion;
     // Unchanged policies keep the ID of the generation that wrote them, and that is the ID that mergers report.
     const origin = isServed ? await readOrigin(policyFolders(stateDir, master, id).current) : undefined;

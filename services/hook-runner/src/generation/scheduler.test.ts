@@ -14,16 +14,16 @@ import type { GenerationDeps } from './generate.ts';
 import { policyFolders } from './policy-folders.ts';
 import { createScheduler } from './scheduler.ts';
 
-type Answer = (minion: string) => unknown;
+type CompileStub = (minion: string) => unknown;
 
 /** Sets up a scheduler with a real store and a clock that the test controls. */
 async function startWorld(
-  compile: Answer,
+  compile: CompileStub,
   refusal?: () => string | undefined,
-  spoil: (store: GenerationStore) => GenerationStore = (store) => store,
+  wrapStore: (store: GenerationStore) => GenerationStore = (store) => store,
 ) {
-  const owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('loop')).path;
+  const resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('loop')).path;
   const config = readHookRunnerConfig({
     HOOKS_DIR: path.join(dir, 'hooks.d'),
     HOOKS_STATE_DIR: dir,
@@ -37,12 +37,12 @@ async function startWorld(
     nowMs += tickMs;
     return nowMs - tickMs;
   };
-  const store = spoil(owned.use(openRunStore(file, { nowMs: readClock })).generations);
+  const store = wrapStore(resources.use(openRunStore(file, { nowMs: readClock })).generations);
   const estate = { nodes: 1, counted: 0, logged: [] as unknown[], whileDebouncing() {} };
   const compiled: string[] = [];
   const request = (async (
     endpoint: unknown,
-    asked: { touched?: Touched; minions?: { minion_id: string }[] },
+    message: { touched?: Touched; minions?: { minion_id: string }[] },
   ) => {
     if (endpoint === estateTotals) {
       estate.counted += 1;
@@ -51,10 +51,10 @@ async function startWorld(
       return totals;
     }
     if (endpoint === estateListTouched) {
-      const id = asked.touched?.kind === 'minion' ? asked.touched.id : 'a';
+      const id = message.touched?.kind === 'minion' ? message.touched.id : 'a';
       return { minions: [{ master: 'east', id, hostname: id, agent_type: 'salt', roles: [] }] };
     }
-    const ids = (asked.minions ?? []).map(({ minion_id }) => minion_id);
+    const ids = (message.minions ?? []).map(({ minion_id }) => minion_id);
     compiled.push(...ids);
     return { clock: 1, items: ids.map(compile) };
   }) as unknown as GenerationDeps['bus']['request'];
@@ -88,8 +88,8 @@ async function startWorld(
     letClockRun() {
       tickMs = 1;
     },
-    touch(id?: string, how: { gone?: boolean } = {}) {
-      store.touch([id === undefined ? { kind: 'all' } : { kind: 'minion', master: 'east', id }], how);
+    touch(id?: string, options: { gone?: boolean } = {}) {
+      store.touch([id === undefined ? { kind: 'all' } : { kind: 'minion', master: 'east', id }], options);
       scheduler.noteChange();
     },
     policies: (id: string) => policyFolders(dir, 'east', id).current,
@@ -98,17 +98,17 @@ async function startWorld(
     left: () => store.pending()?.touched,
     dueInMs: store.dueInMs,
     count: () => store.history(50).length,
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
-const fine = () => ({ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } });
-const away = () => ({ ok: false, error: { code: 'unavailable', message: 'nobody is there' } });
-const between = (ms: number, least: number, most: number) =>
-  assert.ok(ms >= least && ms <= most, `${ms} is not from ${least} to ${most}`);
+const succeed = () => ({ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } });
+const failUnavailable = () => ({ ok: false, error: { code: 'unavailable', message: 'nobody is there' } });
+const assertBetween = (ms: number, min: number, max: number) =>
+  assert.ok(ms >= min && ms <= max, `${ms} is not from ${min} to ${max}`);
 
 test('after a successful generation, waits for the next change and checks again in a minute', async () => {
-  await using world = await startWorld(fine);
+  await using world = await startWorld(succeed);
   assert.equal(await world.run(), 60_000);
   world.touch();
   assert.equal(await world.run(), 60_000);
@@ -119,22 +119,22 @@ test('after a successful generation, waits for the next change and checks again 
 });
 
 test('retries a minion that no merger could compile after five seconds, then ten, and so on', async () => {
-  let answer: Answer = away;
-  await using world = await startWorld((id) => answer(id));
+  let compileStub: CompileStub = failUnavailable;
+  await using world = await startWorld((id) => compileStub(id));
   world.touch();
   let pauseMs = 0;
   for (const [round, ms] of [5000, 10_000, 20_000, 40_000].entries()) {
     pauseMs = await world.run(pauseMs);
-    between(pauseMs, ms, ms * 1.2 + 1);
+    assertBetween(pauseMs, ms, ms * 1.2 + 1);
     assert.deepEqual([world.count(), world.left()], [round + 1, undefined]);
   }
-  answer = fine;
+  compileStub = succeed;
   assert.equal(await world.run(pauseMs), 60_000);
   assert.deepEqual([world.count(), world.left(), world.dueInMs()], [5, undefined, undefined]);
 });
 
 test('a retry is not missed when the timer fires a millisecond early', async () => {
-  await using world = await startWorld(away);
+  await using world = await startWorld(failUnavailable);
   world.touch();
   const pauseMs = await world.run();
   world.letClockRun();
@@ -143,29 +143,29 @@ test('a retry is not missed when the timer fires a millisecond early', async () 
 });
 
 test('a change to another minion neither waits for a failing minion nor retries it early', async () => {
-  await using world = await startWorld((id) => (id === 'a' ? away() : fine()));
+  await using world = await startWorld((id) => (id === 'a' ? failUnavailable() : succeed()));
   world.touch('a');
   let pauseMs = 0;
   while (world.count() < 4) pauseMs = await world.run(pauseMs);
   world.compiled.splice(0);
   for (const id of ['b', 'c', 'd']) {
     world.touch(id);
-    between(await world.run(), 40_000, 48_001);
+    assertBetween(await world.run(), 40_000, 48_001);
   }
   assert.deepEqual(world.compiled, ['b', 'c', 'd']);
   // A change to the failing minion does trigger one retry, and the delay keeps growing.
   world.touch('a');
   assert.equal(await world.run(), 60_000, 'it looks once a minute anyway');
-  between(world.dueInMs() ?? 0, 80_000, 96_001);
+  assertBetween(world.dueInMs() ?? 0, 80_000, 96_001);
   assert.deepEqual(world.compiled, ['b', 'c', 'd', 'a']);
 });
 
 test('a change triggers a generation immediately after the first veto, but waits for the minimum delay after the second', async () => {
-  await using world = await startWorld(fine, () => 'not now');
+  await using world = await startWorld(succeed, () => 'not now');
   world.touch();
   await world.run();
   world.touch();
-  between(await world.run(), 120_000, 144_000);
+  assertBetween(await world.run(), 120_000, 144_000);
   world.touch();
   assert.equal(await world.run(), 5000);
   assert.equal(world.count(), 2);
@@ -175,12 +175,12 @@ test('a change triggers a generation immediately after the first veto, but waits
 
 test('retries a vetoed generation after a minute, and resets the delay when the reason changes', async () => {
   let reason: string | undefined = 'not now';
-  await using world = await startWorld(fine, () => reason);
+  await using world = await startWorld(succeed, () => reason);
   world.touch();
-  between(await world.run(), 60_000, 72_000);
+  assertBetween(await world.run(), 60_000, 72_000);
   assert.deepEqual(world.left(), [{ kind: 'all' }]);
   reason = 'not today';
-  between(await world.run(72_000), 60_000, 72_000);
+  assertBetween(await world.run(72_000), 60_000, 72_000);
   reason = undefined;
   await world.run(72_000);
   assert.deepEqual([world.count(), world.left()], [3, undefined]);
@@ -191,7 +191,7 @@ test('a change during a generation triggers another one', async () => {
   await using world = await startWorld(() => {
     whileCompiling();
     whileCompiling = () => {};
-    return fine();
+    return succeed();
   });
   whileCompiling = world.touch;
   world.touch();
@@ -201,7 +201,7 @@ test('a change during a generation triggers another one', async () => {
 
 test('if the store cannot be read, the round fails and the next one starts over', async () => {
   let reads = 0;
-  const spoil = (store: GenerationStore): GenerationStore => ({
+  const wrapStore = (store: GenerationStore): GenerationStore => ({
     ...store,
     history(limit) {
       reads += 1;
@@ -209,7 +209,7 @@ test('if the store cannot be read, the round fails and the next one starts over'
       return store.history(limit);
     },
   });
-  await using world = await startWorld(fine, undefined, spoil);
+  await using world = await startWorld(succeed, undefined, wrapStore);
   world.touch();
   await assert.rejects(world.run(), /disk I\/O error/u);
   await world.run();
@@ -217,7 +217,7 @@ test('if the store cannot be read, the round fails and the next one starts over'
 });
 
 test('a recreated minion gets its policies even if a deletion hook removed its folder', async () => {
-  await using world = await startWorld(fine);
+  await using world = await startWorld(succeed);
   world.touch('a');
   await world.run();
   await rm(world.policies('a'), { recursive: true });
@@ -229,7 +229,7 @@ test('a recreated minion gets its policies even if a deletion hook removed its f
 });
 
 test('counts the totals for the log during the debounce, and recounts if another change arrives', async () => {
-  await using world = await startWorld(fine);
+  await using world = await startWorld(succeed);
   const { estate } = world;
   world.touch('a');
   await world.run();

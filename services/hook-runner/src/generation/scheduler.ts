@@ -34,10 +34,10 @@ type Retry = { why: string; failures: number; earliestMs: number; latestMs: numb
 
 export function createScheduler(
   config: HookRunnerConfig,
-  parts: Omit<GenerationDeps, 'stop'> & { dateGuard?: Pick<DateWatch, 'isSetBack'> },
+  deps: Omit<GenerationDeps, 'stop'> & { dateGuard?: Pick<DateWatch, 'isSetBack'> },
   nowMs: () => number = () => performance.now(),
 ): Scheduler {
-  const { store, telemetry } = parts;
+  const { store, telemetry } = deps;
   /** Undefined until the folders have been checked. */
   let lastId: string | undefined;
   let retry: Retry | undefined;
@@ -50,7 +50,7 @@ export function createScheduler(
     [changes, firstTrace] = [0, undefined];
     return trace;
   };
-  const planRetry = (id: string, { why, initialMs }: Failure): Retry => {
+  const planRetry = (id: string, { why, initialMs }: GenerationFailure): Retry => {
     const wait = pauseAfterFailure(why === retry?.why ? retry.failures + 1 : 1, initialMs);
     telemetry.generationWaits(id, wait);
     const { failures, atLeastMs, atMostMs } = wait;
@@ -61,7 +61,7 @@ export function createScheduler(
       await checkFolders(config, store, telemetry, stop.taking);
       lastId = store.history(1)[0]?.id ?? '';
     }
-    if (isFromFuture(Date.parse(lastId)) && !parts.dateGuard?.isSetBack()) {
+    if (isFromFuture(Date.parse(lastId)) && !deps.dateGuard?.isSetBack()) {
       // Return to today's date at once, because released clients wait for an ID that is higher than the last.
       store.touch([{ kind: 'all', cause: 'a corrected date' }]);
       lastId = '';
@@ -79,9 +79,9 @@ export function createScheduler(
     }
     // Count the estate's totals during the debounce delay. They stay valid unless another change arrives.
     const changesBefore = changes;
-    const early = findTotals(parts.bus);
+    const earlyTotals = findTotals(deps.bus);
     await pause(config.generationDebounceMs, stop.taking);
-    const totals = changes === changesBefore ? early : undefined;
+    const totals = changes === changesBefore ? earlyTotals : undefined;
     const trace = takeChanges();
     const pending = store.pending();
     if (stop.taking.aborted || pending === undefined) return 'more';
@@ -90,7 +90,7 @@ export function createScheduler(
     const failure = await inSpan(
       'generation',
       { traceparent: undefined, ...trace, attributes: { 'colonnade.generation': id } },
-      () => generateOnce(pending, id, config, { ...parts, stop }, totals),
+      () => generateOnce(pending, id, config, { ...deps, stop }, totals),
       (failed) => failed && 'failed',
     );
     retry = failure && planRetry(id, failure);
@@ -104,24 +104,24 @@ export function createScheduler(
       firstTrace ??= currentTrace();
     },
     generateIfDue: (stop) =>
-      generateIfDue(stop).catch((thrown: unknown) => {
+      generateIfDue(stop).catch((error: unknown) => {
         // After a store error, the folders may no longer match the store, so check them again.
         [lastId, retry] = [undefined, undefined];
-        throw thrown;
+        throw error;
       }),
   };
 }
 
-type Failure = { why: string; initialMs: number };
+type GenerationFailure = { why: string; initialMs: number };
 
 /**
- * Returns a `Failure` only when the whole generation needs a retry. Minions that fail individually are retried on
+ * Returns a `GenerationFailure` only when the whole generation needs a retry. Minions that fail individually are retried on
  * their own schedules.
  */
-async function generateOnce(...asked: Parameters<typeof generate>): Promise<Failure | undefined> {
-  const [, id, , deps] = asked;
+async function generateOnce(...args: Parameters<typeof generate>): Promise<GenerationFailure | undefined> {
+  const [, id, , deps] = args;
   try {
-    const { failed, reason } = await generate(...asked);
+    const { failed, reason } = await generate(...args);
     return reason === undefined || failed.length > 0 ? undefined : { why: reason, initialMs: LOOK_EVERY_MS };
   } catch (error) {
     deps.telemetry.generationBroken(id, error);

@@ -21,7 +21,7 @@ export type Stopwatch = ReturnType<typeof createStopwatch>;
  */
 export function createStopwatch() {
   const steps = new Map<Step, number>(Object.values(STEPS).map((step) => [step, 0]));
-  const beganMs = performance.now();
+  const createdMs = performance.now();
   let current: Step = STEPS.startHooks;
   const add = (step: Step, startedMs: number) =>
     steps.set(step, (steps.get(step) ?? 0) + performance.now() - startedMs);
@@ -45,6 +45,6 @@ export function createStopwatch() {
     },
     current: () => current,
     /** The milliseconds spent in each step, and in total so far. */
-    steps: () => ({ steps: [...steps], totalMs: performance.now() - beganMs }),
+    steps: () => ({ steps: [...steps], totalMs: performance.now() - createdMs }),
   };
 }

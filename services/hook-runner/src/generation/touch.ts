@@ -30,7 +30,7 @@ export const EVERYBODY: readonly Touched[] = [{ kind: 'all' }];
  */
 export function touchedBy(event: CloudEvent): readonly Touched[] {
   try {
-    if (event.type === IMPORTED) return touchedByScopes(zImportData.parse(event.data).scopes);
+    if (event.type === IMPORTED) return listTouchedByScopes(zImportData.parse(event.data).scopes);
     return readTouched(event);
   } catch {
     return EVERYBODY;
@@ -55,12 +55,12 @@ export function goneBy({ type, data }: Pick<CloudEvent, 'type' | 'data'>): Minio
 }
 
 function readTouched({ type, data }: CloudEvent): readonly Touched[] {
-  const [, aggregate, what] = /^colonnade\.([a-z]+)\.([a-z-]+)\.v\d+$/u.exec(type) ?? [];
+  const [, aggregate, action] = /^colonnade\.([a-z]+)\.([a-z-]+)\.v\d+$/u.exec(type) ?? [];
   if (aggregate === 'collection') {
     return [zTouched.parse({ kind: 'collection', id: zCollectionData.parse(data).id })];
   }
   if (aggregate === 'minion') {
-    if (what?.startsWith('inventory-')) return [];
+    if (action?.startsWith('inventory-')) return [];
     // After a move, the minion is compiled only under its new master. `goneBy` handles the old one.
     const { master, id } = zMinionData.parse(data);
     return [zTouched.parse({ kind: 'minion', master, id })];
@@ -68,18 +68,22 @@ function readTouched({ type, data }: CloudEvent): readonly Touched[] {
   // The master's minions need a generation that records where their secrets come from.
   if (
     aggregate === 'master' &&
-    what === 'updated' &&
+    action === 'updated' &&
     zMasterData.safeParse(data).data?.serve === 'generation'
   )
     return EVERYBODY;
   if (aggregate !== 'pillar') return [];
-  if (what !== 'moved') return touchedByPillar(zPillarData.parse(data));
+  if (action !== 'moved') return listTouchedByPillar(zPillarData.parse(data));
   const { from, ...to } = zPillarMovedData.parse(data);
-  const touched = [...touchedByPillar(from), ...touchedByPillar(to)];
+  const touched = [...listTouchedByPillar(from), ...listTouchedByPillar(to)];
   return touched.some(({ kind }) => kind === 'all') ? EVERYBODY : touched;
 }
 
-function touchedByPillar({ tgt_type, tgt_id, pillarenv }: z.infer<typeof zPillarData>): readonly Touched[] {
+function listTouchedByPillar({
+  tgt_type,
+  tgt_id,
+  pillarenv,
+}: z.infer<typeof zPillarData>): readonly Touched[] {
   if (tgt_type === 'root') return EVERYBODY;
   if (tgt_type === 'collection') return [zTouched.parse({ kind: 'collection', id: tgt_id })];
   if (tgt_type !== 'minion') return [];
@@ -89,7 +93,7 @@ function touchedByPillar({ tgt_type, tgt_id, pillarenv }: z.infer<typeof zPillar
 }
 
 /** An import event lists the scopes of its pillars. A plain environment or an unknown scope touches every minion. */
-function touchedByScopes(scopes: readonly string[]): readonly Touched[] {
+function listTouchedByScopes(scopes: readonly string[]): readonly Touched[] {
   const touched = scopes.flatMap((scope): Touched[] => {
     const env = parseEnv(scope);
     if (env.kind === 'collection') return [zTouched.parse({ kind: 'collection', id: env.collectionId })];

@@ -15,12 +15,12 @@ import type { Telemetry } from '../telemetry.ts';
 import { type HeldLease, leaseLost } from './lease.ts';
 import { createSpace } from './space.ts';
 
-const ROWS_AT_ONCE = 256;
+const ROW_BATCH_SIZE = 256;
 /** A deleted row is replaced by a tombstone, which expires after this many seconds. */
 export const DELETION_KEEP_S = 60;
 const HEADER_BYTES = 1024;
 /** How long a stopping leader waits for NATS to accept its last rows. */
-const RELEASE_MS = 2000;
+const RELEASE_TIMEOUT_MS = 2000;
 
 /** The leader's copy of its store in HOOK_HISTORY. */
 export type Copy = AsyncDisposable &
@@ -31,7 +31,7 @@ export type Copy = AsyncDisposable &
 
 type Failover = 'off' | 'optional' | 'required';
 
-type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
+type CopyDeps = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
 
 /**
  * Keeps renewing the lease and copying changed rows. Disposing of the copy sends the remaining rows and releases the
@@ -39,18 +39,18 @@ type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telem
  * @param options.stopWaiting aborts a pending `flush`
  */
 export function startCopy(
-  { bus, store, lease, telemetry }: CopyParts,
+  { bus, store, lease, telemetry }: CopyDeps,
   options: { maxBytes: number; failover: Failover; stopWaiting: AbortSignal },
 ): Copy {
   const failover = trackFailover({ store, lease, telemetry }, options.failover);
-  const space = createSpace(options.maxBytes, {
+  const capacity = createSpace(options.maxBytes, {
     readSize: () => bus.readStreamEnds(HOOK_HISTORY_STREAM),
     async dropHistory(bytes) {
       if (failover.giveUp()) return false;
-      const gone = store.rows.forgetOldest(bytes);
-      await lease.write(gone.map(entryOf));
-      if (gone.length > 0) telemetry.historyShortened();
-      return gone.length > 0;
+      const droppedRows = store.rows.forgetOldest(bytes);
+      await lease.write(droppedRows.map(toEntry));
+      if (droppedRows.length > 0) telemetry.historyShortened();
+      return droppedRows.length > 0;
     },
   });
   let round = Promise.withResolvers<void>();
@@ -60,19 +60,19 @@ export function startCopy(
   };
   const ended = AbortSignal.any([lease.lost, options.stopWaiting]);
   ended.addEventListener('abort', endRound);
-  const send = async (all: HistoryRow[]) => {
+  const send = async (changedRows: HistoryRow[]) => {
     // Skip any row that is too large for a message, so that it does not block the others.
-    const mostBytes = Math.min(LIMITS.natsPayloadBytes, space.policyBytes()) - HEADER_BYTES;
-    const rows = all.filter(({ payload }) => payload.length < mostBytes);
-    if (failover.isOn()) await space.makeRoomFor(rows);
-    await lease.write(rows.map(entryOf));
+    const maxRowBytes = Math.min(LIMITS.natsPayloadBytes, capacity.policyBytes()) - HEADER_BYTES;
+    const rows = changedRows.filter(({ payload }) => payload.length < maxRowBytes);
+    if (failover.isOn()) await capacity.makeRoomFor(rows);
+    await lease.write(rows.map(toEntry));
   };
   const sendChanges = async (): Promise<NextRound> => {
     await lease.renewIfDue();
     if (failover.isEnding()) await failover.end();
-    const wereAny = await store.rows.sendChanged(ROWS_AT_ONCE, send, space.roundBytes());
+    const hadChanges = await store.rows.sendChanged(ROW_BATCH_SIZE, send, capacity.roundBytes());
     endRound();
-    return wereAny ? 'more' : undefined;
+    return hadChanges ? 'more' : undefined;
   };
   const flush = async (): Promise<void> => {
     const areRowsSent = store.rows.watchChanges();
@@ -86,7 +86,7 @@ export function startCopy(
   const jobs = startJobs(
     {
       sendChanges: { everyMs: 250, when: lease.isHeld, run: sendChanges, logFailure: telemetry.copyFailed },
-      readLimit: { everyMs: 10_000, waitsFirst: true, run: space.readLimit },
+      readLimit: { everyMs: 10_000, waitsFirst: true, run: capacity.readLimit },
     },
     telemetry,
   );
@@ -103,7 +103,7 @@ export function startCopy(
   };
   return {
     flush,
-    policyBytes: () => (failover.isOn() ? space.policyBytes() : undefined),
+    policyBytes: () => (failover.isOn() ? capacity.policyBytes() : undefined),
     giveUpFailover: failover.giveUp,
     handOver() {
       isHandedOver = true;
@@ -111,15 +111,15 @@ export function startCopy(
     async [Symbol.asyncDispose]() {
       void jobs.readLimit.stop();
       // If the lease cannot be released, it simply expires.
-      await Promise.race([release().catch(telemetry.copyFailed), pause(RELEASE_MS, lease.lost)]);
+      await Promise.race([release().catch(telemetry.copyFailed), pause(RELEASE_TIMEOUT_MS, lease.lost)]);
       lease[Symbol.dispose]();
     },
   };
 }
 
 /** Policies stay shared until NATS has the lease that says otherwise, so a standby never takes over with stale ones. */
-function trackFailover({ store, lease, telemetry }: Omit<CopyParts, 'bus'>, first: Failover) {
-  let state: Failover | 'ending' = first;
+function trackFailover({ store, lease, telemetry }: Omit<CopyDeps, 'bus'>, initialState: Failover) {
+  let state: Failover | 'ending' = initialState;
   return {
     isOn: () => state !== 'off',
     isEnding: () => state === 'ending',
@@ -138,7 +138,7 @@ function trackFailover({ store, lease, telemetry }: Omit<CopyParts, 'bus'>, firs
   };
 }
 
-function entryOf({ table, id, payload }: HistoryRow): Entry {
+function toEntry({ table, id, payload }: HistoryRow): Entry {
   const ttlS = payload === DELETED ? DELETION_KEEP_S : undefined;
   return { subject: `${HOOK_HISTORY_PREFIX}.${table}.${id}`, payload, ttlS };
 }
@@ -151,14 +151,14 @@ export async function readRows(
   bus: Bus,
   afterSeq: number,
 ): Promise<{ rows: HistoryRow[]; lastSeq: number } | undefined> {
-  const page = await bus.readStream(HOOK_HISTORY_STREAM, { from: { afterSeq }, limit: ROWS_AT_ONCE });
+  const page = await bus.readStream(HOOK_HISTORY_STREAM, { from: { afterSeq }, limit: ROW_BATCH_SIZE });
   const last = page.at(-1);
   if (last === undefined) return undefined;
-  const rows = page.filter(({ subject }) => subject !== HOOK_LEASE_SUBJECT).map(rowOf);
+  const rows = page.filter(({ subject }) => subject !== HOOK_LEASE_SUBJECT).map(toRow);
   return { rows, lastSeq: last.seq };
 }
 
-function rowOf({ subject, payload }: StoredMessage): HistoryRow {
+function toRow({ subject, payload }: StoredMessage): HistoryRow {
   const [table = '', id] = subject.split('.').slice(-2);
   return { table, id: Number(id), payload };
 }
@@ -167,7 +167,7 @@ function rowOf({ subject, payload }: StoredMessage): HistoryRow {
  * Starts tracking the store's changes. A store that has never been copied first imports the rows in the stream.
  * @throws ColonnadeError `bus_unavailable` or `unavailable` if those rows cannot be read
  */
-export async function trackChanges({ bus, store, lease, telemetry }: CopyParts): Promise<void> {
+export async function trackChanges({ bus, store, lease, telemetry }: CopyDeps): Promise<void> {
   await store.rows.track(async function* () {
     let [afterSeq, count] = [0, 0];
     for (let page = await readRows(bus, 0); page !== undefined; page = await readRows(bus, afterSeq)) {

@@ -30,8 +30,8 @@ import { sharePolicies, takeOver } from './take-over.ts';
  * How long to wait for a killed process to exit. A busy kernel takes a moment, and a process stuck on a dead disk never
  * exits.
  */
-const DYING_MS = 5000;
-const DYING_LOOK_MS = 5;
+const EXIT_TIMEOUT_MS = 5000;
+const EXIT_POLL_MS = 5;
 
 /**
  * `lost` is aborted when another process may be the leader, or when the lock file or database has been moved. `isHeld`
@@ -58,52 +58,54 @@ export type LeadParts = {
  * Waits until this process is the leader, and then does the work. Within one state folder, leadership is an OS file
  * lock plus a fence number that every store write checks. Across state folders, it is a lease in HOOK_HISTORY.
  */
-export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise<void> {
-  const { config, bus, telemetry, fitness, noteCanLead } = parts;
+export async function leadOnce(deps: LeadParts, stopping: AbortSignal): Promise<void> {
+  const { config, bus, telemetry, fitness, noteCanLead } = deps;
   const lockFile = path.join(config.stateDir, 'leader.lock');
   const change = fitness.nextChange();
   const signal = AbortSignal.any([stopping, change]);
-  using waiting = new DisposableStack();
-  waiting.use(bus.serveVitals('hook-runner', parts.readStandbyVitals));
+  using standbyResources = new DisposableStack();
+  standbyResources.use(bus.serveVitals('hook-runner', deps.readStandbyVitals));
   if (fitness.standsDown()) return await untilAborted(signal);
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   noteCanLead(config.failover !== 'standby');
-  using _able = { [Symbol.dispose]: () => noteCanLead(false) };
+  using _resetCanLead = { [Symbol.dispose]: () => noteCanLead(false) };
   using lock = await acquireFileLock(lockFile, signal, () => telemetry.standsBy(lockFile));
   if (lock === undefined) return;
   let lease: HeldLease | undefined;
-  using lead = openLead(
+  using lead = openLeadership(
     path.join(config.stateDir, 'hooks.sqlite'),
     lock,
-    parts.dateGuard,
+    deps.dateGuard,
     () => lease?.isHeld() !== false,
   );
   const { store } = lead;
   if (config.historyCopy) store.lineage.noteOpened();
   const stopWaiting = AbortSignal.any([signal, lead.lost]);
-  await endOrphans(store, config.graceMs, telemetry);
-  await using held = new AsyncDisposableStack();
+  await terminateOrphans(store, config.graceMs, telemetry);
+  await using leaseResources = new AsyncDisposableStack();
   let copy: Copy | undefined;
   if (config.historyCopy) {
     const claim = await standBy(
-      { ...parts, store, lock: nameLock(lockFile), onLook: noteCanLead },
+      { ...deps, store, lock: buildLockName(lockFile), onLook: noteCanLead },
       stopWaiting,
     );
     if (claim === undefined) return;
-    lease = held.use(claim.lease);
-    copy = held.use(await takeOver({ ...parts, store }, claim, parts.stopHooks));
-    held.use(endHooksWith(lease, lead, telemetry));
-    await sharePolicies({ ...parts, store }, claim);
+    lease = leaseResources.use(claim.lease);
+    copy = leaseResources.use(await takeOver({ ...deps, store }, claim, deps.stopHooks));
+    leaseResources.use(killHooksOnLeaseLoss(lease, lead, telemetry));
+    await sharePolicies({ ...deps, store }, claim);
   } else {
-    await waitForOtherReaders(parts, stopWaiting);
+    await waitForOtherReaders(deps, stopWaiting);
     if (stopWaiting.aborted) return;
   }
-  waiting.dispose();
+  standbyResources.dispose();
   noteCanLead(true);
   telemetry.leads(lockFile);
-  using _shown = { [Symbol.dispose]: telemetry.leadEnded };
-  using _told = addAbortListener(lead.lost, () => telemetry.leadLost(lockFile, lease?.lost.aborted === true));
-  await parts.work(lead, change, lease?.term);
+  using _reportEnd = { [Symbol.dispose]: telemetry.leadEnded };
+  using _reportLoss = addAbortListener(lead.lost, () =>
+    telemetry.leadLost(lockFile, lease?.lost.aborted === true),
+  );
+  await deps.work(lead, change, lease?.term);
   if (change.aborted) copy?.handOver();
 }
 
@@ -113,9 +115,9 @@ export async function leadOnce(parts: LeadParts, stopping: AbortSignal): Promise
  */
 async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortSignal): Promise<void> {
   const readers = watchReaders(bus);
-  for (let isTold = false; !signal.aborted; isTold = true) {
+  for (let isLogged = false; !signal.aborted; isLogged = true) {
     if ((await readers.look().catch(() => 'none')) === 'none') return;
-    if (!isTold) telemetry.follows('unknown');
+    if (!isLogged) telemetry.follows('unknown');
     await pause(LOOK_EVERY_MS, signal);
   }
 }
@@ -124,7 +126,7 @@ async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortS
  * Names the lock after its file and the kernel's boot ID, so that a copy of the folder or the machine gets a different
  * name.
  */
-function nameLock(file: string): string {
+function buildLockName(file: string): string {
   try {
     return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()}:${fileIdentity(file)}`;
   } catch {
@@ -132,7 +134,7 @@ function nameLock(file: string): string {
   }
 }
 
-function openLead(
+function openLeadership(
   file: string,
   lock: FileLock,
   dateGuard: DateWatch,
@@ -144,14 +146,14 @@ function openLead(
     isHeld: () => hold?.isHeld() === true,
     onLost: () => hold?.giveUp(),
   });
-  const mark = fileIdentity(file);
-  const held = watchHold(() => isLeased() && lock.isHeld() && fileIdentity(file) === mark);
-  hold = held;
+  const initialIdentity = fileIdentity(file);
+  const watchedHold = watchHold(() => isLeased() && lock.isHeld() && fileIdentity(file) === initialIdentity);
+  hold = watchedHold;
   return {
-    ...held,
+    ...watchedHold,
     store,
     [Symbol.dispose]() {
-      held[Symbol.dispose]();
+      watchedHold[Symbol.dispose]();
       store[Symbol.dispose]();
     },
   };
@@ -161,28 +163,32 @@ function openLead(
  * Gives up leadership as soon as the lease is lost. Running hooks are killed before another host can start any,
  * whatever their grace period.
  */
-function endHooksWith(lease: HeldLease, lead: Lead & Pick<Hold, 'giveUp'>, telemetry: Telemetry): Disposable {
-  const watching = new DisposableStack();
-  const kill = () => endOrphans(lead.store, 0, telemetry).catch(telemetry.leadFailed);
-  watching.use(
+function killHooksOnLeaseLoss(
+  lease: HeldLease,
+  lead: Lead & Pick<Hold, 'giveUp'>,
+  telemetry: Telemetry,
+): Disposable {
+  const resources = new DisposableStack();
+  const kill = () => terminateOrphans(lead.store, 0, telemetry).catch(telemetry.leadFailed);
+  resources.use(
     addAbortListener(lease.lost, () => {
       lead.giveUp();
-      watching.adopt(setTimeout(kill, LAST_GRACE_MS), clearTimeout);
+      resources.adopt(setTimeout(kill, LAST_GRACE_MS), clearTimeout);
     }),
   );
-  return watching;
+  return resources;
 }
 
 /**
  * Terminates hooks that a previous leader left running. Their progress is unknown, and they must not overlap with new
  * hooks.
  */
-async function endOrphans(store: RunStore, graceMs: number, telemetry: Telemetry): Promise<void> {
+async function terminateOrphans(store: RunStore, graceMs: number, telemetry: Telemetry): Promise<void> {
   const orphans = store.underWay().filter(({ pid, birth }) => processBirth(pid) === birth);
   await Promise.all(
     orphans.map(async ({ pid, birth }) => {
       await endGroup(pid, graceMs);
-      await poll({ limitMs: DYING_MS, pause: DYING_LOOK_MS }, () => processBirth(pid) !== birth);
+      await poll({ limitMs: EXIT_TIMEOUT_MS, pause: EXIT_POLL_MS }, () => processBirth(pid) !== birth);
       telemetry.orphanEnded(pid);
     }),
   );

@@ -46,8 +46,8 @@ export type SeenLease = LeaseRecord & { seq: number };
  */
 export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
   const range = { from: { afterSeq: 0 }, limit: 1, subject: HOOK_LEASE_SUBJECT };
-  const [found] = await bus.readStream(HOOK_HISTORY_STREAM, range);
-  return found && { ...decode(zLease, found.payload), seq: found.seq };
+  const [message] = await bus.readStream(HOOK_HISTORY_STREAM, range);
+  return message && { ...decode(zLease, message.payload), seq: message.seq };
 }
 
 /**
@@ -87,8 +87,8 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
   const lost = new AbortController();
   let [record, stored, seq, renewedMs] = [claim, claim, claimSeq, claimedMs];
   const remainingMs = () => renewedMs + HOLD_MS - performance.now();
-  const expire = () => setTimeout(() => lost.abort(), Math.max(0, remainingMs()));
-  let expiry = expire();
+  const scheduleExpiry = () => setTimeout(() => lost.abort(), Math.max(0, remainingMs()));
+  let expiry = scheduleExpiry();
   const isHeld = () => {
     if (remainingMs() <= 0) lost.abort();
     return !lost.signal.aborted;
@@ -104,7 +104,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
     if (next === undefined) return false;
     [stored, seq, renewedMs] = [sent, next, sentMs];
     clearTimeout(expiry);
-    expiry = expire();
+    expiry = scheduleExpiry();
     return true;
   };
   /**
@@ -112,9 +112,9 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
    * lost.
    */
   const explainRefusal = async (): Promise<never> => {
-    const seen = await readLease(bus);
-    if (seen !== undefined && seen.seq > seq) {
-      if (seen.term === claim.term) seq = seen.seq;
+    const observed = await readLease(bus);
+    if (observed !== undefined && observed.seq > seq) {
+      if (observed.term === claim.term) seq = observed.seq;
       else lost.abort();
     }
     throw isHeld() ? new ColonnadeError('unavailable', 'NATS rejected a write under the lease') : leaseLost();
@@ -134,13 +134,13 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
       record = { ...record, ...changes };
     },
     async write(entries) {
-      const together = (payload: Uint8Array) =>
+      const appendBatch = (payload: Uint8Array) =>
         bus.appendTogether([...entries, { subject: HOOK_LEASE_SUBJECT, payload }], seq);
-      if (await renewWith(together)) return;
+      if (await renewWith(appendBatch)) return;
       for (const entry of entries) {
         await renewIfDue();
-        const at = await bus.appendFenced(entry, { subject: HOOK_LEASE_SUBJECT, seq });
-        if (at === undefined) await explainRefusal();
+        const entrySeq = await bus.appendFenced(entry, { subject: HOOK_LEASE_SUBJECT, seq });
+        if (entrySeq === undefined) await explainRefusal();
       }
     },
     [Symbol.dispose]() {

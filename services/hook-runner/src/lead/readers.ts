@@ -4,7 +4,7 @@ import { TAKEOVER_MS } from './lease.ts';
 
 /** How often a waiting runner checks on the leader. */
 export const LOOK_EVERY_MS = 500;
-const MOST_LOOKS = TAKEOVER_MS / LOOK_EVERY_MS;
+const MAX_POLLS = TAKEOVER_MS / LOOK_EVERY_MS;
 
 /**
  * `lately` means that no runner is consuming events right now, but it is too early to conclude that the last one is
@@ -25,12 +25,12 @@ export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
       try {
         const pulls = await Promise.all([hooksConsumer, touchesConsumer].map(bus.countPulls));
         if (pulls.some((count) => count > 0)) {
-          [sightings, misses] = [Math.min(sightings + 1, MOST_LOOKS), 0];
+          [sightings, misses] = [Math.min(sightings + 1, MAX_POLLS), 0];
           return 'now';
         }
         misses += 1;
-      } catch (thrown) {
-        if (sightings === 0) throw thrown;
+      } catch (error) {
+        if (sightings === 0) throw error;
         misses = 0;
       }
       return misses > sightings ? 'none' : 'lately';

@@ -12,8 +12,8 @@ import { minionNamed } from '../store/touches.ts';
 import { DELETION_KEEP_S, readRows } from './copy.ts';
 
 /** A replica that falls this far behind may have missed a tombstone. */
-const LONGEST_LAG_MS = (DELETION_KEEP_S - 15) * 1000;
-const FOLDERS_AT_ONCE = 8;
+const MAX_LAG_MS = (DELETION_KEEP_S - 15) * 1000;
+const FOLDER_CONCURRENCY = 8;
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'compatibility'>;
 
@@ -35,8 +35,7 @@ export type Replica = {
 
 export function createReplica(bus: Bus, store: RunStore, config: Config): Replica {
   let state: { hasPolicies: boolean; afterSeq: number; currentMs: number | undefined } | undefined;
-  const isCurrent = () =>
-    state?.currentMs !== undefined && performance.now() - state.currentMs < LONGEST_LAG_MS;
+  const isCurrent = () => state?.currentMs !== undefined && performance.now() - state.currentMs < MAX_LAG_MS;
   return {
     position: () => state?.afterSeq ?? 0,
     isCurrent,
@@ -45,13 +44,13 @@ export function createReplica(bus: Bus, store: RunStore, config: Config): Replic
     },
     async advance(hasPolicies) {
       if (state?.hasPolicies !== hasPolicies || (state.currentMs !== undefined && !isCurrent())) {
-        await empty(store, config.stateDir, hasPolicies || state?.hasPolicies === true);
+        await clearStateFolder(store, config.stateDir, hasPolicies || state?.hasPolicies === true);
         state = { hasPolicies, afterSeq: 0, currentMs: undefined };
       }
-      const askedMs = performance.now();
+      const requestedMs = performance.now();
       const page = await readRows(bus, state.afterSeq);
       if (page === undefined) {
-        state.currentMs = askedMs;
+        state.currentMs = requestedMs;
         return false;
       }
       const changed = store.rows.policiesIn(page.rows);
@@ -68,7 +67,7 @@ export function createReplica(bus: Bus, store: RunStore, config: Config): Replic
  * have since been encrypted. The exception is a folder that has lost its database and has no standbys, since its
  * policies may be the newest and only copy.
  */
-async function empty(store: RunStore, stateDir: string, isShared: boolean): Promise<void> {
+async function clearStateFolder(store: RunStore, stateDir: string, isShared: boolean): Promise<void> {
   const isSuperseded = isShared || store.lineage.read().folder !== '';
   store.lineage.startReplica();
   const folders = [refreshFolder(stateDir), ...(isSuperseded ? [path.join(stateDir, 'share')] : [])];
@@ -79,7 +78,7 @@ function writePolicies(
   { stateDir, compatibility }: Config,
   changed: ReadonlyMap<string, Uint8Array | undefined>,
 ): Promise<void> {
-  return forEachAtOnce([...changed], FOLDERS_AT_ONCE, async ([name, packed]) => {
+  return forEachAtOnce([...changed], FOLDER_CONCURRENCY, async ([name, packed]) => {
     const { master, id } = minionNamed(name);
     // The name comes from the stream, so make sure that it cannot escape `share`.
     if (!zMasterId.safeParse(master).success || !zMinionId.safeParse(id).success) return;

@@ -11,7 +11,7 @@ const POLICIES_SHARE = 0.6;
 const ROUND_SHARE = 0.1;
 const ROUND_BYTES = 1024 * 1024;
 /** The maximum overhead that NATS adds to each row. */
-const MESSAGE_BYTES = 300;
+const MESSAGE_OVERHEAD_BYTES = 300;
 
 type Stream = {
   readSize(): Promise<{ bytes: number; maxBytes: number }>;
@@ -23,8 +23,8 @@ type Stream = {
 };
 
 /** Divides up the space in HOOK_HISTORY. */
-export function createSpace(firstMaxBytes: number, stream: Stream) {
-  let maxBytes = firstMaxBytes;
+export function createSpace(initialMaxBytes: number, stream: Stream) {
+  let maxBytes = initialMaxBytes;
   /** An upper bound on the stream's size. NATS is queried only when this suggests that the stream may be full. */
   let usedBytes = Number.POSITIVE_INFINITY;
   return {
@@ -37,7 +37,7 @@ export function createSpace(firstMaxBytes: number, stream: Stream) {
       ({ maxBytes } = await stream.readSize());
     },
     async makeRoomFor(rows: readonly HistoryRow[]): Promise<void> {
-      const bytes = rows.reduce((sum, { payload }) => sum + payload.length + MESSAGE_BYTES, 0);
+      const bytes = rows.reduce((sum, { payload }) => sum + payload.length + MESSAGE_OVERHEAD_BYTES, 0);
       const excess = () => usedBytes + bytes - maxBytes * FULL_SHARE;
       while (excess() > 0) {
         ({ bytes: usedBytes, maxBytes } = await stream.readSize());

@@ -11,7 +11,7 @@ import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { createReplica, type Replica } from './replica.ts';
 
 /** A longer gap between two polls means that this process stalled, and the leader may have stalled with it. */
-const LONGEST_GAP_MS = 4000;
+const MAX_POLL_GAP_MS = 4000;
 /** After a NATS outage, the previous leader gets this many polls to resume. */
 const QUIET_POLLS = 5;
 /** A runner that is still reading events this long after the last renewal must be leading without the lease. */
@@ -46,22 +46,22 @@ export type Claim = {
  * Follows the leader's copy until this runner has claimed the lease.
  * @returns undefined if `signal` is aborted first
  */
-export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise<Claim | undefined> {
+export async function standBy(deps: StandbyParts, signal: AbortSignal): Promise<Claim | undefined> {
   let claim: Claim | undefined;
-  const look = createPoll(parts);
+  const poll = createPoll(deps);
   const claimed = new AbortController();
   const job = startJob({
     everyMs: LOOK_EVERY_MS,
     when: () => claim === undefined,
     async run() {
-      const found = await look();
-      if (typeof found !== 'object' || !('lease' in found)) return found;
-      claim = found;
+      const result = await poll();
+      if (typeof result !== 'object' || !('lease' in result)) return result;
+      claim = result;
       claimed.abort();
     },
     logFailure(error) {
-      parts.onLook(false);
-      parts.telemetry.leadFailed(error);
+      deps.onLook(false);
+      deps.telemetry.leadFailed(error);
     },
   });
   await untilAborted(AbortSignal.any([signal, claimed.signal]));
@@ -69,70 +69,72 @@ export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise
   return claim;
 }
 
-function createPoll(parts: StandbyParts): () => Promise<Claim | NextRound> {
-  const { config, bus, store, telemetry, lock } = parts;
+function createPoll(deps: StandbyParts): () => Promise<Claim | NextRound> {
+  const { config, bus, store, telemetry, lock } = deps;
   const replica = createReplica(bus, store, config);
-  const watch = createWatch(lock);
+  const watch = createLeaseWatch(lock);
   const readers = watchReaders(bus);
   const isStandby = config.failover === 'standby';
-  let told: string | undefined;
-  const wait = (leader: string) => {
-    if (told !== leader) telemetry.follows(leader);
-    told = leader;
+  let loggedLeader: string | undefined;
+  const logLeader = (leader: string) => {
+    if (loggedLeader !== leader) telemetry.follows(leader);
+    loggedLeader = leader;
   };
   return async () => {
-    const calmLooks = watch.beginLook();
-    const seen = watch.note(await readLease(bus));
+    const quietPolls = watch.beginLook();
+    const observed = watch.note(await readLease(bus));
     // If there is no lease, the stream is new and its sequence numbers have restarted.
-    if (seen === undefined) replica.forget();
+    if (observed === undefined) replica.forget();
     const { folder, hasLedAlone } = store.lineage.read();
-    const isOwn = !watch.isAlive() && (seen?.folder === folder || (hasLedAlone && !isStandby));
-    if (seen !== undefined && !isOwn && (await replica.advance(seen.has_policies))) {
+    const isOwn = !watch.isAlive() && (observed?.folder === folder || (hasLedAlone && !isStandby));
+    if (observed !== undefined && !isOwn && (await replica.advance(observed.has_policies))) {
       // Keep reading until a page comes back empty. Even a single lease renewal counts as a page.
-      watch.endLook(calmLooks);
+      watch.endLook(quietPolls);
       return 'more';
     }
-    const mayLead = !isStandby || (seen !== undefined && (isOwn || seen.has_policies) && !watch.isOutdated());
-    parts.onLook(mayLead);
+    const canLead =
+      !isStandby || (observed !== undefined && (isOwn || observed.has_policies) && !watch.isOutdated());
+    deps.onLook(canLead);
     const isFree =
-      seen === undefined ||
-      seen.lock === lock ||
-      seen.is_handed_over === true ||
-      (seen.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
+      observed === undefined ||
+      observed.lock === lock ||
+      observed.is_handed_over === true ||
+      (observed.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
     const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LOOK_EVERY_MS;
-    if (!mayLead || !(isFree || isExpired)) {
+    if (!canLead || !(isFree || isExpired)) {
       watch.endLook(0);
       readers.forget();
-      return wait(seen?.host ?? 'unknown');
+      return logLeader(observed?.host ?? 'unknown');
     }
     const others = await readers.look();
     if (others === 'now') watch.noteReader();
-    if (others !== 'none') return wait('unknown');
-    if (isFree || (calmLooks >= QUIET_POLLS && watch.silentMs() >= TAKEOVER_MS))
-      return await claim(parts, seen, isOwn ? undefined : replica);
-    return watch.endLook(calmLooks + 1);
+    if (others !== 'none') return logLeader('unknown');
+    if (isFree || (quietPolls >= QUIET_POLLS && watch.silentMs() >= TAKEOVER_MS))
+      return await claim(deps, observed, isOwn ? undefined : replica);
+    return watch.endLook(quietPolls + 1);
   };
 }
 
 async function claim(
   { config, bus, store, lock }: StandbyParts,
-  seen: SeenLease | undefined,
+  observed: SeenLease | undefined,
   followed: Replica | undefined,
 ): Promise<Claim | undefined> {
-  const own = store.lineage.read();
-  const replica = seen && followed && { ...followed, hasPolicies: seen.has_policies };
+  const lineage = store.lineage.read();
+  const replica = observed && followed && { ...followed, hasPolicies: observed.has_policies };
   // A replica adopts the new folder name only once it has caught up, so a restart before then rebuilds it.
   const folder = replica === undefined ? store.lineage.name() : randomUUID();
-  const hasPolicies = config.failover !== undefined && seen?.has_policies === true && !own.hasLedAlone;
+  const hasPolicies =
+    config.failover !== undefined && observed?.has_policies === true && !lineage.hasLedAlone;
   const record = { term: randomUUID(), host: hostname(), lock, folder, has_policies: hasPolicies };
-  const lease = await claimLease(bus, { ...record, is_released: false }, seen?.seq ?? 0);
-  return lease && { lease, folder, hasPolicies, replica, isFirst: seen === undefined };
+  const lease = await claimLease(bus, { ...record, is_released: false }, observed?.seq ?? 0);
+  return lease && { lease, folder, hasPolicies, replica, isFirst: observed === undefined };
 }
 
 /** Tracks what a runner has learned from polling the lease. */
-function createWatch(lock: string) {
+function createLeaseWatch(lock: string) {
   let newest: SeenLease | undefined;
-  let [silentMs, calmLooks, lookedMs] = [0, 0, performance.now()];
+  let [silentMs, quietPolls, polledMs] = [0, 0, performance.now()];
   let [isAlive, isOutdated] = [false, false];
   return {
     /**
@@ -140,19 +142,19 @@ function createWatch(lock: string) {
      * @returns how many consecutive polls have found no active runner
      */
     beginLook(): number {
-      const [count, gapMs] = [calmLooks, performance.now() - lookedMs];
-      silentMs += Math.min(gapMs, LONGEST_GAP_MS);
-      [calmLooks, lookedMs] = [0, performance.now()];
-      return gapMs > LONGEST_GAP_MS ? 0 : count;
+      const [count, gapMs] = [quietPolls, performance.now() - polledMs];
+      silentMs += Math.min(gapMs, MAX_POLL_GAP_MS);
+      [quietPolls, polledMs] = [0, performance.now()];
+      return gapMs > MAX_POLL_GAP_MS ? 0 : count;
     },
     endLook(count: number): void {
-      calmLooks = count;
+      quietPolls = count;
     },
-    note(seen: SeenLease | undefined): SeenLease | undefined {
-      if (seen === undefined || seen.seq === newest?.seq) return seen;
-      isAlive ||= newest !== undefined && seen.lock !== lock && seen.seq > newest.seq;
-      [newest, silentMs, lookedMs, isOutdated] = [seen, 0, performance.now(), false];
-      return seen;
+    note(observed: SeenLease | undefined): SeenLease | undefined {
+      if (observed === undefined || observed.seq === newest?.seq) return observed;
+      isAlive ||= newest !== undefined && observed.lock !== lock && observed.seq > newest.seq;
+      [newest, silentMs, polledMs, isOutdated] = [observed, 0, performance.now(), false];
+      return observed;
     },
     noteReader(): void {
       isOutdated ||= silentMs >= UNLEASED_MS;

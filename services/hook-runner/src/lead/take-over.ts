@@ -12,9 +12,9 @@ import type { Telemetry } from '../telemetry.ts';
 import { type Copy, serverLags, startCopy, trackChanges } from './copy.ts';
 import type { Claim } from './stand-by.ts';
 
-const FOLDERS_AT_ONCE = 8;
+const FOLDER_CONCURRENCY = 8;
 
-type Parts = {
+type Deps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'isFailoverOptional' | 'refreshKeepMs'>;
   bus: Bus;
   store: RunStore;
@@ -26,23 +26,23 @@ type Parts = {
  * Prepares the state folder for leading under a claimed lease, and starts copying it.
  * @param stopWaiting aborts every wait for the copy
  */
-export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSignal): Promise<Copy> {
-  const { config, bus, store } = parts;
+export async function takeOver(deps: Deps, claim: Claim, stopWaiting: AbortSignal): Promise<Copy> {
+  const { config, bus, store } = deps;
   const { lease, replica } = claim;
   const { maxBytes, messages } = await bus.readStreamEnds(HOOK_HISTORY_STREAM);
   if (replica !== undefined) {
     while (await replica.advance(replica.hasPolicies)) await lease.renewIfDue();
     if (replica.position() < lease.claimSeq) throw serverLags();
-    await requeueRefreshes(parts);
+    await requeueRefreshes(deps);
     store.lineage.promote(claim.folder);
   }
   // The stream is new and contains only the lease, so copy the whole history.
   if (claim.isFirst && messages === 1) store.rows.untrack();
   store.lineage.noteLeased();
-  await trackChanges({ ...parts, lease });
-  const need = config.isFailoverOptional ? 'optional' : 'required';
-  const failover = config.failover === undefined ? 'off' : need;
-  const copy = startCopy({ ...parts, lease }, { maxBytes, failover, stopWaiting });
+  await trackChanges({ ...deps, lease });
+  const failoverMode = config.isFailoverOptional ? 'optional' : 'required';
+  const failover = config.failover === undefined ? 'off' : failoverMode;
+  const copy = startCopy({ ...deps, lease }, { maxBytes, failover, stopWaiting });
   store.attach(copy);
   return copy;
 }
@@ -51,13 +51,13 @@ export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSig
  * Shares the active policies through the stream if failover is configured, and withdraws them otherwise. Standbys take
  * over only when the lease says that the stream has the policies.
  */
-export async function sharePolicies({ config, store, telemetry }: Parts, claim: Claim): Promise<void> {
+export async function sharePolicies({ config, store, telemetry }: Deps, claim: Claim): Promise<void> {
   if (claim.hasPolicies) return;
   const { shared } = store.generations;
   shared.restart();
   if (config.failover === undefined) return;
   let [tooLarge, unreadable] = [0, 0];
-  await forEachAtOnce(await listFolders(config.stateDir), FOLDERS_AT_ONCE, async (minion) => {
+  await forEachAtOnce(await listFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
     if (!shared.isOn()) return;
     const folders = policyFolders(config.stateDir, minion.master, minion.id);
     const packed = await repairFolders(folders)
@@ -76,7 +76,7 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
 }
 
 /** Rebuilds the refresh queue, whose files were on the previous leader's host. */
-async function requeueRefreshes({ config, store, dateGuard }: Parts): Promise<void> {
+async function requeueRefreshes({ config, store, dateGuard }: Deps): Promise<void> {
   const since = new Date(dateGuard.earliestNowMs() - config.refreshKeepMs).toISOString();
   for (const { id, updated } of store.generations.unrefreshed(since))
     await queueRefresh(config.stateDir, id, updated);

@@ -7,7 +7,8 @@ function capture(text: string, limitBytes: number, chunkBytes: number) {
   const lines: string[] = [];
   const stream = createCapture(limitBytes, (line) => lines.push(line));
   const bytes = Buffer.from(text);
-  for (let at = 0; at < bytes.length; at += chunkBytes) stream.write(bytes.subarray(at, at + chunkBytes));
+  for (let offset = 0; offset < bytes.length; offset += chunkBytes)
+    stream.write(bytes.subarray(offset, offset + chunkBytes));
   return { ...stream.end(), lines };
 }
 

@@ -9,9 +9,9 @@ export type Capture = {
 };
 
 /** The maximum length of a log line. Longer lines are split. */
-const MAX_LINE = 8192;
+const MAX_LINE_LENGTH = 8192;
 /** The end gets the larger share, because the reason for a failure usually appears there. */
-const SHARE_OF_BEGINNING = 1 / 4;
+const HEAD_SHARE = 1 / 4;
 
 /**
  * @param limitBytes how much of the stream to keep: a quarter from the start, and the rest from the end
@@ -22,30 +22,32 @@ export function createCapture(limitBytes: number, onLine: (line: string) => void
   let decoder = new StringDecoder('utf8');
   let text = '';
   let line = '';
-  let room = Math.floor(limitBytes * SHARE_OF_BEGINNING);
-  const tail = createTail(limitBytes - room);
-  const take = (part: string) => {
+  let headBytesLeft = Math.floor(limitBytes * HEAD_SHARE);
+  const tail = createTail(limitBytes - headBytesLeft);
+  const append = (part: string) => {
     text += part;
     const lines = (line + part).split('\n');
     line = lines.pop() ?? '';
-    for (const one of lines) emitLine(one.endsWith('\r') ? one.slice(0, -1) : one, onLine);
-    for (; line.length > MAX_LINE; line = line.slice(MAX_LINE)) onLine(line.slice(0, MAX_LINE));
+    for (const completeLine of lines)
+      emitLine(completeLine.endsWith('\r') ? completeLine.slice(0, -1) : completeLine, onLine);
+    for (; line.length > MAX_LINE_LENGTH; line = line.slice(MAX_LINE_LENGTH))
+      onLine(line.slice(0, MAX_LINE_LENGTH));
   };
   return {
     write(chunk) {
-      const first = chunk.subarray(0, room);
-      room -= first.length;
-      if (first.length > 0) take(decoder.write(first));
+      const first = chunk.subarray(0, headBytesLeft);
+      headBytesLeft -= first.length;
+      if (first.length > 0) append(decoder.write(first));
       if (first.length < chunk.length) tail.write(chunk.subarray(first.length));
     },
     end() {
       const { bytes, droppedBytes } = tail.end();
       if (droppedBytes > 0) {
-        take(`${line === '' ? '' : '\n'}[${quantity(droppedBytes, 'byte is', 'bytes are')} left out]\n`);
+        append(`${line === '' ? '' : '\n'}[${quantity(droppedBytes, 'byte is', 'bytes are')} left out]\n`);
         decoder = new StringDecoder('utf8');
       }
-      take(decoder.write(bytes));
-      take(decoder.end());
+      append(decoder.write(bytes));
+      append(decoder.end());
       if (line !== '') emitLine(line, onLine);
       line = '';
       return { text, droppedBytes };
@@ -63,23 +65,24 @@ function createTail(limitBytes: number) {
       const part = chunk.subarray(Math.max(0, chunk.length - limitBytes));
       seenBytes += chunk.length;
       if (part.length === 0) return;
-      const at = (seenBytes - part.length) % limitBytes;
-      const beforeEdge = part.subarray(0, limitBytes - at);
-      ring.set(beforeEdge, at);
+      const offset = (seenBytes - part.length) % limitBytes;
+      const beforeEdge = part.subarray(0, limitBytes - offset);
+      ring.set(beforeEdge, offset);
       ring.set(part.subarray(beforeEdge.length), 0);
     },
     /** Returns the kept bytes, starting at a character boundary. */
     end(): { bytes: Buffer; droppedBytes: number } {
       if (seenBytes <= limitBytes) return { bytes: ring.subarray(0, seenBytes), droppedBytes: 0 };
-      const at = limitBytes === 0 ? 0 : seenBytes % limitBytes;
-      const kept = Buffer.concat([ring.subarray(at), ring.subarray(0, at)]);
-      let cut = 0;
-      while (cut < 3 && ((kept[cut] ?? 0) & 0xc0) === 0x80) cut += 1;
-      return { bytes: kept.subarray(cut), droppedBytes: seenBytes - limitBytes + cut };
+      const offset = limitBytes === 0 ? 0 : seenBytes % limitBytes;
+      const tailBytes = Buffer.concat([ring.subarray(offset), ring.subarray(0, offset)]);
+      let skippedBytes = 0;
+      while (skippedBytes < 3 && ((tailBytes[skippedBytes] ?? 0) & 0xc0) === 0x80) skippedBytes += 1;
+      return { bytes: tailBytes.subarray(skippedBytes), droppedBytes: seenBytes - limitBytes + skippedBytes };
     },
   };
 }
 
 function emitLine(line: string, onLine: (line: string) => void): void {
-  for (let at = 0; at === 0 || at < line.length; at += MAX_LINE) onLine(line.slice(at, at + MAX_LINE));
+  for (let offset = 0; offset === 0 || offset < line.length; offset += MAX_LINE_LENGTH)
+    onLine(line.slice(offset, offset + MAX_LINE_LENGTH));
 }

@@ -32,7 +32,7 @@ for (const [text, ms] of lengths) {
   test(`${JSON.stringify(text)} is ${ms} ms`, () => assert.equal(parseDuration(text), ms));
 }
 
-const none = [
+const invalidTexts = [
   '',
   's',
   '7',
@@ -48,7 +48,7 @@ const none = [
   '٧s',
 ];
 for (const text of [
-  ...none,
+  ...invalidTexts,
   '1e3s',
   '0x7s',
   '7 d',

@@ -22,13 +22,13 @@ export function isVariableName(name: string): boolean {
  */
 export function buildEnvironment(
   parameters: Readonly<Record<string, string>>,
-  own: Readonly<Record<string, string | undefined>>,
+  runnerEnv: Readonly<Record<string, string | undefined>>,
   allowed: readonly string[],
 ): Record<string, string> {
   const env: Record<string, string> = {};
-  for (const [name, fallback] of Object.entries(FALLBACKS)) env[name] = own[name] || fallback;
+  for (const [name, fallback] of Object.entries(FALLBACKS)) env[name] = runnerEnv[name] || fallback;
   for (const name of allowed) {
-    const value = own[name];
+    const value = runnerEnv[name];
     if (value !== undefined) env[name] = value;
   }
   for (const [name, value] of Object.entries(parameters)) {
@@ -39,11 +39,14 @@ export function buildEnvironment(
 }
 
 function checkParameter(name: string, value: string): void {
-  const refuse = (why: string) => new ColonnadeError('bad_request', why, { field: name.slice(0, 64) });
-  if (!isVariableName(name)) throw refuse('a parameter name is not a valid variable name');
+  const badRequestError = (reason: string) =>
+    new ColonnadeError('bad_request', reason, { field: name.slice(0, 64) });
+  if (!isVariableName(name)) throw badRequestError('a parameter name is not a valid variable name');
   if (value.includes('\0'))
-    throw refuse(`${name} contains a NUL character, which is not allowed in an environment variable`);
+    throw badRequestError(
+      `${name} contains a NUL character, which is not allowed in an environment variable`,
+    );
   if (Buffer.byteLength(name) + Buffer.byteLength(value) + 1 > MAX_VARIABLE_BYTES) {
-    throw refuse(`${name} is too long for an environment variable`);
+    throw badRequestError(`${name} is too long for an environment variable`);
   }
 }

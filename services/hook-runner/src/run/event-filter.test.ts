@@ -16,14 +16,14 @@ test("a script's own variables are not directives", () => {
 });
 
 test('a mistake is reported, and filters out no event', () => {
-  for (const [{ events, faults }, why] of [
+  for (const [{ events, faults }, reason] of [
     [read('# HOOK_EVENTS=a:b pillar.*'), /SERVICE:TYPE/u],
     [read('# HOOK_EVENTS='), /SERVICE:TYPE/u],
     [read(`# HOOK_EVENTS=a:b\n# HOOK_EVENTS=${'c:d '.repeat(300)}`), /first 1,000/u],
     [read('# HOOK_EVENTS=a:b', 'node-pre-deletion'), /only in external-event/u],
   ] as const) {
     assert.equal(events, undefined);
-    assert.match(faults.join(), why);
+    assert.match(faults.join(), reason);
   }
 });
 

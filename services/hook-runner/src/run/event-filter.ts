@@ -5,7 +5,7 @@ export type StatedEvents = { events?: readonly string[]; faults: readonly string
 
 /** Only a comment counts, because a script may have a variable of this name. */
 const DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOK_EVENTS\s*=(.*)$/u;
-const LIKE_DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOKS?[_-]EVENTS?[\s:=]+[^\s:]+:\S/iu;
+const MISSPELLED_DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOKS?[_-]EVENTS?[\s:=]+[^\s:]+:\S/iu;
 
 /**
  * Reads every `HOOK_EVENTS` line. One mistake voids them all, because a hook that missed events would never get them.
@@ -15,19 +15,20 @@ export function readStatedEvents(
   head: { lines: string[]; laterLines: string[] },
   folder: string,
 ): StatedEvents {
-  const listsIn = (lines: string[]) => lines.flatMap((line) => DIRECTIVE.exec(line)?.[1] ?? []);
-  const ignore = (why: string) => ({
-    faults: [`HOOK_EVENTS is ignored, so the hook runs for every event: ${why}`],
+  const findLists = (lines: string[]) => lines.flatMap((line) => DIRECTIVE.exec(line)?.[1] ?? []);
+  const ignore = (reason: string) => ({
+    faults: [`HOOK_EVENTS is ignored, so the hook runs for every event: ${reason}`],
   });
-  if (listsIn(head.laterLines).length > 0) return ignore('move it into the first 1,000 characters');
-  if (head.lines.some((line) => LIKE_DIRECTIVE.test(line) && !DIRECTIVE.test(line)))
+  if (findLists(head.laterLines).length > 0) return ignore('move it into the first 1,000 characters');
+  if (head.lines.some((line) => MISSPELLED_DIRECTIVE.test(line) && !DIRECTIVE.test(line)))
     return ignore('begin the comment with exactly "HOOK_EVENTS ="');
-  const lists = listsIn(head.lines);
+  const lists = findLists(head.lines);
   if (lists.length === 0) return { faults: [] };
   if (folder !== 'external-event') return ignore('it works only in external-event');
   const events = lists.join().match(/[^\s,'"]+/gu) ?? [];
   const isValid =
-    events.length > 0 && events.every((one) => one.includes(':') && zEventPattern.safeParse(one).success);
+    events.length > 0 &&
+    events.every((pattern) => pattern.includes(':') && zEventPattern.safeParse(pattern).success);
   return isValid
     ? { events, faults: [] }
     : ignore('write each event as SERVICE:TYPE, such as shop:order.* or *:paid');

@@ -12,17 +12,17 @@ export type HookEvent = {
 };
 
 /** Hooks that run for each minion of a generation must be quick. */
-const PER_NODE: Timeouts = { warnMs: 2000, killMs: 20_000 };
-const OTHER: Timeouts = { warnMs: 30_000, killMs: 300_000 };
+const PER_NODE_TIMEOUTS: Timeouts = { warnMs: 2000, killMs: 20_000 };
+const DEFAULT_TIMEOUTS: Timeouts = { warnMs: 30_000, killMs: 300_000 };
 
-const NODE = {
+const NODE_VARS = {
   RUDDER_NODE_ID: "the minion's ID",
   RUDDER_NODE_HOSTNAME: "the minion's fully qualified host name, or its ID if no inventory has reported one",
   RUDDER_NODE_POLICY_SERVER_ID: "the ID of the minion's master",
   RUDDER_AGENT_TYPE: 'the agent type: `salt` unless the inventory says otherwise',
 };
 
-const SYSTEM = {
+const SYSTEM_VARS = {
   RUDDER_NODE_OS_NAME: 'the operating system name; empty if unknown',
   RUDDER_NODE_OS_VERSION: 'the operating system version; empty if unknown',
   RUDDER_NODE_OS_SP: "the operating system's service pack; empty if unknown",
@@ -30,23 +30,23 @@ const SYSTEM = {
   RUDDER_NODE_IPS: "the minion's IP addresses, separated by spaces",
 };
 
-const FOLDERS = {
+const FOLDER_VARS = {
   RUDDER_POLICIES_DIRECTORY_CURRENT: "the folder with the minion's current policies",
   RUDDER_POLICIES_DIRECTORY_NEW: 'the folder with its new policies during a generation',
   RUDDER_POLICIES_DIRECTORY_ARCHIVE: 'the folder with its previous policies',
   RUDDER_NODE_ROLES: "the minion's roles, separated by commas",
 };
 
-const GENERATION = {
+const GENERATION_VARS = {
   RUDDER_GENERATION_DATETIME:
     "the generation's start time (ISO 8601 in UTC, with milliseconds), which is also its ID",
 };
 
-const GENERATION_END = {
+const GENERATION_END_VARS = {
   RUDDER_END_GENERATION_DATETIME: "the generation's end time, not counting these hooks",
 };
 
-const NODE_IDS = {
+const NODE_IDS_VARS = {
   RUDDER_NODE_IDS_PATH:
     'a file that sets the bash array RUDDER_NODE_IDS to the minions whose policies changed',
 };
@@ -55,14 +55,14 @@ const NODE_IDS = {
  * Variables that Rudder doesn't have. They are needed because Rudder's node IDs don't include the master. Hooks for
  * failed generations get them too, since some minions may have been updated.
  */
-const UPDATED = {
+const UPDATED_MINION_VARS = {
   COLONNADE_NODES_PATH:
     'a file with one `master/minion` line for each minion whose policies changed; `#` starts a comment',
   COLONNADE_REFRESH_DIR:
     'a queue folder: copy such a file here to have the masters refresh the minions in it',
 };
 
-const OWN = {
+const NATIVE_EVENT_VARS = {
   COLONNADE_EVENT_ID: "the event's ID, which stays the same if the event is redelivered",
   COLONNADE_EVENT_TYPE: 'the event type, such as `colonnade.pillar.updated.v1`',
   COLONNADE_EVENT_SUBJECT: 'what the event is about, such as `/pillars/<pid>`',
@@ -71,11 +71,15 @@ const OWN = {
   COLONNADE_EVENT_DATA: "the event data as JSON, which never includes a pillar's value",
 };
 
-function event(when: string, parameters: HookEvent['parameters'], more: Partial<HookEvent> = {}): HookEvent {
-  return { when, parameters, timeouts: OTHER, veto: false, ...more };
+function defineEvent(
+  when: string,
+  parameters: HookEvent['parameters'],
+  overrides: Partial<HookEvent> = {},
+): HookEvent {
+  return { when, parameters, timeouts: DEFAULT_TIMEOUTS, veto: false, ...overrides };
 }
 
-const OUTSIDE = {
+const EXTERNAL_EVENT_VARS = {
   COLONNADE_EVENT_ID:
     'the ID that the service gave the event, which stays the same if the event is redelivered',
   COLONNADE_EVENT_TYPE: 'the event type, such as `order.placed`',
@@ -94,82 +98,86 @@ const OUTSIDE = {
  * Colonnade's own.
  */
 export const HOOK_EVENTS = {
-  'node-inventory-received-accepted': event(
+  'node-inventory-received-accepted': defineEvent(
     'after an accepted minion sends an inventory and its facts are updated',
-    { ...NODE, ...SYSTEM },
+    { ...NODE_VARS, ...SYSTEM_VARS },
   ),
-  'node-inventory-received-failed': event('after an unusable inventory is received', {
+  'node-inventory-received-failed': defineEvent('after an unusable inventory is received', {
     RUDDER_INVENTORY_PATH:
       'a file with the text of the inventory; empty if it was too large or had an unsupported media type',
     COLONNADE_ERROR_MESSAGE: 'one line that explains why the inventory was rejected',
   }),
-  'node-inventory-received-pending': event('after a pending minion sends an inventory', {
-    ...NODE,
-    ...SYSTEM,
+  'node-inventory-received-pending': defineEvent('after a pending minion sends an inventory', {
+    ...NODE_VARS,
+    ...SYSTEM_VARS,
   }),
-  'node-post-acceptance': event('after a minion is accepted', NODE),
-  'node-pre-deletion': event(
+  'node-post-acceptance': defineEvent('after a minion is accepted', NODE_VARS),
+  'node-pre-deletion': defineEvent(
     'before a minion is deleted; an error prevents the deletion',
-    { ...NODE, ...FOLDERS },
+    { ...NODE_VARS, ...FOLDER_VARS },
     { veto: true },
   ),
-  'node-post-deletion': event('after a minion is deleted', { ...NODE, ...FOLDERS }),
-  'policy-generation-pre-start': event(
+  'node-post-deletion': defineEvent('after a minion is deleted', { ...NODE_VARS, ...FOLDER_VARS }),
+  'policy-generation-pre-start': defineEvent(
     'before a generation reads the estate; an error stops the generation',
-    GENERATION,
+    GENERATION_VARS,
     { veto: true },
   ),
-  'policy-generation-started': event('when a generation starts; an error stops the generation', GENERATION, {
-    veto: true,
-  }),
-  'policy-generation-node-ready': event(
+  'policy-generation-started': defineEvent(
+    'when a generation starts; an error stops the generation',
+    GENERATION_VARS,
+    {
+      veto: true,
+    },
+  ),
+  'policy-generation-node-ready': defineEvent(
     "after a minion's new policies are written, but before they replace the old ones; an error keeps the old ones",
     {
-      ...GENERATION,
-      ...NODE,
+      ...GENERATION_VARS,
+      ...NODE_VARS,
       RUDDER_POLICIES_DIRECTORY_NEW: 'the folder with the new policies',
     },
-    { timeouts: PER_NODE, veto: true },
+    { timeouts: PER_NODE_TIMEOUTS, veto: true },
   ),
-  'policy-generation-node-finished': event(
+  'policy-generation-node-finished': defineEvent(
     "after a minion's new policies have replaced the old ones",
     {
-      ...GENERATION,
-      ...NODE,
+      ...GENERATION_VARS,
+      ...NODE_VARS,
       RUDDER_POLICIES_DIRECTORY_CURRENT: 'the folder with the new policies',
     },
-    { timeouts: PER_NODE },
+    { timeouts: PER_NODE_TIMEOUTS },
   ),
-  'policy-generation-finished': event('after a generation succeeds', {
-    ...GENERATION,
-    ...GENERATION_END,
-    ...NODE_IDS,
+  'policy-generation-finished': defineEvent('after a generation succeeds', {
+    ...GENERATION_VARS,
+    ...GENERATION_END_VARS,
+    ...NODE_IDS_VARS,
     RUDDER_NUMBER_NODES_UPDATED: 'the number of minions whose policies changed',
     RUDDER_ROOT_POLICY_SERVER_UPDATED: '0 if the root policy server was updated, otherwise 1',
-    ...UPDATED,
+    ...UPDATED_MINION_VARS,
   }),
-  'policy-generation-failed': event('after a generation fails for some or all minions', {
-    ...GENERATION,
-    ...GENERATION_END,
-    ...NODE_IDS,
+  'policy-generation-failed': defineEvent('after a generation fails for some or all minions', {
+    ...GENERATION_VARS,
+    ...GENERATION_END_VARS,
+    ...NODE_IDS_VARS,
     RUDDER_ERROR_MESSAGE_PATH: 'a file with the full error message',
-    ...UPDATED,
+    ...UPDATED_MINION_VARS,
   }),
-  'pillar-changed': event(
+  'pillar-changed': defineEvent(
     'after a pillar is created, changed or deleted, or after an import changes pillars',
-    OWN,
+    NATIVE_EVENT_VARS,
   ),
-  'review-changed': event(
+  'review-changed': defineEvent(
     'after a proposal is created, approved, applied or closed, after an emergency write, or after a protection changes',
-    OWN,
+    NATIVE_EVENT_VARS,
   ),
-  'key-changed': event(
+  'key-changed': defineEvent(
     'after a key version is created, activated, retired, barred, destroyed, restored or erased',
-    OWN,
+    NATIVE_EVENT_VARS,
   ),
-  'tls-rotated': event('after TLS certificates are rotated, or a rotation fails', OWN),
-  'external-event': event('after an outside service publishes an event', OUTSIDE),
-  'audit-alert': event('after the audit log raises an alert', OWN),
+  'tls-rotated': defineEvent('after TLS certificates are rotated, or a rotation fails', NATIVE_EVENT_VARS),
+  'external-event': defineEvent('after an outside service publishes an event', EXTERNAL_EVENT_VARS),
+  'audit-alert': defineEvent('after the audit log raises an alert', NATIVE_EVENT_VARS),
 } satisfies Readonly<Record<string, HookEvent>>;
 
 export type HookEventName = keyof typeof HOOK_EVENTS;

@@ -71,39 +71,41 @@ export async function listHooks(folder: string, ignoredSuffixes: readonly string
 async function readNames(folder: string): Promise<Buffer[]> {
   try {
     return await readdir(folder, { encoding: 'buffer' });
-  } catch (thrown) {
-    const isMissing = (thrown as NodeJS.ErrnoException).code === 'ENOENT';
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (isMissing && !(canVeto(folder) && (await isBrokenLink(folder)))) return [];
     throw new ColonnadeError('unavailable', `cannot list the hooks for ${path.basename(folder)}`, {
-      cause: thrown,
+      cause: error,
     });
   }
 }
 
 async function classify(folder: string, bytes: Buffer, suffixes: readonly string[]): Promise<Hook | Ignored> {
   const name = bytes.toString('utf8');
-  const where = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
+  const rawPath = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
   if (hasIgnoredSuffix(name, suffixes)) return { name, why: 'suffix' };
-  const facts = await stat(where).catch(() => undefined);
+  const stats = await stat(rawPath).catch(() => undefined);
   // Editors lock a file with a hidden link to nothing.
-  if (facts === undefined && canVeto(folder) && !name.startsWith('.') && (await isBrokenLink(where))) {
-    const fault = 'could not be started: it is a broken link; repair or remove it';
-    return { name, file: path.join(folder, name), stated: { faults: [] }, unsafe: undefined, fault };
+  if (stats === undefined && canVeto(folder) && !name.startsWith('.') && (await isBrokenLink(rawPath))) {
+    const problem = 'could not be started: it is a broken link; repair or remove it';
+    return { name, file: path.join(folder, name), stated: { faults: [] }, unsafe: undefined, fault: problem };
   }
-  if (!facts?.isFile()) return { name, why: 'not a regular file' };
-  const executable = await access(where, constants.X_OK).then(
+  if (!stats?.isFile()) return { name, why: 'not a regular file' };
+  const executable = await access(rawPath, constants.X_OK).then(
     () => true,
     () => false,
   );
   if (!executable) return { name, why: 'not executable' };
-  const exact = Buffer.from(name).equals(bytes);
+  const isUtf8Name = Buffer.from(name).equals(bytes);
   return {
     name,
     file: path.join(folder, name),
-    stated: await readHead(where, folder),
-    unsafe: whyUnsafe('the file', facts) ?? whyUnsafe('its folder', await stat(folder).catch(() => facts)),
+    stated: await readHead(rawPath, folder),
+    unsafe:
+      findPermissionProblem('the file', stats) ??
+      findPermissionProblem('its folder', await stat(folder).catch(() => stats)),
     // Node.js only accepts program names as strings.
-    fault: exact ? undefined : 'could not be started: its name is not UTF-8',
+    fault: isUtf8Name ? undefined : 'could not be started: its name is not UTF-8',
   };
 }
 
@@ -116,10 +118,10 @@ export async function isBrokenLink(file: string | Buffer): Promise<boolean> {
   return link.status === 'fulfilled' && target.status === 'rejected';
 }
 
-function whyUnsafe(what: string, { mode, uid }: Stats): string | undefined {
-  if ((mode & constants.S_IWOTH) !== 0) return `any user can modify ${what}: run chmod o-w`;
+function findPermissionProblem(label: string, { mode, uid }: Stats): string | undefined {
+  if ((mode & constants.S_IWOTH) !== 0) return `any user can modify ${label}: run chmod o-w`;
   if (process.getuid?.() === 0 && uid !== 0)
-    return `it runs as root, but user ${uid} owns ${what}: run chown root`;
+    return `it runs as root, but user ${uid} owns ${label}: run chown root`;
   return undefined;
 }
 

@@ -15,7 +15,7 @@ export async function findMisplacedHooks(
   hooksDir: string,
   ignoredSuffixes: readonly string[],
 ): Promise<MisplacedHook[]> {
-  const found = (await readdir(hooksDir).catch(() => [])).sort().map(async (folder) => {
+  const searches = (await readdir(hooksDir).catch(() => [])).sort().map(async (folder) => {
     // One word, such as `tls`, would match as an abbreviation.
     const isCandidate = /^[^.].*[-_]/u.test(folder) && !hasIgnoredSuffix(folder, ignoredSuffixes);
     if (!isCandidate || HOOK_EVENT_NAMES.some((event) => event === folder)) return [];
@@ -26,5 +26,5 @@ export async function findMisplacedHooks(
     }));
     return hooks.map(({ name }) => ({ file: `${folder}/${name}`, meant }));
   });
-  return (await Promise.all(found)).flat();
+  return (await Promise.all(searches)).flat();
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { poll } from '@colonnade/service-kit/retry';
 
-const LOOK_EVERY_MS = 20;
+const POLL_MS = 20;
 
 /**
  * Signals a whole process group. Signal 0 only checks that the group exists.
@@ -11,9 +11,9 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
   try {
     process.kill(-groupId, signal);
     return true;
-  } catch (thrown) {
+  } catch (error) {
     // EPERM means that the group still has a process, but we are no longer allowed to signal it.
-    return (thrown as NodeJS.ErrnoException).code === 'EPERM';
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 
@@ -23,8 +23,8 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
  */
 export async function endGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;
-  const patience = { limitMs: graceMs + LOOK_EVERY_MS, pause: LOOK_EVERY_MS };
-  if (!(await poll(patience, () => !signalGroup(groupId, 0)))) signalGroup(groupId, 'SIGKILL');
+  const pollOptions = { limitMs: graceMs + POLL_MS, pause: POLL_MS };
+  if (!(await poll(pollOptions, () => !signalGroup(groupId, 0)))) signalGroup(groupId, 'SIGKILL');
 }
 
 /**

@@ -7,8 +7,8 @@ import { judgeEnd } from './run-hook.ts';
 describe('exit codes', () => {
   test('maps every exit code to a status', () => {
     for (let code = 0; code <= 255; code++) {
-      const wanted = code === 0 ? 'ok' : code >= 32 && code <= 63 ? 'warning' : 'error';
-      assert.equal(judgeEnd({ code, signal: null }).status, wanted, String(code));
+      const expected = code === 0 ? 'ok' : code >= 32 && code <= 63 ? 'warning' : 'error';
+      assert.equal(judgeEnd({ code, signal: null }).status, expected, String(code));
     }
   });
 
@@ -56,10 +56,16 @@ describe('ignored suffixes', () => {
 });
 
 describe('the environment', () => {
-  const own = { PATH: '/bin', HOME: '/var/hooks', NATS_NKEY_SEED: 'hidden', TZ: 'UTC', LD_PRELOAD: '/x.so' };
+  const runnerEnv = {
+    PATH: '/bin',
+    HOME: '/var/hooks',
+    NATS_NKEY_SEED: 'hidden',
+    TZ: 'UTC',
+    LD_PRELOAD: '/x.so',
+  };
 
   test('contains only the three standard variables, the allowed ones and the parameters', () => {
-    assert.deepEqual(buildEnvironment({ RUDDER_NODE_ID: 'web-1' }, own, ['TZ', 'ABSENT']), {
+    assert.deepEqual(buildEnvironment({ RUDDER_NODE_ID: 'web-1' }, runnerEnv, ['TZ', 'ABSENT']), {
       PATH: '/bin',
       HOME: '/var/hooks',
       LANG: 'C.UTF-8',
@@ -73,13 +79,13 @@ describe('the environment', () => {
   });
 
   test('a parameter overrides an allowed variable', () => {
-    assert.equal(buildEnvironment({ TZ: 'from the event' }, own, ['TZ']).TZ, 'from the event');
+    assert.equal(buildEnvironment({ TZ: 'from the event' }, runnerEnv, ['TZ']).TZ, 'from the event');
   });
 
   const texts = ['', ' ', 'a\nb', '"$(id)" `id` \\', 'schlüssel ✓', 'x'.repeat(131_000)];
   for (const text of texts) {
     test(`passes ${JSON.stringify(text.slice(0, 20))} unchanged`, () => {
-      assert.equal(buildEnvironment({ RUDDER_X: text }, own, []).RUDDER_X, text);
+      assert.equal(buildEnvironment({ RUDDER_X: text }, runnerEnv, []).RUDDER_X, text);
     });
   }
 
@@ -90,9 +96,9 @@ describe('the environment', () => {
     ['a name that begins with a digit', '1X', 'a'],
     ['more than Linux takes', 'RUDDER_X', 'x'.repeat(131_072)],
   ];
-  for (const [what, name, value] of refused) {
-    test(`refuses ${what}`, () => {
-      assert.throws(() => buildEnvironment({ [name]: value }, own, []), { code: 'bad_request' });
+  for (const [label, name, value] of refused) {
+    test(`refuses ${label}`, () => {
+      assert.throws(() => buildEnvironment({ [name]: value }, runnerEnv, []), { code: 'bad_request' });
     });
   }
 });

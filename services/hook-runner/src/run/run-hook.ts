@@ -2,20 +2,20 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import type { HookStatus } from '@colonnade/contracts';
 import { type Capture, createCapture } from './capture.ts';
 import { endGroup } from './process.ts';
 import type { Timeouts } from './timeouts.ts';
 
 /** How a process exited. Exactly one of the two fields is set. */
-type ProcessEnd = { code: number | null; signal: NodeJS.Signals | null };
+type ProcessExit = { code: number | null; signal: NodeJS.Signals | null };
 
 /**
  * Interprets a hook's exit: 0 is success, 1–31 is an error, and 32–63 is a warning. Codes 64–255 are reserved and count
  * as errors for now, as does a signal. An error stops the remaining hooks, but a warning does not.
  */
-export function judgeEnd({ code, signal }: ProcessEnd): { status: HookStatus; reason: string } {
+export function judgeEnd({ code, signal }: ProcessExit): { status: HookStatus; reason: string } {
   if (signal !== null) return { status: 'error', reason: `ended by ${signal}` };
   if (code === 0) return { status: 'ok', reason: 'exit code 0' };
   if (code === null) return { status: 'unknown', reason: 'ended without an exit code' };
@@ -37,7 +37,7 @@ type HookCommand = {
   captureBytes: number;
 };
 
-type HookWatch = {
+type HookListener = {
   onStart(pid: number): void;
   onLine(stream: 'stdout' | 'stderr', line: string): void;
   /** Called when the hook exceeds its warning timeout. */
@@ -76,21 +76,21 @@ const GIVE_UP_MS = 5000;
  */
 export async function runHook(
   command: HookCommand,
-  watch: HookWatch,
+  listener: HookListener,
   signal?: AbortSignal,
 ): Promise<HookEnd> {
   const startedMs = performance.now();
-  const stdout = createCapture(command.captureBytes, (line) => watch.onLine('stdout', line));
-  const stderr = createCapture(command.captureBytes, (line) => watch.onLine('stderr', line));
+  const stdout = createCapture(command.captureBytes, (line) => listener.onLine('stdout', line));
+  const stderr = createCapture(command.captureBytes, (line) => listener.onLine('stderr', line));
   let slow = false;
   const onSlow = () => {
     slow = true;
-    watch.onSlow(command.timeouts.warnMs);
+    listener.onSlow(command.timeouts.warnMs);
   };
-  const finish = (why: ExitOutcome, end?: ProcessEnd): HookEnd => {
+  const finish = (outcome: ExitOutcome, end?: ProcessExit): HookEnd => {
     const [out, err] = [stdout.end(), stderr.end()];
     return {
-      ...why,
+      ...outcome,
       code: end?.code ?? undefined,
       signal: end?.signal ?? undefined,
       durationMs: performance.now() - startedMs,
@@ -102,11 +102,11 @@ export async function runHook(
   };
   const child = await start(command, stdout, stderr);
   if (child instanceof Error)
-    return finish({ status: 'error', reason: await startFault(child, command.file) });
-  await reportStart(child, command, watch);
-  const { end, why } = await supervise(child, command, onSlow, signal);
+    return finish({ status: 'error', reason: await describeStartError(child, command.file) });
+  await reportStart(child, command, listener);
+  const { end, why: outcome } = await supervise(child, command, onSlow, signal);
   await drain(child);
-  return finish(why, end);
+  return finish(outcome, end);
 }
 
 /** @returns the running process, or the error that prevented it from starting */
@@ -124,12 +124,12 @@ async function start(command: HookCommand, stdout: Capture, stderr: Capture): Pr
     child.stdout.on('data', (chunk: Buffer) => stdout.write(chunk)).on('error', () => {});
     child.stderr.on('data', (chunk: Buffer) => stderr.write(chunk)).on('error', () => {});
     return child;
-  } catch (thrown) {
-    return thrown as Error;
+  } catch (error) {
+    return error as Error;
   }
 }
 
-const START_FAULTS: Readonly<Record<string, string>> = {
+const START_ERROR_REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'the file, its interpreter or its folder does not exist',
   EACCES: 'no permission to execute the file or its interpreter',
   ENOEXEC: 'the file is not a binary and has no #! line',
@@ -138,26 +138,30 @@ const START_FAULTS: Readonly<Record<string, string>> = {
   ELOOP: 'its symbolic links form a loop',
 };
 
-async function startFault(error: Error, file: string): Promise<string> {
+async function describeStartError(error: Error, file: string): Promise<string> {
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown';
   // The kernel takes the carriage return for a part of the interpreter's name.
   const hasCrlf = code === 'ENOENT' && /^#![^\n]*\r\n/u.test(await readFile(file, 'latin1').catch(() => ''));
-  const why = hasCrlf ? 'it has Windows line endings; save it with LF' : START_FAULTS[code];
-  return `could not be started: ${why ?? 'system error'} (${code})`;
+  const reason = hasCrlf ? 'it has Windows line endings; save it with LF' : START_ERROR_REASONS[code];
+  return `could not be started: ${reason ?? 'system error'} (${code})`;
 }
 
 /**
  * Reports that the hook has started, and terminates it if that cannot be recorded. Nothing could stop an unrecorded
  * hook if it hung or if this process died.
  */
-async function reportStart(child: HookProcess, { graceMs }: HookCommand, watch: HookWatch): Promise<void> {
+async function reportStart(
+  child: HookProcess,
+  { graceMs }: HookCommand,
+  listener: HookListener,
+): Promise<void> {
   const pid = child.pid as number;
   try {
-    watch.onStart(pid);
-  } catch (thrown) {
+    listener.onStart(pid);
+  } catch (error) {
     await endGroup(pid, graceMs);
     await drain(child);
-    throw thrown;
+    throw error;
   }
 }
 
@@ -166,28 +170,28 @@ async function supervise(
   command: HookCommand,
   onSlow: () => void,
   signal: AbortSignal | undefined,
-): Promise<{ why: ExitOutcome; end: ProcessEnd | undefined }> {
+): Promise<{ why: ExitOutcome; end: ProcessExit | undefined }> {
   const { timeouts, graceMs } = command;
-  const exited = new Promise<ProcessEnd>((resolve) => {
+  const exited = new Promise<ProcessExit>((resolve) => {
     child.once('exit', (code, sig) => resolve({ code, signal: sig }));
   });
-  const warn = setTimeout(onSlow, timeouts.warnMs);
-  let kill: NodeJS.Timeout | undefined;
+  const warnTimer = setTimeout(onSlow, timeouts.warnMs);
+  let killTimer: NodeJS.Timeout | undefined;
   let stop = () => {};
   const ended = new Promise<ExitOutcome>((resolve) => {
     const killed = `killed after ${timeouts.killMs} ms`;
-    kill = setTimeout(() => resolve({ status: 'killed', reason: killed }), timeouts.killMs);
+    killTimer = setTimeout(() => resolve({ status: 'killed', reason: killed }), timeouts.killMs);
     stop = () => resolve({ status: 'unknown', reason: 'terminated because hook-runner stopped' });
   });
   if (signal?.aborted) stop();
   signal?.addEventListener('abort', stop, { once: true });
   const first = await Promise.race([exited, ended]);
-  clearTimeout(warn);
-  clearTimeout(kill);
+  clearTimeout(warnTimer);
+  clearTimeout(killTimer);
   signal?.removeEventListener('abort', stop);
   if (!('status' in first)) return { why: judgeEnd(first), end: first };
   await endGroup(child.pid as number, graceMs);
-  const end = await within(exited, GIVE_UP_MS);
+  const end = await raceTimeout(exited, GIVE_UP_MS);
   if (end !== undefined) return { why: first, end };
   return { why: { ...first, reason: `${first.reason}, and is still running` }, end };
 }
@@ -200,22 +204,22 @@ async function drain(child: HookProcess): Promise<void> {
   const open = [child.stdout, child.stderr].filter((stream) => !stream.closed);
   if (open.length > 0) {
     const closed = Promise.all(open.map((stream) => new Promise((resolve) => stream.once('close', resolve))));
-    if ((await within(closed, DRAIN_MS)) === undefined) {
+    if ((await raceTimeout(closed, DRAIN_MS)) === undefined) {
       // If this process was busy, the pipes may still be unread. One turn of the event loop reads them.
-      await nextTurn();
+      await yieldToEventLoop();
       for (const stream of open) stream.destroy();
     }
   }
   child.unref();
 }
 
-async function within<T>(promise: Promise<T>, ms: number): Promise<T | undefined> {
+async function raceTimeout<T>(promise: Promise<T>, ms: number): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<undefined>((resolve) => {
+  const timeout = new Promise<undefined>((resolve) => {
     timer = setTimeout(() => resolve(undefined), ms);
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }

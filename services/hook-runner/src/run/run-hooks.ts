@@ -31,8 +31,8 @@ export type RunLedger = {
 
 export type RunWatch = {
   onIgnored(ignored: readonly Ignored[]): void;
-  onHeadFault(hook: string, fault: string): void;
-  onUnsafe(hook: string, why: string): void;
+  onHeadFault(hook: string, problem: string): void;
+  onUnsafe(hook: string, reason: string): void;
   onLine(hook: string, stream: 'stdout' | 'stderr', line: string): void;
   onSlow(hook: string, warnMs: number): void;
   onEnd(result: HookResult): void;
@@ -64,8 +64,8 @@ export type RunOptions = {
 };
 
 /** Describes a failed run by naming the hook and how it exited, without its output. */
-function failureOf(result: RunResult): string {
-  const failed = failedHookOf(result);
+function summarizeFailure(result: RunResult): string {
+  const failed = findFailedHook(result);
   return failed === undefined
     ? (result.fault?.message ?? 'the hooks could not be run')
     : `${failed.hook}: ${failed.reason}`;
@@ -76,13 +76,13 @@ function failureOf(result: RunResult): string {
  * including secrets.
  */
 export function explainFailure(result: RunResult, only?: 'last line'): string {
-  const failed = failedHookOf(result);
-  const end = failed === undefined ? '' : outputTailOf(failed, SAID_CHARACTERS);
-  const said = only ? end.slice(end.lastIndexOf('\n') + 1) : end;
-  return said === '' ? failureOf(result) : `${failureOf(result)}: ${said}`;
+  const failed = findFailedHook(result);
+  const tail = failed === undefined ? '' : outputTailOf(failed, SAID_CHARACTERS);
+  const output = only ? tail.slice(tail.lastIndexOf('\n') + 1) : tail;
+  return output === '' ? summarizeFailure(result) : `${summarizeFailure(result)}: ${output}`;
 }
 
-function failedHookOf({ results }: RunResult): HookResult | undefined {
+function findFailedHook({ results }: RunResult): HookResult | undefined {
   return results.findLast(({ status }) => status !== 'ok' && status !== 'warning');
 }
 
@@ -104,15 +104,15 @@ export function outputTailOf(
  */
 export async function runHooks(
   options: RunOptions,
-  watch: RunWatch,
+  listener: RunWatch,
   ledger: RunLedger,
   signal?: AbortSignal,
 ): Promise<RunResult> {
   const results: HookResult[] = [];
   try {
-    const { hooks: all, ignored } = await listHooks(options.folder, options.ignoredSuffixes);
-    const hooks = selectHooks(all, options.parameters);
-    watch.onIgnored(ignored);
+    const { hooks: allHooks, ignored } = await listHooks(options.folder, options.ignoredSuffixes);
+    const hooks = selectHooks(allHooks, options.parameters);
+    listener.onIgnored(ignored);
     if (hooks.length === 0) return { status: 'ok', results, notRun: [], fault: undefined };
     const env = buildEnvironment(options.parameters, options.ownEnv, options.allowedEnv);
     const stoppedAt = (index: number): RunResult => {
@@ -121,50 +121,54 @@ export async function runHooks(
     };
     for (const [index, hook] of hooks.entries()) {
       if (signal?.aborted) return stoppedAt(index);
-      const result = await settle(hook, env, options, watch, ledger, signal);
+      const result = await runOrReuseResult(hook, env, options, listener, ledger, signal);
       results.push(result);
-      if (!isRefreshHook(hook.name) && stops(result.status, options.unknownStops))
+      if (!isRefreshHook(hook.name) && shouldStopRun(result.status, options.unknownStops))
         return stoppedAt(index + 1);
     }
-    return { status: statusOf(results, options.unknownStops), results, notRun: [], fault: undefined };
-  } catch (thrown) {
-    return { status: 'error', results, notRun: [], fault: toColonnadeError(thrown) };
+    return { status: computeRunStatus(results, options.unknownStops), results, notRun: [], fault: undefined };
+  } catch (error) {
+    return { status: 'error', results, notRun: [], fault: toColonnadeError(error) };
   }
 }
 
-function statusOf(results: readonly HookResult[], unknownStops: boolean): RunResult['status'] {
-  if (results.some(({ status }) => stops(status, unknownStops))) return 'error';
+function computeRunStatus(results: readonly HookResult[], unknownStops: boolean): RunResult['status'] {
+  if (results.some(({ status }) => shouldStopRun(status, unknownStops))) return 'error';
   return results.every(({ status }) => status === 'ok') ? 'ok' : 'warning';
 }
 
-function stops(status: HookStatus, unknownStops: boolean): boolean {
+function shouldStopRun(status: HookStatus, unknownStops: boolean): boolean {
   return status === 'error' || status === 'killed' || (status === 'unknown' && unknownStops);
 }
 
-async function settle(
+async function runOrReuseResult(
   hook: Hook,
   env: Readonly<Record<string, string>>,
   options: RunOptions,
-  watch: RunWatch,
+  listener: RunWatch,
   ledger: RunLedger,
   signal: AbortSignal | undefined,
 ): Promise<HookResult> {
   const { name } = hook;
-  const known = ledger.known(name);
-  const runsAgain = options.isRetry && known !== undefined && known !== 'begun' && stops(known.status, false);
-  if (known !== undefined && known !== 'begun' && !runsAgain) return known;
-  const end =
-    known === 'begun'
+  const previous = ledger.known(name);
+  const shouldRerun =
+    options.isRetry &&
+    previous !== undefined &&
+    previous !== 'begun' &&
+    shouldStopRun(previous.status, false);
+  if (previous !== undefined && previous !== 'begun' && !shouldRerun) return previous;
+  const outcome =
+    previous === 'begun'
       ? unknownOutcome()
       : await inSpan(
           `hook ${name}`,
           {},
-          () => run(hook, env, options, watch, ledger, signal),
+          () => run(hook, env, options, listener, ledger, signal),
           ({ status }) => (status === 'ok' || status === 'warning' ? undefined : status),
         );
-  const result = { hook: name, ...end };
+  const result = { hook: name, ...outcome };
   ledger.ended(result);
-  watch.onEnd(result);
+  listener.onEnd(result);
   return result;
 }
 
@@ -172,29 +176,29 @@ async function run(
   hook: Hook,
   env: Readonly<Record<string, string>>,
   options: RunOptions,
-  watch: RunWatch,
+  listener: RunWatch,
   ledger: RunLedger,
   signal: AbortSignal | undefined,
 ): Promise<HookEnd> {
   const { name, file, stated, fault } = hook;
   if (fault !== undefined) return notStarted('error', fault);
-  for (const one of stated.faults) watch.onHeadFault(name, one);
-  if (hook.unsafe !== undefined) watch.onUnsafe(name, hook.unsafe);
+  for (const headerProblem of stated.faults) listener.onHeadFault(name, headerProblem);
+  if (hook.unsafe !== undefined) listener.onUnsafe(name, hook.unsafe);
   const timeouts = timeoutsOf(hook, options.timeouts);
   const { folder, graceMs, captureBytes } = options;
-  using place = await options.place?.(hook);
+  using slot = await options.place?.(hook);
   await ledger.begun(name);
-  if (place?.runElsewhere !== undefined) {
-    using _slow = setTimeout(() => watch.onSlow(name, timeouts.warnMs), timeouts.warnMs);
-    const end = await place.runElsewhere({ ...options.parameters, ...traceVariables() });
-    if (end !== undefined) return end;
+  if (slot?.runElsewhere !== undefined) {
+    using _slow = setTimeout(() => listener.onSlow(name, timeouts.warnMs), timeouts.warnMs);
+    const outcome = await slot.runElsewhere({ ...options.parameters, ...getTraceVariables() });
+    if (outcome !== undefined) return outcome;
   }
   return await runHook(
-    { file, folder, env: { ...env, ...traceVariables() }, timeouts, graceMs, captureBytes },
+    { file, folder, env: { ...env, ...getTraceVariables() }, timeouts, graceMs, captureBytes },
     {
       onStart: (pid) => ledger.started(name, pid),
-      onLine: (stream, line) => watch.onLine(name, stream, line),
-      onSlow: (warnMs) => watch.onSlow(name, warnMs),
+      onLine: (stream, line) => listener.onLine(name, stream, line),
+      onSlow: (warnMs) => listener.onSlow(name, warnMs),
     },
     signal,
   );
@@ -204,7 +208,7 @@ export function timeoutsOf({ stated }: Hook, defaults: Timeouts): Timeouts {
   return { warnMs: stated.warnMs ?? defaults.warnMs, killMs: stated.killMs ?? defaults.killMs };
 }
 
-function traceVariables(): Record<string, string> {
+function getTraceVariables(): Record<string, string> {
   return Object.fromEntries(
     Object.entries(currentTrace() ?? {}).map(([name, value]) => [name.toUpperCase(), value]),
   );
@@ -215,6 +219,6 @@ function unknownOutcome(): HookEnd {
 }
 
 export function notStarted(status: HookStatus, reason: string): HookEnd {
-  const nothing = { code: undefined, signal: undefined, durationMs: 0, slow: false };
-  return { status, reason, ...nothing, stdout: '', stderr: '', droppedBytes: 0 };
+  const emptyFields = { code: undefined, signal: undefined, durationMs: 0, slow: false };
+  return { status, reason, ...emptyFields, stdout: '', stderr: '', droppedBytes: 0 };
 }

@@ -2,7 +2,7 @@ import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { type Ignored, isBrokenLink } from './list-hooks.ts';
 
-const PROGRAM_STARTS = ['#!', '\x7fELF'];
+const PROGRAM_SIGNATURES = ['#!', '\x7fELF'];
 
 /**
  * Picks the ignored entries that were probably meant to run: programs without their execute bit, and links to nothing.
@@ -13,7 +13,7 @@ export async function findSkippedHooks(folder: string, ignored: readonly Ignored
     ignored.map(async ({ name, why }) => {
       if (why === 'suffix' || name.startsWith('.')) return [];
       const file = path.join(folder, name);
-      const isSkipped = why === 'not executable' ? mayBeProgram(file) : isBrokenLink(file);
+      const isSkipped = why === 'not executable' ? isPossiblyProgram(file) : isBrokenLink(file);
       return (await isSkipped) ? name : [];
     }),
   );
@@ -21,12 +21,12 @@ export async function findSkippedHooks(folder: string, ignored: readonly Ignored
 }
 
 /** A file that the runner may not even read counts, because it may be another user's hook. */
-async function mayBeProgram(file: string): Promise<boolean> {
+async function isPossiblyProgram(file: string): Promise<boolean> {
   try {
     await using handle = await open(file, 'r');
     const start = (await handle.read(Buffer.alloc(4), 0, 4, 0)).buffer.toString('latin1');
-    return PROGRAM_STARTS.some((one) => start.startsWith(one));
-  } catch (thrown) {
-    return (thrown as NodeJS.ErrnoException).code === 'EACCES';
+    return PROGRAM_SIGNATURES.some((signature) => start.startsWith(signature));
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
   }
 }

@@ -63,6 +63,6 @@ const heads: readonly (readonly [string, string, StatedTimeouts])[] = [
   ['a line beyond', `${filler(1000)}# HOOK_WARN_TIMEOUT = 5s\n`, none],
 ];
 
-for (const [what, text, wanted] of heads) {
-  test(`hook header: ${what}`, () => assert.deepEqual(read(text), wanted));
+for (const [label, text, expected] of heads) {
+  test(`hook header: ${label}`, () => assert.deepEqual(read(text), expected));
 }

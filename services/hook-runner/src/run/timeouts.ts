@@ -47,13 +47,13 @@ export const HEAD_BYTES = HEAD_CHARACTERS * 4 + 1;
  */
 export function readStatedTimeouts(head: Uint8Array): StatedTimeouts {
   const { lines } = splitHead(head);
-  const faults: string[] = [];
-  const warnMs = findDirective('HOOK_WARN_TIMEOUT', lines, faults);
-  const killMs = findDirective('HOOK_KILL_TIMEOUT', lines, faults);
+  const problems: string[] = [];
+  const warnMs = findDirective('HOOK_WARN_TIMEOUT', lines, problems);
+  const killMs = findDirective('HOOK_KILL_TIMEOUT', lines, problems);
   return {
     ...(warnMs === undefined ? {} : { warnMs }),
     ...(killMs === undefined ? {} : { killMs }),
-    faults,
+    faults: problems,
   };
 }
 
@@ -66,14 +66,14 @@ export function splitHead(head: Uint8Array): { lines: string[]; laterLines: stri
   return { lines, laterLines: text.split(LINE_END).slice(lines.length) };
 }
 
-function findDirective(name: string, lines: readonly string[], faults: string[]): number | undefined {
+function findDirective(name: string, lines: readonly string[], problems: string[]): number | undefined {
   const directive = new RegExp(`${name}\\s*=\\s*(.*)$`, 'u');
   for (const line of lines) {
-    const stated = directive.exec(line)?.[1];
-    if (stated === undefined) continue;
-    const ms = parseDuration(stated);
+    const declared = directive.exec(line)?.[1];
+    if (declared === undefined) continue;
+    const ms = parseDuration(declared);
     if (ms !== undefined) return ms;
-    faults.push(`${name} must be a whole number and a unit, such as 30 s`);
+    problems.push(`${name} must be a whole number and a unit, such as 30 s`);
   }
   return undefined;
 }

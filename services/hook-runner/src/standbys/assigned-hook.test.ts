@@ -18,7 +18,7 @@ const hook = {
 };
 writeFileSync(hook.file, '#!/bin/sh\necho "$COLONNADE_EVENT_ID $HOME"\n', { mode: 0o755 });
 const logger = createLogger({ service: 'hook-runner', level: 'silent', destination: { write() {} } });
-const parts = {
+const deps = {
   config: { allowedEnv: [], graceMs: 100, outputBytes: 1000 },
   telemetry: createTelemetry(logger, createMetrics('hook-runner')),
   env: { HOME: '/own' },
@@ -27,21 +27,21 @@ const job = 'j';
 const START: Message = { kind: 'start', job, variables: { COLONNADE_EVENT_ID: '7', HOME: '/sent' } };
 
 /** Returns the standby's answers to these messages, and to one more question after the hook has ended. */
-async function answersTo(...messages: Message[]): Promise<string[]> {
-  const answers: Message[] = [];
-  const assigned = acceptHook(parts, { job, run: 'r', hook }, (answer) => answers.push(answer));
+async function collectReplies(...messages: Message[]): Promise<string[]> {
+  const replies: Message[] = [];
+  const assigned = acceptHook(deps, { job, run: 'r', hook }, (reply) => replies.push(reply));
   for (const message of messages) assigned.receive(message);
   await assigned.finish();
   for (const kind of ['ask', 'release'] as const) assigned.receive({ kind, job });
-  return answers.map((answer) => (answer.kind === 'ended' ? answer.end.stdout : answer.kind));
+  return replies.map((reply) => (reply.kind === 'ended' ? reply.end.stdout : reply.kind));
 }
 
 test("a hook starts once, gets only the event's variables, and repeats its result on request", async () => {
-  assert.deepEqual(await answersTo(START, START), ['reserved', 'running', '7 /own\n', '7 /own\n']);
+  assert.deepEqual(await collectReplies(START, START), ['reserved', 'running', '7 /own\n', '7 /own\n']);
 });
 
 test('a hook whose start was lost is declined, and never starts afterward', async () => {
-  assert.deepEqual(await answersTo({ kind: 'ask', job }, START), [
+  assert.deepEqual(await collectReplies({ kind: 'ask', job }, START), [
     'reserved',
     'declined',
     'declined',

@@ -11,9 +11,9 @@ import type { Message } from './messages.ts';
 
 export const SHARED_EVENT = 'external-event';
 /** The only variables that a message may set, so that it cannot change PATH, for example. */
-const VARIABLES = [...Object.keys(HOOK_EVENTS[SHARED_EVENT].parameters), 'TRACEPARENT', 'TRACESTATE'];
+const ALLOWED_VARIABLES = [...Object.keys(HOOK_EVENTS[SHARED_EVENT].parameters), 'TRACEPARENT', 'TRACESTATE'];
 /** The history shows only the end of a hook's output. The standby logs all of it. */
-const REPORTED_CHARACTERS = 8192;
+const MAX_REPORTED_CHARS = 8192;
 
 export type AssignedParts = {
   config: Pick<HookRunnerConfig, 'allowedEnv' | 'graceMs' | 'outputBytes'>;
@@ -33,7 +33,7 @@ export type AssignedHook = {
 };
 
 export function acceptHook(
-  parts: AssignedParts,
+  deps: AssignedParts,
   { job, run, hook }: { job: string; run: string; hook: Hook },
   send: (message: Message) => void,
 ): AssignedHook {
@@ -52,15 +52,15 @@ export function acceptHook(
   };
   const close = (): void => {
     stop();
-    clearTimeout(silence);
+    clearTimeout(silenceTimer);
     closed.resolve(running);
   };
-  const silence = setTimeout(close, HOLD_MS).unref();
+  const silenceTimer = setTimeout(close, HOLD_MS).unref();
   const start = (variables: Record<string, string>): void => {
     state = { kind: 'running', job };
-    running = execute(parts, run, hook, variables, stopping.signal)
+    running = execute(deps, run, hook, variables, stopping.signal)
       .catch((error: unknown) => {
-        parts.telemetry.sharingFailed(error);
+        deps.telemetry.sharingFailed(error);
         return notStarted('error', 'could not be started on a standby');
       })
       .then((end) => report({ kind: 'ended', job, end }));
@@ -69,10 +69,10 @@ export function acceptHook(
   return {
     receive(message) {
       if (message.kind === 'release') return close();
-      silence.refresh();
+      silenceTimer.refresh();
       // A frozen standby may read a start after the leader has moved on, and before its own timer fires.
-      const mayStart = state.kind === 'reserved' && performance.now() - reservedMs < HOLD_MS;
-      if (message.kind === 'start' && mayStart) return start(message.variables);
+      const canStart = state.kind === 'reserved' && performance.now() - reservedMs < HOLD_MS;
+      if (message.kind === 'start' && canStart) return start(message.variables);
       // If the leader asks about a hook that is only reserved, its start was lost.
       if (message.kind === 'stop' || state.kind === 'reserved') return stop();
       send(state);
@@ -93,9 +93,9 @@ async function execute(
   variables: Record<string, string>,
   signal: AbortSignal,
 ): Promise<HookEnd> {
-  using watch = telemetry.watchOf(SHARED_EVENT, run);
-  if (hook.unsafe !== undefined) watch.onUnsafe(hook.name, hook.unsafe);
-  const allowed = Object.entries(variables).filter(([name]) => VARIABLES.includes(name));
+  using listener = telemetry.watchOf(SHARED_EVENT, run);
+  if (hook.unsafe !== undefined) listener.onUnsafe(hook.name, hook.unsafe);
+  const allowed = Object.entries(variables).filter(([name]) => ALLOWED_VARIABLES.includes(name));
   const command = {
     file: hook.file,
     folder: path.dirname(hook.file),
@@ -105,11 +105,11 @@ async function execute(
     graceMs: Math.min(config.graceMs, LAST_GRACE_MS),
     captureBytes: config.outputBytes,
   };
-  const end = await runHook(
+  const outcome = await runHook(
     command,
-    { onStart() {}, onSlow() {}, onLine: (stream, line) => watch.onLine(hook.name, stream, line) },
+    { onStart() {}, onSlow() {}, onLine: (stream, line) => listener.onLine(hook.name, stream, line) },
     signal,
   );
-  const tailOf = (text: string) => text.slice(-REPORTED_CHARACTERS).toWellFormed();
-  return { ...end, stdout: tailOf(end.stdout), stderr: tailOf(end.stderr) };
+  const getTail = (text: string) => text.slice(-MAX_REPORTED_CHARS).toWellFormed();
+  return { ...outcome, stdout: getTail(outcome.stdout), stderr: getTail(outcome.stderr) };
 }

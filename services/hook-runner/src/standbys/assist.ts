@@ -17,7 +17,7 @@ export type Assistant = AsyncDisposable & {
   offer(): Promise<void>;
 };
 
-type Parts = AssignedParts & {
+type Deps = AssignedParts & {
   config: HookRunnerConfig;
   bus: Bus;
   /** Whether this runner takes new hooks from the leader. */
@@ -25,38 +25,38 @@ type Parts = AssignedParts & {
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
 };
-type Reserve = Extract<Message, { kind: 'reserve' }>;
+type ReserveMessage = Extract<Message, { kind: 'reserve' }>;
 
 /** Runs hooks for whichever other runner leads, and terminates them when its term ends. */
-export function openAssistant(parts: Parts): Assistant {
-  const { config, bus, telemetry } = parts;
+export function openAssistant(deps: Deps): Assistant {
+  const { config, bus, telemetry } = deps;
   const assigned = new Map<string, AssignedHook>();
-  const digestOf = createDigests(telemetry.sharingFailed);
+  const readDigest = createDigests(telemetry.sharingFailed);
   const stopAll = (): void => {
-    for (const one of assigned.values()) one.stop();
+    for (const assignedHook of assigned.values()) assignedHook.stop();
   };
-  const reserve = async (from: string, asked: Reserve): Promise<void> => {
-    const { job, run } = asked;
-    const hook = await findSameHook(parts, digestOf, asked);
-    if (hook === undefined || from !== term.current() || !parts.mayAssist())
+  const reserve = async (from: string, request: ReserveMessage): Promise<void> => {
+    const { job, run } = request;
+    const hook = await findIdenticalHook(deps, readDigest, request);
+    if (hook === undefined || from !== term.current() || !deps.mayAssist())
       return mailbox.send(from, { kind: 'declined', job });
-    const one = acceptHook(parts, { job, run, hook }, (message) => mailbox.send(from, message));
-    assigned.set(job, one);
-    await one.closed;
+    const assignedHook = acceptHook(deps, { job, run, hook }, (message) => mailbox.send(from, message));
+    assigned.set(job, assignedHook);
+    await assignedHook.closed;
     assigned.delete(job);
   };
   const receive = (from: string, message: Message): void => {
     if (message.kind === 'reserve') reserve(from, message).catch(telemetry.sharingFailed);
     else if (message.kind !== 'offer') assigned.get(message.job)?.receive(message);
   };
-  const opened = new DisposableStack();
-  const term = opened.use(followTerm(stopAll));
-  const mailbox: Mailbox = opened.use(openMailbox(parts, randomUUID(), receive));
-  opened.use(addAbortListener(parts.stopHooks, stopAll));
+  const resources = new DisposableStack();
+  const term = resources.use(followTerm(stopAll));
+  const mailbox: Mailbox = resources.use(openMailbox(deps, randomUUID(), receive));
+  resources.use(addAbortListener(deps.stopHooks, stopAll));
   const sendOffer = (): void => {
     const leader = term.current();
     if (leader === undefined) return;
-    const slots = parts.mayAssist() ? config.concurrency : 0;
+    const slots = deps.mayAssist() ? config.concurrency : 0;
     mailbox.send(leader, { kind: 'offer', host: config.hostName ?? hostname(), slots });
   };
   return {
@@ -67,20 +67,20 @@ export function openAssistant(parts: Parts): Assistant {
     },
     async [Symbol.asyncDispose]() {
       sendOffer();
-      await Promise.all(Array.from(assigned.values(), (one) => one.finish()));
-      opened.dispose();
+      await Promise.all(Array.from(assigned.values(), (assignedHook) => assignedHook.finish()));
+      resources.dispose();
     },
   };
 }
 
-async function findSameHook(
-  { config, telemetry }: Parts,
-  digestOf: DigestOf,
-  asked: Reserve,
+async function findIdenticalHook(
+  { config, telemetry }: Deps,
+  readDigest: DigestOf,
+  request: ReserveMessage,
 ): Promise<Hook | undefined> {
   const { hooks } = await listHooks(path.join(config.hooksDir, SHARED_EVENT), config.ignoredSuffixes);
-  const hook = hooks.find(({ name }) => name === asked.hook);
-  if (hook !== undefined && (await digestOf(hook.file)) === asked.digest) return hook;
-  telemetry.hookDiffers(asked.hook);
+  const hook = hooks.find(({ name }) => name === request.hook);
+  if (hook !== undefined && (await readDigest(hook.file)) === request.digest) return hook;
+  telemetry.hookDiffers(request.hook);
   return undefined;
 }

@@ -6,13 +6,13 @@ export type DigestOf = (file: string) => Promise<string | undefined>;
 
 /** Remembers each digest until its file changes, because a hook may be a large binary. */
 export function createDigests(onFailure: (error: unknown) => void): DigestOf {
-  const known = new Map<string, { version: string; digest: string }>();
+  const cache = new Map<string, { version: string; digest: string }>();
   const read: DigestOf = async (file) => {
     const { ino, size, ctimeMs } = await stat(file);
     const version = `${ino} ${size} ${ctimeMs}`;
-    if (known.get(file)?.version !== version)
-      known.set(file, { version, digest: hash('sha256', await readFile(file)) });
-    return known.get(file)?.digest;
+    if (cache.get(file)?.version !== version)
+      cache.set(file, { version, digest: hash('sha256', await readFile(file)) });
+    return cache.get(file)?.digest;
   };
   return (file) => read(file).catch((error: unknown) => void onFailure(error));
 }

@@ -19,18 +19,18 @@ export type Dispatcher = Disposable & {
   place(run: string, hook: Hook): Promise<HookPlace>;
 };
 
-type Parts = { config: Pick<HookRunnerConfig, 'concurrency'>; bus: Bus; telemetry: Telemetry };
+type Deps = { config: Pick<HookRunnerConfig, 'concurrency'>; bus: Bus; telemetry: Telemetry };
 
 /** Spreads the leader's `external-event` hooks over itself and the standbys that offer to run them. */
 export function openDispatcher(
-  parts: Parts,
+  deps: Deps,
   term: string,
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Dispatcher {
-  const slots = createSlots(parts.config.concurrency, parts.telemetry);
-  const digestOf = createDigests(parts.telemetry.sharingFailed);
+  const slots = createSlots(deps.config.concurrency, deps.telemetry);
+  const readDigest = createDigests(deps.telemetry.sharingFailed);
   const remotes = new Map<string, RemoteHook>();
-  const mailbox = openMailbox(parts, term, (from, message) => {
+  const mailbox = openMailbox(deps, term, (from, message) => {
     if (message.kind === 'offer') slots.noteOffer(from, message);
     else remotes.get(message.job)?.receive(message);
   });
@@ -47,8 +47,8 @@ export function openDispatcher(
       },
     };
   };
-  const place: Dispatcher['place'] = async (run, hook) => {
-    const digest = await digestOf(hook.file);
+  const reserveSlot: Dispatcher['place'] = async (run, hook) => {
+    const digest = await readDigest(hook.file);
     const slot = await slots.take(digest === undefined ? undefined : hook.name);
     if (stop.taking.aborted) {
       slot[Symbol.dispose]();
@@ -59,7 +59,7 @@ export function openDispatcher(
     if (await remote.reserve({ run, hook: hook.name, digest })) return remote;
     slot.standby.declinedMs.set(hook.name, performance.now());
     remote[Symbol.dispose]();
-    return await place(run, hook);
+    return await reserveSlot(run, hook);
   };
-  return { capacity: slots.total, place, [Symbol.dispose]: mailbox[Symbol.dispose] };
+  return { capacity: slots.total, place: reserveSlot, [Symbol.dispose]: mailbox[Symbol.dispose] };
 }

@@ -1,7 +1,7 @@
 import { HOLD_MS, type SeenLease } from '../lead/lease.ts';
 
 export type TermWatch = Disposable & {
-  note(seen: SeenLease | undefined): void;
+  note(lease: SeenLease | undefined): void;
   /** Returns the leader's term, unless its lease may have run out. */
   current(): string | undefined;
 };
@@ -13,12 +13,12 @@ export function followTerm(onEnd: () => void): TermWatch {
   const current = () => (newest && performance.now() - newest.atMs < HOLD_MS ? newest.term : undefined);
   return {
     current,
-    note(seen) {
-      if (seen === undefined || seen.seq === newest?.seq) return;
+    note(lease) {
+      if (lease === undefined || lease.seq === newest?.seq) return;
       // A lower number comes from a lagging server or, if no renewal follows, from a recreated stream.
-      if (seen.seq < (newest?.seq ?? 0) && current() !== undefined) return;
-      if (seen.term !== newest?.term) onEnd();
-      newest = { term: seen.term, seq: seen.seq, atMs: performance.now() };
+      if (lease.seq < (newest?.seq ?? 0) && current() !== undefined) return;
+      if (lease.term !== newest?.term) onEnd();
+      newest = { term: lease.term, seq: lease.seq, atMs: performance.now() };
       expiry.refresh();
     },
     [Symbol.dispose]: () => clearTimeout(expiry),

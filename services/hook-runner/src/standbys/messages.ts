@@ -8,7 +8,7 @@ import type { Telemetry } from '../telemetry.ts';
 const job = z.string();
 const zAddress = z.uuid();
 
-const zEnd = z.object({
+const zHookOutcome = z.object({
   status: z.enum(['ok', 'warning', 'error', 'killed', 'unknown']),
   reason: z.string(),
   code: z.number().optional(),
@@ -20,7 +20,7 @@ const zEnd = z.object({
   droppedBytes: z.number(),
 });
 
-const zMessage = z.discriminatedUnion('kind', [
+const zRunnerMessage = z.discriminatedUnion('kind', [
   // The leader sends these. It never repeats `start`, and sends `ask` until it has the result.
   z.object({ kind: z.literal('reserve'), job, run: z.string(), hook: z.string(), digest: z.string() }),
   z.object({ kind: z.literal('start'), job, variables: z.record(z.string(), z.string()) }),
@@ -28,11 +28,11 @@ const zMessage = z.discriminatedUnion('kind', [
   // A standby sends these. `declined` promises that the hook has not started and never will.
   z.object({ kind: z.literal('offer'), host: z.string(), slots: z.int().min(0) }),
   z.object({ kind: z.enum(['reserved', 'declined', 'running']), job }),
-  z.object({ kind: z.literal('ended'), job, end: zEnd }),
+  z.object({ kind: z.literal('ended'), job, end: zHookOutcome }),
 ]);
-const zEnvelope = z.object({ from: zAddress, message: zMessage });
+const zEnvelope = z.object({ from: zAddress, message: zRunnerMessage });
 
-export type Message = z.infer<typeof zMessage>;
+export type Message = z.infer<typeof zRunnerMessage>;
 export type Mailbox = Disposable & { send(to: string, message: Message): void; isRefused(): boolean };
 
 export function openMailbox(

@@ -6,8 +6,8 @@ import type { HookEnd } from '../run/run-hook.ts';
 import { notStarted } from '../run/run-hooks.ts';
 import type { Message } from './messages.ts';
 
-const RESERVE_MS = 5000;
-const ASK_MS = 1000;
+const RESERVE_TIMEOUT_MS = 5000;
+const POLL_MS = 1000;
 
 /** The leader's side of one hook on a standby. */
 export type RemoteHook = {
@@ -28,9 +28,9 @@ export function createRemoteHook(host: string, send: (message: Message) => void)
     ended.resolve(
       notStarted('unknown', `the standby on ${host} stopped responding; the hook was not run again`),
     );
-  const ask = (): undefined => {
+  const poll = (): undefined => {
     unanswered += 1;
-    if (unanswered * ASK_MS > TAKEOVER_MS) giveUp();
+    if (unanswered * POLL_MS > TAKEOVER_MS) giveUp();
     else send({ kind: 'ask', job });
   };
   return {
@@ -42,17 +42,20 @@ export function createRemoteHook(host: string, send: (message: Message) => void)
       if (message.kind === 'ended') ended.resolve({ code: undefined, signal: undefined, ...message.end });
     },
     async reserve(hook) {
-      using _late = setTimeout(() => reserved.resolve(false), RESERVE_MS);
+      using _timeout = setTimeout(() => reserved.resolve(false), RESERVE_TIMEOUT_MS);
       send({ kind: 'reserve', job, ...hook });
       return await reserved.promise;
     },
     async start(variables, signal) {
       send({ kind: 'start', job, variables });
       using timers = new DisposableStack();
-      timers.adopt(startJob({ everyMs: ASK_MS, waitsFirst: true, run: ask }), (asking) => void asking.stop());
+      timers.adopt(
+        startJob({ everyMs: POLL_MS, waitsFirst: true, run: poll }),
+        (pollJob) => void pollJob.stop(),
+      );
       using _stopping = addAbortListener(signal, () => {
         send({ kind: 'stop', job });
-        timers.use(setTimeout(giveUp, LAST_GRACE_MS + ASK_MS));
+        timers.use(setTimeout(giveUp, LAST_GRACE_MS + POLL_MS));
       });
       return await ended.promise;
     },

@@ -1,9 +1,9 @@
 import type { Telemetry } from '../telemetry.ts';
 
 /** An offer lasts this long. Standbys repeat theirs twice a second. */
-const OFFER_MS = 5000;
+const OFFER_TTL_MS = 5000;
 /** How long a standby is not asked again for a hook that it did not accept. */
-const DECLINED_MS = 5000;
+const DECLINE_COOLDOWN_MS = 5000;
 
 type Load = { slots: number; used: number };
 export type Standby = Load & {
@@ -28,51 +28,52 @@ export type Slots = {
 
 /** Counts the hooks on each runner. Only the leader hands them out, so it doesn't have to ask who is busy. */
 export function createSlots(ownSlots: number, telemetry: Pick<Telemetry, 'standbyOffers'>): Slots {
-  const own: Load = { slots: ownSlots, used: 0 };
+  const leaderLoad: Load = { slots: ownSlots, used: 0 };
   const standbys = new Map<string, Standby>();
   let change = Promise.withResolvers<void>();
-  const noteChange = (): void => {
+  const notifyChange = (): void => {
     change.resolve();
     change = Promise.withResolvers();
   };
   const isWithin = (ms: number, sinceMs = Number.NEGATIVE_INFINITY) => performance.now() - sinceMs < ms;
-  const offering = (): Standby[] => {
+  const listOfferingStandbys = (): Standby[] => {
     for (const { address, offeredMs, used } of standbys.values())
-      if (used === 0 && !isWithin(OFFER_MS, offeredMs)) standbys.delete(address);
-    return [...standbys.values()].filter(({ offeredMs }) => isWithin(OFFER_MS, offeredMs));
+      if (used === 0 && !isWithin(OFFER_TTL_MS, offeredMs)) standbys.delete(address);
+    return [...standbys.values()].filter(({ offeredMs }) => isWithin(OFFER_TTL_MS, offeredMs));
   };
-  const takeFree = (hook: string | undefined): Slot | undefined => {
-    const willing = offering().filter(
-      ({ declinedMs }) => hook && !isWithin(DECLINED_MS, declinedMs.get(hook)),
+  const tryAcquire = (hook: string | undefined): Slot | undefined => {
+    const candidates = listOfferingStandbys().filter(
+      ({ declinedMs }) => hook && !isWithin(DECLINE_COOLDOWN_MS, declinedMs.get(hook)),
     );
-    const free = [...willing, own].filter(({ used, slots }) => used < slots);
+    const free = [...candidates, leaderLoad].filter(({ used, slots }) => used < slots);
     const [load] = free.sort((a, b) => a.used / a.slots - b.used / b.slots);
     if (load === undefined) return undefined;
     load.used += 1;
     return {
-      standby: willing.find((one) => one === load),
+      standby: candidates.find((standby) => standby === load),
       [Symbol.dispose]() {
         load.used -= 1;
-        noteChange();
+        notifyChange();
       },
     };
   };
   return {
     noteOffer(address, { host, slots }) {
       if (!standbys.has(address) && slots > 0) telemetry.standbyOffers(host, slots);
-      const known = standbys.get(address) ?? { address, host, used: 0, declinedMs: new Map() };
-      standbys.set(address, Object.assign(known, { slots, offeredMs: performance.now() }));
-      noteChange();
+      const standby = standbys.get(address) ?? { address, host, used: 0, declinedMs: new Map() };
+      standbys.set(address, Object.assign(standby, { slots, offeredMs: performance.now() }));
+      notifyChange();
     },
     total() {
-      const offers = new Set(offering());
+      const offers = new Set(listOfferingStandbys());
       // A hook on a silent standby still counts as running, and must not take the place of one that can run.
-      const sizeOf = (one: Standby) => Math.max(one.used, offers.has(one) ? one.slots : 0);
-      return [...standbys.values()].reduce((sum, one) => sum + sizeOf(one), ownSlots);
+      const getCapacity = (standby: Standby) =>
+        Math.max(standby.used, offers.has(standby) ? standby.slots : 0);
+      return [...standbys.values()].reduce((sum, standby) => sum + getCapacity(standby), ownSlots);
     },
     async take(hook) {
       for (; ; await change.promise) {
-        const slot = takeFree(hook);
+        const slot = tryAcquire(hook);
         if (slot !== undefined) return slot;
       }
     },

@@ -28,7 +28,7 @@ export type Write = (work: () => void, durability?: Durability) => void;
  * @throws ColonnadeError `misconfigured` if a newer release wrote it, `unavailable`
  */
 export function openDatabase(file: string): Database {
-  return guard(() => {
+  return translateErrors(() => {
     closeSync(openSync(file, 'a', 0o600));
     const raw = new DatabaseSync(file, { timeout: 5000, enableForeignKeyConstraints: true });
     // An accepted policy may contain a value that is encrypted later, so overwrite freed pages.
@@ -42,25 +42,26 @@ export function openDatabase(file: string): Database {
 function wrap(raw: DatabaseSync): Database {
   const statements = new Map<string, StatementSync>();
   const prepare = (sql: string): StatementSync => {
-    const known = statements.get(sql) ?? raw.prepare(sql);
-    statements.set(sql, known);
-    return known;
+    const statement = statements.get(sql) ?? raw.prepare(sql);
+    statements.set(sql, statement);
+    return statement;
   };
   return {
     get: <T>(sql: string, ...params: SQLInputValue[]) =>
-      guard(() => prepare(sql).get(...params) as T | undefined),
-    all: <T>(sql: string, ...params: SQLInputValue[]) => guard(() => prepare(sql).all(...params) as T[]),
-    run: (sql, ...params) => void guard(() => prepare(sql).run(...params)),
+      translateErrors(() => prepare(sql).get(...params) as T | undefined),
+    all: <T>(sql: string, ...params: SQLInputValue[]) =>
+      translateErrors(() => prepare(sql).all(...params) as T[]),
+    run: (sql, ...params) => void translateErrors(() => prepare(sql).run(...params)),
     transaction: (work, durability = 'synced') =>
-      guard(() => {
+      translateErrors(() => {
         raw.exec(`PRAGMA synchronous = ${durability === 'synced' ? 'FULL' : 'NORMAL'}; BEGIN IMMEDIATE`);
         try {
           const result = work();
           raw.exec('COMMIT');
           return result;
-        } catch (thrown) {
+        } catch (error) {
           if (raw.isTransaction) raw.exec('ROLLBACK');
-          throw thrown;
+          throw error;
         }
       }),
     [Symbol.dispose]: () => raw.close(),
@@ -75,25 +76,27 @@ const USER_VERSION = 6;
 
 function migrate(raw: DatabaseSync, database: Database): void {
   database.transaction(() => {
-    const from = database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
-    if (from > MIGRATIONS.length) {
+    const userVersion = database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
+    if (userVersion > MIGRATIONS.length) {
       throw new ColonnadeError('misconfigured', "hook-runner's database was written by a newer release");
     }
     raw.exec('CREATE TABLE IF NOT EXISTS migrated (count INTEGER PRIMARY KEY) STRICT');
-    const done = database.get<{ count: number | null }>('SELECT max(count) AS count FROM migrated')?.count;
-    for (const sql of MIGRATIONS.slice(done ?? from)) raw.exec(sql);
+    const appliedCount = database.get<{ count: number | null }>(
+      'SELECT max(count) AS count FROM migrated',
+    )?.count;
+    for (const sql of MIGRATIONS.slice(appliedCount ?? userVersion)) raw.exec(sql);
     database.run('INSERT OR IGNORE INTO migrated VALUES (?)', MIGRATIONS.length);
     raw.exec(`PRAGMA user_version = ${USER_VERSION}`);
   });
 }
 
-function guard<T>(work: () => T): T {
+function translateErrors<T>(work: () => T): T {
   try {
     return work();
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) throw error;
     throw new ColonnadeError('unavailable', "cannot use hook-runner's database", {
-      cause: thrown,
+      cause: error,
     });
   }
 }

@@ -25,11 +25,11 @@ export type EventRetries = {
    * Records a first failure. An event that is already queued is left unchanged.
    * @throws ColonnadeError `unavailable` if the queue is full
    */
-  add(failed: FailedEvent, inMs: number): void;
+  add(failed: FailedEvent, delayMs: number): void;
   /** Returns the events that are due, most overdue first. */
   due(limit: number): readonly WaitingEvent[];
-  /** Schedules the next attempt in `inMs` milliseconds. */
-  postpone(run: string, tries: number, inMs: number): void;
+  /** Schedules the next attempt in `delayMs` milliseconds. */
+  postpone(run: string, tries: number, delayMs: number): void;
   /** Makes the event due immediately at an admin's request, and resets its backoff. */
   noteAsked(run: string): void;
   drop(run: string): void;
@@ -48,18 +48,18 @@ export type EventRetries = {
 type StoredTrace = { trace: string | null };
 
 /** Each queued event takes at most 64 KiB. When the queue is full, further events wait in the stream. */
-const MOST_WAITING = 10_000;
+const MAX_WAITING = 10_000;
 /** The `due_ms` of an abandoned event. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 
 export function createEventRetries(db: Database, write: Write, nowMs: () => number): EventRetries {
-  const countDue = (is: '<' | '=') =>
-    db.get<{ n: number }>(`SELECT count(*) AS n FROM retries WHERE due_ms ${is} ?`, NEVER)?.n ?? 0;
+  const countDue = (operator: '<' | '=') =>
+    db.get<{ n: number }>(`SELECT count(*) AS n FROM retries WHERE due_ms ${operator} ?`, NEVER)?.n ?? 0;
   return {
-    add: ({ run, subject, seq, payload, trace }, inMs) =>
+    add: ({ run, subject, seq, payload, trace }, delayMs) =>
       write(() => {
         const waiting = countDue('<');
-        if (waiting >= MOST_WAITING) {
+        if (waiting >= MAX_WAITING) {
           throw new ColonnadeError(
             'unavailable',
             `${waiting} events are already waiting for their hooks to be retried`,
@@ -73,7 +73,7 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
         db.run(
           `INSERT OR IGNORE INTO retries (run, subject, seq, payload, trace, tries, since_ms, due_ms)
            VALUES (?, ?, ?, ?, ?, 1, ?, ?)`,
-          ...[run, subject, seq, payload, storedTrace, nowMs(), Math.ceil(nowMs() + inMs)],
+          ...[run, subject, seq, payload, storedTrace, nowMs(), Math.ceil(nowMs() + delayMs)],
         );
       }),
     due: (limit) =>
@@ -84,11 +84,11 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
           ...[nowMs(), limit],
         )
         .map(({ trace, ...event }) => ({ ...event, trace: trace === null ? undefined : JSON.parse(trace) })),
-    postpone: (run, tries, inMs) =>
+    postpone: (run, tries, delayMs) =>
       write(() =>
         db.run(
           'UPDATE retries SET tries = ?, due_ms = ?, since_ms = min(since_ms, ?) WHERE run = ?',
-          ...[tries, Math.ceil(nowMs() + inMs), nowMs(), run],
+          ...[tries, Math.ceil(nowMs() + delayMs), nowMs(), run],
         ),
       ),
     noteAsked: (run) =>

@@ -53,7 +53,7 @@ export type GenerationStore = {
    * Records all touches in one transaction, because an import can touch thousands of minions and each transaction waits
    * for the disk.
    */
-  touch(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
+  touch(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
   pending(): Pending | undefined;
   /** Returns the ten most recent causes. If several changes touch the same minions, only the last one is kept. */
   causesOf(pending: Pending): string[];
@@ -74,9 +74,9 @@ export type GenerationStore = {
   beginSwap(minions: readonly MinionName[]): void;
   /**
    * Records that the new policies are active.
-   * @param owed the generation whose node-finished hooks still have to run for these minions
+   * @param pendingHooksGeneration the generation whose node-finished hooks still have to run for these minions
    */
-  noteSwapped(swapped: readonly Swapped[], owed: string | undefined): void;
+  noteSwapped(swapped: readonly Swapped[], pendingHooksGeneration: string | undefined): void;
   /**
    * Minions with new policies that no finished generation has reported yet, including those of interrupted generations.
    */
@@ -87,19 +87,19 @@ export type GenerationStore = {
   forget(minion: MinionName): void;
   /**
    * Ends a generation in one transaction: stores the outcome, clears the changes in `pending` (if it is undefined, they
-   * stay pending), clears the retries of the minions in `lookedAt`, and schedules the new retries.
+   * stay pending), clears the retries of the minions in `checked`, and schedules the new retries.
    */
   end(
     record: GenerationRecord,
     pending: Pending | undefined,
-    lookedAt: readonly MinionName[],
-    again: readonly MinionRetry[],
+    checked: readonly MinionName[],
+    retries: readonly MinionRetry[],
   ): void;
   /**
    * Replaces the set of folders that have no minion.
-   * @returns those that have been orphaned for at least `forMs`
+   * @returns those that have been orphaned for at least `minAgeMs`
    */
-  lost(minions: readonly MinionName[], forMs: number): readonly MinionName[];
+  lost(minions: readonly MinionName[], minAgeMs: number): readonly MinionName[];
   /** @param minions the list that was queued, as `master/id` */
   noteRefresh(generation: string, outcome: 'notified' | 'dropped', minions: readonly string[]): void;
   /** Whether the list that was sent or dropped had exactly the updated minions. A customized hook may queue fewer. */
@@ -116,8 +116,8 @@ export type GenerationStore = {
 };
 
 /** A list's digest has its own row in `refreshes`, because a new column would prevent a rollback to 0.5.0. */
-const listKeyOf = (generation: string) => `${generation}/list`;
-const digestOfList = (minions: readonly string[]) => hash('sha256', minions.toSorted().join('\n'));
+const getListKey = (generation: string) => `${generation}/list`;
+const hashMinionList = (minions: readonly string[]) => hash('sha256', minions.toSorted().join('\n'));
 
 export function createGenerationStore(
   db: Database,
@@ -129,22 +129,22 @@ export function createGenerationStore(
   const touches = createTouches(db, nowMs);
   return {
     shared,
-    touch: (touched, how) =>
+    touch: (touched, options) =>
       write(() => {
-        for (const one of lastOfEach(touched)) touches.add(one, how);
+        for (const touch of lastOfEach(touched)) touches.add(touch, options);
       }),
     pending: touches.pending,
     dueInMs: touches.dueInMs,
     causesOf: touches.causesOf,
     notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
-    ...policiesOf(db, write, shared),
-    lost: (minions, forMs) => noteLost(db, write, minions, dateGuard.trustedNowMs(), forMs),
+    ...createPolicyMethods(db, write, shared),
+    lost: (minions, minAgeMs) => trackOrphans(db, write, minions, dateGuard.trustedNowMs(), minAgeMs),
     forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
         for (const minion of minions) touches.add(touchOf(minion));
       }),
-    end: (record, pending, lookedAt, again) =>
+    end: (record, pending, checked, retries) =>
       write(() => {
         db.run(
           'INSERT OR REPLACE INTO generations (id, record) VALUES (?, ?)',
@@ -152,17 +152,18 @@ export function createGenerationStore(
           JSON.stringify(record),
         );
         db.run('INSERT OR IGNORE INTO unpublished (generation) VALUES (?)', record.id);
-        if (pending !== undefined) touches.drop(pending, lookedAt);
-        shared.report(pending?.touched.some(({ kind }) => kind === 'all') ? lookedAt : undefined);
+        if (pending !== undefined) touches.drop(pending, checked);
+        shared.report(pending?.touched.some(({ kind }) => kind === 'all') ? checked : undefined);
         db.run('DELETE FROM swapped');
-        for (const { minion, inMs, ...how } of again) touches.add(touchOf(minion), { ...how, inMs });
+        for (const { minion, inMs, ...options } of retries)
+          touches.add(touchOf(minion), { ...options, inMs });
       }),
-    ...recordsOf(db),
+    ...createRecordQueries(db),
     noteRefresh: (generation, outcome, minions) =>
       write(() => {
         const put = 'INSERT OR REPLACE INTO refreshes (generation, outcome, at_ms) VALUES (?, ?, ?)';
         db.run(put, generation, outcome, nowMs());
-        db.run(put, listKeyOf(generation), digestOfList(minions), nowMs());
+        db.run(put, getListKey(generation), hashMinionList(minions), nowMs());
       }),
     forgetBefore: (ms) =>
       write(() => {
@@ -172,13 +173,13 @@ export function createGenerationStore(
   };
 }
 
-function recordsOf(
+function createRecordQueries(
   db: Database,
 ): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished' | 'unrefreshed' | 'isFullyQueued'> {
   return {
     isFullyQueued: ({ id, updated }) =>
-      db.get<{ outcome: string }>('SELECT outcome FROM refreshes WHERE generation = ?', listKeyOf(id))
-        ?.outcome === digestOfList(updated),
+      db.get<{ outcome: string }>('SELECT outcome FROM refreshes WHERE generation = ?', getListKey(id))
+        ?.outcome === hashMinionList(updated),
     unrefreshed: (since) =>
       db
         .all<{ record: string }>(
@@ -212,12 +213,12 @@ function recordsOf(
   };
 }
 
-function noteLost(
+function trackOrphans(
   db: Database,
   write: Write,
   minions: readonly MinionName[],
   nowMs: number | undefined,
-  forMs: number,
+  minAgeMs: number,
 ): readonly MinionName[] {
   const names = JSON.stringify(minions.map(nameOf));
   write(() => {
@@ -226,11 +227,11 @@ function noteLost(
     db.run('INSERT OR IGNORE INTO lost (minion, since_ms) SELECT value, ? FROM json_each(?)', nowMs, names);
   });
   if (nowMs === undefined) return [];
-  const rows = db.all<{ minion: string }>('SELECT minion FROM lost WHERE since_ms <= ?', nowMs - forMs);
+  const rows = db.all<{ minion: string }>('SELECT minion FROM lost WHERE since_ms <= ?', nowMs - minAgeMs);
   return rows.map(({ minion }) => minionNamed(minion));
 }
 
-type PolicyParts =
+type PolicyMethod =
   | 'digestsOf'
   | 'digests'
   | 'beginSwap'
@@ -240,8 +241,9 @@ type PolicyParts =
   | 'noteFinished'
   | 'forget';
 
-type Noted = { minion: string; digest: string };
-const digestsIn = (rows: readonly Noted[]) => new Map(rows.map(({ minion, digest }) => [minion, digest]));
+type DigestRow = { minion: string; digest: string };
+const toDigestMap = (rows: readonly DigestRow[]) =>
+  new Map(rows.map(({ minion, digest }) => [minion, digest]));
 
 function dropDigests(db: Database, minions: readonly MinionName[]): void {
   for (const minion of minions) {
@@ -250,24 +252,28 @@ function dropDigests(db: Database, minions: readonly MinionName[]): void {
   }
 }
 
-function policiesOf(db: Database, write: Write, shared: SharedPolicies): Pick<GenerationStore, PolicyParts> {
-  const swapped = (where: string) =>
+function createPolicyMethods(
+  db: Database,
+  write: Write,
+  shared: SharedPolicies,
+): Pick<GenerationStore, PolicyMethod> {
+  const selectSwapped = (where: string) =>
     db
       .all<{ facts: string; owed: string | null }>(`SELECT facts, owed FROM swapped ${where} ORDER BY rowid`)
       .map(({ facts, owed }) => ({ minion: JSON.parse(facts) as TouchedMinion, generation: owed ?? '' }));
   return {
     digestsOf(minions) {
-      const rows = db.all<Noted>(
+      const rows = db.all<DigestRow>(
         'SELECT minion, digest FROM policies WHERE minion IN (SELECT value FROM json_each(?))',
         JSON.stringify(minions.map(nameOf)),
       );
-      return digestsIn(rows);
+      return toDigestMap(rows);
     },
-    digests: () => digestsIn(db.all<Noted>('SELECT minion, digest FROM policies')),
+    digests: () => toDigestMap(db.all<DigestRow>('SELECT minion, digest FROM policies')),
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
     // No need to sync. Losing this write is the same as crashing just before it: the next generation reads the files
     // instead.
-    noteSwapped: (minions, owed) =>
+    noteSwapped: (minions, pendingHooksGeneration) =>
       write(() => {
         for (const { minion, digest } of minions) {
           const name = nameOf(minion);
@@ -275,12 +281,12 @@ function policiesOf(db: Database, write: Write, shared: SharedPolicies): Pick<Ge
           db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', name, digest);
           db.run(
             'INSERT OR REPLACE INTO swapped (minion, facts, owed) VALUES (?, ?, ?)',
-            ...[name, JSON.stringify(minion), owed ?? null],
+            ...[name, JSON.stringify(minion), pendingHooksGeneration ?? null],
           );
         }
       }, 'unsynced'),
-    swapped: () => swapped('').map(({ minion }) => minion),
-    owed: () => swapped('WHERE owed IS NOT NULL'),
+    swapped: () => selectSwapped('').map(({ minion }) => minion),
+    owed: () => selectSwapped('WHERE owed IS NOT NULL'),
     noteFinished: (minion) =>
       write(() => db.run('UPDATE swapped SET owed = NULL WHERE minion = ?', nameOf(minion))),
     forget: (minion) =>

@@ -15,7 +15,7 @@ test('rows count as sent even if a full disk keeps them from being marked, and n
   });
   await rows.track(async function* () {});
   const sent: number[] = [];
-  const send = () => rows.sendChanged(10, async (some) => sent.push(...some.map(({ id }) => id)));
+  const send = () => rows.sendChanged(10, async (batch) => sent.push(...batch.map(({ id }) => id)));
   const addRun = (id: string) => {
     db.run("INSERT INTO runs (id, event, subject, begun_ms) VALUES (?, 'key-changed', '', 0)", id);
     return rows.watchChanges();

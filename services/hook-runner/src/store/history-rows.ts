@@ -38,27 +38,30 @@ export const DELETED = Buffer.from('deleted');
 export type HistoryRow = { table: string; id: number; payload: Uint8Array };
 export type HistoryRows = ReturnType<typeof createHistoryRows>;
 
-type Note = { place: number; name: string; id: number };
+type ChangeRow = { place: number; name: string; id: number };
 
 /**
  * Gives row-level access to the history so that it can be copied. Each change is logged in the `uncopied` table, in the
  * same transaction.
  */
 export function createHistoryRows(db: Database, write: Write) {
-  let sent = 0;
+  let sentCount = 0;
   /** The notes up to this place have been sent, but a full disk has kept them from being deleted. */
-  let sentPlace = 0;
+  let sentRowId = 0;
   const read = (table: string, id: number): HistoryRow => {
     const row = db.get<Record<string, unknown>>(`SELECT * FROM ${table} WHERE rowid = ?`, id);
     if (row === undefined) return { table, id, payload: DELETED };
     const values = (COLUMNS[table] ?? '').split(', ').map((column) => row[column]);
-    const named = Object.fromEntries((NAMED_COLUMNS[table] ?? []).map((column) => [column, row[column]]));
-    return { table, id, payload: serialize(Object.assign(values, named)) };
+    const namedValues = Object.fromEntries(
+      (NAMED_COLUMNS[table] ?? []).map((column) => [column, row[column]]),
+    );
+    return { table, id, payload: serialize(Object.assign(values, namedValues)) };
   };
   return {
     /** Starts tracking changes. A database that has never been copied first imports the rows from `readCopy`. */
     async track(readCopy: () => AsyncIterable<readonly HistoryRow[]>): Promise<void> {
-      if (!db.get("SELECT 1 FROM sqlite_schema WHERE name = 'uncopied'")) await join(db, write, readCopy());
+      if (!db.get("SELECT 1 FROM sqlite_schema WHERE name = 'uncopied'"))
+        await mergeCopy(db, write, readCopy());
       // Without this, a row that REPLACE deletes does not fire the trigger.
       db.run('PRAGMA recursive_triggers = ON');
       for (const table of COPIED_TABLES) {
@@ -75,14 +78,14 @@ export function createHistoryRows(db: Database, write: Write) {
     async sendChanged(
       limit: number,
       send: (rows: HistoryRow[]) => Promise<unknown>,
-      mostBytes = Number.POSITIVE_INFINITY,
+      maxBytes = Number.POSITIVE_INFINITY,
     ): Promise<boolean> {
       const sql = 'SELECT rowid AS place, * FROM uncopied WHERE rowid > ? ORDER BY rowid LIMIT ?';
-      const notes = db.all<Note>(sql, sentPlace, limit);
+      const changes = db.all<ChangeRow>(sql, sentRowId, limit);
       const rows = new Map<string, HistoryRow>();
       let [count, bytes, last] = [0, 0, 0];
-      for (const { name, id, place } of notes) {
-        if (bytes >= mostBytes) break;
+      for (const { name, id, place } of changes) {
+        if (bytes >= maxBytes) break;
         const key = `${name}.${id}`;
         const row = rows.get(key) ?? read(name, id);
         // Order each row by its most recent change.
@@ -92,32 +95,32 @@ export function createHistoryRows(db: Database, write: Write) {
       }
       if (count === 0) return false;
       await send([...rows.values()]);
-      [sent, sentPlace] = [sent + count, last];
+      [sentCount, sentRowId] = [sentCount + count, last];
       // If a power loss undoes this, the rows are simply sent again.
       write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last), 'unsynced');
       // An empty table numbers its rows from 1 again.
-      sentPlace = 0;
+      sentRowId = 0;
       return true;
     },
     /** @returns a function that tells whether all changes made so far have been sent */
     watchChanges(): () => boolean {
       const sql = `SELECT (SELECT max(rowid) FROM uncopied)
         - (SELECT min(rowid) FROM uncopied WHERE rowid > ?) + 1 AS n`;
-      const wanted = sent + (db.get<{ n: number | null }>(sql, sentPlace)?.n ?? 0);
-      return () => sent >= wanted;
+      const targetCount = sentCount + (db.get<{ n: number | null }>(sql, sentRowId)?.n ?? 0);
+      return () => sentCount >= targetCount;
     },
-    forgetOldest: (bytes: number) => forgetOldest(db, write, bytes),
+    forgetOldest: (bytes: number) => pruneOldest(db, write, bytes),
     /** Stops tracking, so that the next `track` copies the whole history. */
     untrack: () => write(() => db.run('DROP TABLE IF EXISTS uncopied')),
     /** Applies rows from the copy to a replica. Nothing is synced, because a replica is rebuilt after a restart. */
     apply(rows: readonly HistoryRow[]): void {
-      const known = rows.filter(({ table }) => COPIED_TABLES.includes(table));
-      if (known.length === 0) return;
+      const copiedRows = rows.filter(({ table }) => COPIED_TABLES.includes(table));
+      if (copiedRows.length === 0) return;
       // Replacing a run must not delete its results.
       db.run('PRAGMA foreign_keys = OFF');
-      using _checked = { [Symbol.dispose]: () => db.run('PRAGMA foreign_keys = ON') };
+      using _restoreForeignKeys = { [Symbol.dispose]: () => db.run('PRAGMA foreign_keys = ON') };
       write(() => {
-        for (const row of known) {
+        for (const row of copiedRows) {
           if (DELETED.equals(row.payload)) db.run(`DELETE FROM ${row.table} WHERE rowid = ?`, row.id);
           else insert(db, row, 'REPLACE');
         }
@@ -144,7 +147,7 @@ export function createHistoryRows(db: Database, write: Write) {
  * Selects the oldest history. It excludes unfinished runs, and also the newest generation, because the next ID is
  * derived from it.
  */
-const OLDEST = `
+const OLDEST_HISTORY_SQL = `
   SELECT * FROM (SELECT 'runs' AS name, rowid AS place, begun_ms AS ms,
       100 + (SELECT total(length(result)) FROM results WHERE run = runs.id) AS bytes
     FROM runs WHERE ended_ms IS NOT NULL ORDER BY begun_ms LIMIT 100)
@@ -154,41 +157,47 @@ const OLDEST = `
   ORDER BY ms LIMIT 100`;
 
 /**
- * Deletes about `wantedBytes` of the oldest history, but at most 100 runs and generations.
+ * Deletes about `bytesToFree` of the oldest history, but at most 100 runs and generations.
  * @returns the deleted rows
  */
-function forgetOldest(db: Database, write: Write, wantedBytes: number): HistoryRow[] {
+function pruneOldest(db: Database, write: Write, bytesToFree: number): HistoryRow[] {
   const newest = db.get<{ place: number | null }>('SELECT max(rowid) AS place FROM uncopied')?.place ?? 0;
   write(() => {
-    let left = wantedBytes;
-    for (const { name, place, bytes } of db.all<{ name: string; place: number; bytes: number }>(OLDEST)) {
-      if (left <= 0) break;
+    let remainingBytes = bytesToFree;
+    for (const { name, place, bytes } of db.all<{ name: string; place: number; bytes: number }>(
+      OLDEST_HISTORY_SQL,
+    )) {
+      if (remainingBytes <= 0) break;
       db.run(`DELETE FROM ${name} WHERE rowid = ?`, place);
-      left -= bytes;
+      remainingBytes -= bytes;
     }
   });
-  const notes = db.all<Note>('SELECT * FROM uncopied WHERE rowid > ?', newest);
-  return notes.map(({ name: table, id }) => ({ table, id, payload: DELETED }));
+  const changes = db.all<ChangeRow>('SELECT * FROM uncopied WHERE rowid > ?', newest);
+  return changes.map(({ name: table, id }) => ({ table, id, payload: DELETED }));
 }
 
 /** Merges the copy into this database. It is safe to interrupt, because `uncopied` is created last. */
-async function join(db: Database, write: Write, copy: AsyncIterable<readonly HistoryRow[]>): Promise<void> {
-  const filled = HISTORY_TABLES.filter((table) => db.get(`SELECT 1 FROM ${table}`));
+async function mergeCopy(
+  db: Database,
+  write: Write,
+  copy: AsyncIterable<readonly HistoryRow[]>,
+): Promise<void> {
+  const nonEmptyTables = HISTORY_TABLES.filter((table) => db.get(`SELECT 1 FROM ${table}`));
   // A run's results can be copied before the run's final row.
   db.run('PRAGMA foreign_keys = OFF');
   for await (const rows of copy) {
-    const kept = rows.filter(
+    const historyRows = rows.filter(
       ({ table, payload }) => HISTORY_TABLES.includes(table) && !DELETED.equals(payload),
     );
     write(() => {
-      for (const row of kept) insert(db, row, 'IGNORE');
+      for (const row of historyRows) insert(db, row, 'IGNORE');
     });
   }
   db.run('PRAGMA foreign_keys = ON');
   write(() => {
     db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');
     db.run(CREATE_UNCOPIED);
-    for (const table of filled) db.run(`INSERT INTO uncopied SELECT '${table}', rowid FROM ${table}`);
+    for (const table of nonEmptyTables) db.run(`INSERT INTO uncopied SELECT '${table}', rowid FROM ${table}`);
   });
 }
 
@@ -196,11 +205,11 @@ function insert(db: Database, { table, id, payload }: HistoryRow, onConflict: 'I
   const row = deserialize(payload);
   // After a downgrade, the previous release sends an empty row for a table that it does not know.
   if (row[0] === undefined) return;
-  const named = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
-  const values: SQLInputValue[] = [id, ...row, ...named.map((column) => row[column])];
-  const marks = values.map(() => '?').join();
+  const namedColumns = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
+  const values: SQLInputValue[] = [id, ...row, ...namedColumns.map((column) => row[column])];
+  const placeholders = values.map(() => '?').join();
   db.run(
-    `INSERT OR ${onConflict} INTO ${table} (${['rowid', COLUMNS[table], ...named].join()}) VALUES (${marks})`,
+    `INSERT OR ${onConflict} INTO ${table} (${['rowid', COLUMNS[table], ...namedColumns].join()}) VALUES (${placeholders})`,
     ...values,
   );
 }

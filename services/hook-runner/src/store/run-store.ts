@@ -39,13 +39,13 @@ type OutcomeRow = Omit<HookOutcome, 'said' | 'slow'> & { slow: number | null } &
   >;
 
 /** Hook output can be large, so read only this many characters from its end, with some slack for whitespace. */
-const READ_CHARACTERS = 4 * SAID_CHARACTERS;
+const READ_TAIL_CHARS = 4 * SAID_CHARACTERS;
 
 /**
  * Finds the newest run that is either a subject's last and a failure, or that clears every failure before it, as a
  * successful manual run or generation does.
  */
-const DECISIVE_RUN = `
+const DECISIVE_RUN_SQL = `
   SELECT max(rowid) AS place, *, subject GLOB '/hooks/*' OR event GLOB 'policy-generation-*' AS clears_all FROM runs
   WHERE event = ?1 AND begun_ms > ?2 AND status IS NOT NULL
     AND (clears_all OR subject IN (SELECT subject FROM runs WHERE event = ?1 AND begun_ms > ?2 AND status = 'error'))
@@ -114,8 +114,8 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   );
   const write: Write = (work, durability) =>
     db.transaction(() => {
-      const now = db.get<{ fence: number }>('SELECT fence FROM leader')?.fence;
-      if (now !== fence || !isHeld()) {
+      const currentFence = db.get<{ fence: number }>('SELECT fence FROM leader')?.fence;
+      if (currentFence !== fence || !isHeld()) {
         onLost();
         throw new ColonnadeError('conflict', 'another hook-runner is the leader now');
       }
@@ -123,7 +123,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     }, durability);
   let link: CopyLink | undefined;
   /** The events that are known to have no unresolved failure, which spares a search through a day of runs. */
-  const sound = new Set<string>();
+  const healthyEvents = new Set<string>();
   const shared = createSharedPolicies(db, write, () => link);
   const begin = ({ id, event, subject, eventId }: RunId) =>
     db.run(
@@ -143,22 +143,22 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       ...[run.id, hook, result === undefined ? null : JSON.stringify(result)],
     );
   };
-  const resultsOf = (id: string) =>
+  const readResults = (id: string) =>
     db.all<ResultRow>('SELECT hook, result FROM results WHERE run = ? ORDER BY position', id);
-  const outcomesOf = (id: string) =>
+  const readSummaries = (id: string) =>
     db
       .all<OutcomeRow>(
         `SELECT hook, result ->> '$.status' AS status, result ->> '$.reason' AS reason,
            result ->> '$.durationMs' AS durationMs, result ->> '$.slow' AS slow, substr(result ->> '$.stdout', -?2) AS stdout,
            substr(result ->> '$.stderr', -?2) AS stderr
          FROM results WHERE run = ?1 AND result IS NOT NULL ORDER BY position`,
-        ...[id, READ_CHARACTERS],
+        ...[id, READ_TAIL_CHARS],
       )
       .map(({ stdout, stderr, slow, ...outcome }): HookOutcome => {
-        const said = outcome.status === 'ok' ? '' : outputTailOf({ stdout, stderr }, SAID_CHARACTERS);
-        return { ...outcome, slow: slow === 1, said };
+        const outputTail = outcome.status === 'ok' ? '' : outputTailOf({ stdout, stderr }, SAID_CHARACTERS);
+        return { ...outcome, slow: slow === 1, said: outputTail };
       });
-  const read = (row: RunRow): RunRecord => ({
+  const toRunRecord = (row: RunRow): RunRecord => ({
     place: row.place,
     id: row.id,
     event: row.event,
@@ -168,7 +168,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     endedMs: row.ended_ms ?? undefined,
     status: row.status ?? undefined,
     fault: row.fault ?? undefined,
-    results: outcomesOf(row.id),
+    results: readSummaries(row.id),
     notRun: JSON.parse(row.not_run) as string[],
   });
   return {
@@ -176,12 +176,12 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     retries: createEventRetries(db, write, nowMs),
     rows: createHistoryRows(db, write),
     lineage: createLineage(db, write, fence ?? 0),
-    attach(to) {
-      link = to;
+    attach(newLink) {
+      link = newLink;
     },
     copied: shared.copied,
     ledger(run) {
-      const before = new Map(resultsOf(run.id).map(({ hook, result }) => [hook, result]));
+      const before = new Map(readResults(run.id).map(({ hook, result }) => [hook, result]));
       return {
         known(hook) {
           const result = before.get(hook);
@@ -192,9 +192,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           write(() => put(run, hook, undefined));
           // Only events can be redelivered, possibly to another host. Other runs never reuse an ID.
           if (link === undefined || !run.id.startsWith('event:')) return undefined;
-          return link.flush().catch((thrown: unknown) => {
-            undoBegun(db, run.id, hook, before.get(hook));
-            throw thrown;
+          return link.flush().catch((error: unknown) => {
+            undoRecordBegin(db, run.id, hook, before.get(hook));
+            throw error;
           });
         },
         started(hook, pid) {
@@ -207,7 +207,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     },
     end: (run, { status, notRun, fault }) =>
       write(() => {
-        if (status === 'error') sound.delete(run.event);
+        if (status === 'error') healthyEvents.delete(run.event);
         begin(run);
         db.run(
           'UPDATE runs SET ended_ms = ?, status = ?, fault = ?, not_run = ? WHERE id = ?',
@@ -219,7 +219,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         'SELECT rowid AS place, * FROM runs WHERE id = ? AND ended_ms IS NOT NULL',
         id,
       );
-      return row === undefined ? undefined : read(row);
+      return row === undefined ? undefined : toRunRecord(row);
     },
     history: (limit, event, before = Number.MAX_SAFE_INTEGER) =>
       db
@@ -228,12 +228,12 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
            ORDER BY rowid DESC LIMIT ?3`,
           ...[before, event ?? null, limit],
         )
-        .map(read),
+        .map(toRunRecord),
     unresolved(event) {
-      if (sound.has(event)) return [];
-      const row = db.get<RunRow>(DECISIVE_RUN, event, nowMs() - HEALTH_CHECKS.hook.limits.pastMs);
-      if (row?.status === 'error') return [read(row)];
-      sound.add(event);
+      if (healthyEvents.has(event)) return [];
+      const row = db.get<RunRow>(DECISIVE_RUN_SQL, event, nowMs() - HEALTH_CHECKS.hook.limits.pastMs);
+      if (row?.status === 'error') return [toRunRecord(row)];
+      healthyEvents.add(event);
       return [];
     },
     underWay: () =>
@@ -250,7 +250,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
  * Undoes `begun` for a hook that never started, so that it can still run later. This skips the fence, because it must
  * work after the lease is lost.
  */
-function undoBegun(db: Database, run: string, hook: string, result: string | null | undefined): void {
+function undoRecordBegin(db: Database, run: string, hook: string, result: string | null | undefined): void {
   if (result === undefined) db.run('DELETE FROM results WHERE run = ? AND hook = ?', run, hook);
   else db.run('UPDATE results SET result = ? WHERE run = ? AND hook = ?', result, run, hook);
 }

@@ -10,16 +10,16 @@ import { openRunStore } from './run-store.ts';
 import { MIGRATIONS } from './schema.ts';
 
 /** The first schema version that was released. */
-const RELEASED = 6;
-const AT = '2026-01-31T12:00:00.000Z';
+const FIRST_RELEASED_VERSION = 6;
+const TIMESTAMP = '2026-01-31T12:00:00.000Z';
 
 test('opens a database from the first release without losing data', async () => {
   await using dir = await tempDir('schema');
   const file = path.join(dir.path, 'hooks.sqlite');
   {
     using old = new DatabaseSync(file);
-    for (const sql of MIGRATIONS.slice(0, RELEASED)) old.exec(sql);
-    old.exec(`PRAGMA user_version = ${RELEASED}`);
+    for (const sql of MIGRATIONS.slice(0, FIRST_RELEASED_VERSION)) old.exec(sql);
+    old.exec(`PRAGMA user_version = ${FIRST_RELEASED_VERSION}`);
     old.exec(`INSERT INTO runs VALUES ('r', 'pillar-changed', '/pillars/1', 1, 2, 'error', NULL)`);
     const result = {
       hook: '10',
@@ -32,18 +32,22 @@ test('opens a database from the first release without losing data', async () => 
     old
       .prepare(`INSERT INTO results (run, hook, position, result) VALUES ('r', '10', 0, ?)`)
       .run(JSON.stringify(result));
-    const record = { id: AT, endedAt: AT, status: 'finished', updated: ['east/a'], failed: [] };
-    old.prepare('INSERT INTO generations VALUES (?, ?)').run(AT, JSON.stringify(record));
+    const record = { id: TIMESTAMP, endedAt: TIMESTAMP, status: 'finished', updated: ['east/a'], failed: [] };
+    old.prepare('INSERT INTO generations VALUES (?, ?)').run(TIMESTAMP, JSON.stringify(record));
     old.exec(`INSERT INTO policies VALUES ('east/a', 'digest')`);
   }
   openRunStore(file)[Symbol.dispose]();
   using store = openRunStore(file);
   using raw = new DatabaseSync(file);
-  assert.equal(raw.prepare('PRAGMA user_version').get()?.user_version, RELEASED, 'the release opens it');
+  assert.equal(
+    raw.prepare('PRAGMA user_version').get()?.user_version,
+    FIRST_RELEASED_VERSION,
+    'the release opens it',
+  );
   const [run] = store.history(1);
   assert.deepEqual([run?.id, run?.status, run?.notRun], ['r', 'error', []]);
   assert.equal(run?.results[0]?.reason, 'exit code 1');
-  assert.deepEqual(store.generations.find(AT)?.updated, ['east/a']);
+  assert.deepEqual(store.generations.find(TIMESTAMP)?.updated, ['east/a']);
   assert.deepEqual([...store.generations.digests()], [['east/a', 'digest']]);
 });
 
@@ -68,7 +72,7 @@ test('newer columns are copied and shown, but hidden from the previous release',
   next.retries.giveUp('r');
   next.retries.add({ run: 'r', subject: 's', seq: 1, payload: Buffer.from('{}') }, 0);
   assert.deepEqual(next.retries.due(1)[0]?.trace, trace, 'an abandoned event keeps its trace');
-  const [shown] = viewRuns({ limit: 1, event_ids: true }, next).runs;
-  assert.deepEqual([shown?.subject, shown?.event_id], ['shop/1', 'e-1']);
+  const [runView] = viewRuns({ limit: 1, event_ids: true }, next).runs;
+  assert.deepEqual([runView?.subject, runView?.event_id], ['shop/1', 'e-1']);
   assert.equal('event_id' in (viewRuns({ limit: 1 }, next).runs[0] ?? assert.fail()), false);
 });

@@ -27,21 +27,23 @@ export type Acceptance = { minion: MinionName; packed: Uint8Array | undefined };
 export type SharedPolicies = ReturnType<typeof createSharedPolicies>;
 
 /** The approximate overhead of a row in the stream, on top of its policies. */
-const ROW_BYTES = 200;
+const ROW_OVERHEAD_BYTES = 200;
 
 export function createSharedPolicies(db: Database, write: Write, link: () => CopyLink | undefined) {
-  const isOn = () => link()?.policyBytes() !== undefined;
-  const bytesOf = (where: string, ...params: string[]) =>
+  const isEnabled = () => link()?.policyBytes() !== undefined;
+  const sumBytes = (where: string, ...params: string[]) =>
     db.get<{ n: number }>(
-      `SELECT total(length(packed) + ${ROW_BYTES}) AS n FROM accepted ${where}`,
+      `SELECT total(length(packed) + ${ROW_OVERHEAD_BYTES}) AS n FROM accepted ${where}`,
       ...params,
     )?.n ?? 0;
   /** The total size of the accepted policies, or undefined until they are counted. */
   let usedBytes: number | undefined;
-  const acceptOne = ({ minion, packed }: Acceptance, used: number): number | undefined => {
+  const acceptPolicy = ({ minion, packed }: Acceptance, used: number): number | undefined => {
     const name = nameOf(minion);
     const next =
-      used - bytesOf('WHERE minion = ?', name) + (packed === undefined ? 0 : packed.length + ROW_BYTES);
+      used -
+      sumBytes('WHERE minion = ?', name) +
+      (packed === undefined ? 0 : packed.length + ROW_OVERHEAD_BYTES);
     if (next > used && next > (link()?.policyBytes() ?? 0)) return undefined;
     if (packed === undefined) db.run('DELETE FROM accepted WHERE minion = ?', name);
     else {
@@ -51,21 +53,21 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
     }
     return next;
   };
-  const report = (which: string) =>
-    db.run(`INSERT INTO reported (minion, digest) SELECT minion, digest FROM policies WHERE ${which}
+  const report = (condition: string) =>
+    db.run(`INSERT INTO reported (minion, digest) SELECT minion, digest FROM policies WHERE ${condition}
       ON CONFLICT (minion) DO UPDATE SET digest = excluded.digest`);
   return {
-    isOn,
+    isOn: isEnabled,
     /** Resolves once all changes so far are stored in the stream. */
     copied: async (): Promise<void> => await link()?.flush(),
     /** @returns the minions whose policies must not be activated, because they do not fit into the stream */
-    accept(all: readonly Acceptance[], durability?: Durability): MinionName[] {
+    accept(policies: readonly Acceptance[], durability?: Durability): MinionName[] {
       const refused: MinionName[] = [];
-      let used = usedBytes ?? bytesOf('');
+      let used = usedBytes ?? sumBytes('');
       write(() => {
-        for (const one of all) {
-          const next = acceptOne(one, used);
-          if (next === undefined) refused.push(one.minion);
+        for (const policy of policies) {
+          const next = acceptPolicy(policy, used);
+          if (next === undefined) refused.push(policy.minion);
           else used = next;
         }
       }, durability);
@@ -80,35 +82,35 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
       usedBytes = undefined;
       write(() => {
         for (const table of ['accepted', 'reported']) db.run(`DELETE FROM ${table}`);
-        if (isOn()) report('minion NOT IN (SELECT minion FROM swapped)');
+        if (isEnabled()) report('minion NOT IN (SELECT minion FROM swapped)');
       });
     },
     /** Returns the digest that the previous leader reported, or undefined once this leader has processed the minion. */
     inherited: (minion: MinionName): string | undefined =>
       db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', nameOf(minion))?.digest,
     /** Records that these policies, which the previous leader already reported, are now active. */
-    noteRebuilt: (all: readonly { minion: MinionName; digest: string }[]): void =>
+    noteRebuilt: (policies: readonly { minion: MinionName; digest: string }[]): void =>
       write(() => {
-        for (const { minion, digest } of all) {
+        for (const { minion, digest } of policies) {
           db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', nameOf(minion), digest);
           db.run('DELETE FROM inherited WHERE minion = ?', nameOf(minion));
         }
       }, 'unsynced'),
     /**
      * Runs in the transaction that ends a generation.
-     * @param everybody all minions, if the generation covered the whole estate
+     * @param allMinions all minions, if the generation covered the whole estate
      */
-    report(everybody: readonly MinionName[] | undefined): void {
-      if (isOn()) report('minion IN (SELECT minion FROM swapped)');
-      if (everybody === undefined || !db.get('SELECT 1 FROM inherited')) return;
-      const gone = 'SELECT minion FROM inherited EXCEPT SELECT value FROM json_each(?)';
-      const names = JSON.stringify(everybody.map(nameOf));
+    report(allMinions: readonly MinionName[] | undefined): void {
+      if (isEnabled()) report('minion IN (SELECT minion FROM swapped)');
+      if (allMinions === undefined || !db.get('SELECT 1 FROM inherited')) return;
+      const removedSql = 'SELECT minion FROM inherited EXCEPT SELECT value FROM json_each(?)';
+      const names = JSON.stringify(allMinions.map(nameOf));
       for (const table of ['reported', 'inherited'])
-        db.run(`DELETE FROM ${table} WHERE minion IN (${gone})`, names);
+        db.run(`DELETE FROM ${table} WHERE minion IN (${removedSql})`, names);
     },
     /** Runs in the caller's transaction. */
     forget(minion: MinionName): void {
-      if (bytesOf('WHERE minion = ?', nameOf(minion)) > 0) usedBytes = undefined;
+      if (sumBytes('WHERE minion = ?', nameOf(minion)) > 0) usedBytes = undefined;
       for (const table of ['accepted', 'reported', 'inherited'])
         db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
     },

@@ -9,15 +9,15 @@ import { openRunStore } from './run-store.ts';
 const minion = (id: string): Touched => ({ kind: 'minion', master: 'east', id });
 
 async function startStore() {
-  const owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('touches')).path;
+  const resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('touches')).path;
   const file = path.join(dir, 'hooks.sqlite');
-  const store = owned.use(openRunStore(file)).generations;
+  const store = resources.use(openRunStore(file)).generations;
   const count = () => {
     using db = new DatabaseSync(file, { readOnly: true });
     return db.prepare('SELECT count(*) AS n FROM touches').get()?.n;
   };
-  return { store, count, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return { store, count, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 test('stores each kind of repeated touch only once while no generation finishes', async () => {
@@ -48,11 +48,11 @@ test('a minion touched again during a generation stays pending after it', async 
 test("a minion's retry is stored alongside its change, and removed once the minion is processed", async () => {
   await using world = await startStore();
   const record = { id: '2026-01-31T12:00:00.000Z', endedAt: '2026-01-31T12:00:01.000Z', reason: undefined };
-  const again = { minion: { master: 'east', id: 'a' }, inMs: 60_000, tries: 1, gone: false };
-  world.store.end({ ...record, status: 'failed', updated: [], failed: [] }, undefined, [], [again]);
+  const retry = { minion: { master: 'east', id: 'a' }, inMs: 60_000, tries: 1, gone: false };
+  world.store.end({ ...record, status: 'failed', updated: [], failed: [] }, undefined, [], [retry]);
   world.store.touch([minion('a')]);
   assert.equal(world.count(), 2);
   const pending = world.store.pending();
-  world.store.end({ ...record, status: 'finished', updated: [], failed: [] }, pending, [again.minion], []);
+  world.store.end({ ...record, status: 'finished', updated: [], failed: [] }, pending, [retry.minion], []);
   assert.equal(world.count(), 0);
 });

@@ -39,9 +39,9 @@ type Row = { id: number; touched: string; rewrite: number; tries: number; gone: 
 /**
  * A retry further away than this is treated as due, so that setting the clock back cannot delay a minion indefinitely.
  */
-const LONGEST_WAIT_MS = 3_600_000;
-export const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${LONGEST_WAIT_MS})`;
-const CAUSES = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
+const MAX_WAIT_MS = 3_600_000;
+export const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${MAX_WAIT_MS})`;
+const CAUSES_SQL = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
   WHERE id <= ?2 AND ${IS_DUE} AND why IS NOT NULL GROUP BY why ORDER BY max(id) DESC LIMIT 10`;
 
 /**
@@ -70,18 +70,19 @@ export function createTouches(db: Database, nowMs: () => number) {
     },
     pending(): Pending | undefined {
       const atMs = nowMs();
-      const all = db.all<Row>(`SELECT *, ${IS_DUE} AS due FROM touches ORDER BY id`, atMs);
-      return readPending(all, atMs);
+      const allRows = db.all<Row>(`SELECT *, ${IS_DUE} AS due FROM touches ORDER BY id`, atMs);
+      return toPendingChanges(allRows, atMs);
     },
-    causesOf: ({ atMs, upTo }: Pending) => db.all<{ why: string }>(CAUSES, atMs, upTo).map(({ why }) => why),
+    causesOf: ({ atMs, upTo }: Pending) =>
+      db.all<{ why: string }>(CAUSES_SQL, atMs, upTo).map(({ why }) => why),
     dueInMs(): number | undefined {
       const sql = `SELECT min(due_ms) AS due FROM touches WHERE NOT ${IS_DUE}`;
       const due = db.get<{ due: number | null }>(sql, nowMs())?.due ?? undefined;
       return due === undefined ? undefined : due - nowMs();
     },
     /** Removes the touches that a generation handled, and the retries of the minions that it processed. */
-    drop({ upTo, atMs }: Pending, lookedAt: readonly MinionName[]): void {
-      const texts = JSON.stringify(lookedAt.map((one) => JSON.stringify(touchOf(one))));
+    drop({ upTo, atMs }: Pending, checked: readonly MinionName[]): void {
+      const texts = JSON.stringify(checked.map((minion) => JSON.stringify(touchOf(minion))));
       db.run(
         `DELETE FROM touches WHERE id <= ?2 AND
            (${IS_DUE} OR (tries > 0 AND touched IN (SELECT value FROM json_each(?3))))`,
@@ -95,9 +96,9 @@ export function createTouches(db: Database, nowMs: () => number) {
 export function lastOfEach(touches: readonly Touch[]): Iterable<Touch> {
   const last = new Map<string, Touch>();
   for (const touch of touches) {
-    const whom = JSON.stringify({ ...touch, cause: undefined });
-    last.delete(whom);
-    last.set(whom, touch);
+    const key = JSON.stringify({ ...touch, cause: undefined });
+    last.delete(key);
+    last.set(key, touch);
   }
   return last.values();
 }
@@ -107,21 +108,23 @@ export function touchOf({ master, id }: MinionName): Touched {
   return { kind: 'minion', master, id };
 }
 
-function readPending(all: readonly Row[], atMs: number): Pending | undefined {
-  const rows = all.filter(({ due }) => due === 1);
-  const last = all.at(-1);
+function toPendingChanges(allRows: readonly Row[], atMs: number): Pending | undefined {
+  const rows = allRows.filter(({ due }) => due === 1);
+  const last = allRows.at(-1);
   if (last === undefined || rows.length === 0) return undefined;
-  const minionOf = ({ touched }: Row): MinionName[] => {
-    const read = JSON.parse(touched) as Touched;
-    return read.kind === 'minion' ? [{ master: read.master, id: read.id }] : [];
+  const extractMinion = ({ touched }: Row): MinionName[] => {
+    const parsed = JSON.parse(touched) as Touched;
+    return parsed.kind === 'minion' ? [{ master: parsed.master, id: parsed.id }] : [];
   };
-  const failed = all.filter(({ tries }) => tries > 0);
+  const failed = allRows.filter(({ tries }) => tries > 0);
   return {
     upTo: last.id,
     atMs,
     touched: [...new Set(rows.map(({ touched }) => touched))].map((text) => JSON.parse(text) as Touched),
     rewrite: rows.some(({ rewrite }) => rewrite === 1),
-    gone: rows.filter(({ gone }) => gone === 1).flatMap(minionOf),
-    tries: new Map(failed.flatMap((row) => minionOf(row).map((one) => [nameOf(one), row.tries] as const))),
+    gone: rows.filter(({ gone }) => gone === 1).flatMap(extractMinion),
+    tries: new Map(
+      failed.flatMap((row) => extractMinion(row).map((minion) => [nameOf(minion), row.tries] as const)),
+    ),
   };
 }

@@ -15,7 +15,7 @@ import { comparePillars } from './diff-policies.ts';
 import { readSettled, unreadablePolicies } from './read-settled.ts';
 
 /** How many recent generations to search when explaining why a minion's changes are still pending. */
-const RECENT = 50;
+const RECENT_GENERATIONS = 50;
 
 /**
  * Routes that return the policies that a minion's hooks accepted, for masters with `serve: generation` and for
@@ -61,9 +61,9 @@ async function readAccepted(
 }
 
 function findFailure(store: GenerationStore, minion: string, since = ''): string | undefined {
-  for (const { id, failedCount } of store.history(RECENT)) {
+  for (const { id, failedCount } of store.history(RECENT_GENERATIONS)) {
     if (id <= since) break;
-    const failure = failedCount > 0 && store.find(id)?.failed.find((one) => one.minion === minion);
+    const failure = failedCount > 0 && store.find(id)?.failed.find((entry) => entry.minion === minion);
     if (failure) return failure.reason;
   }
   return undefined;

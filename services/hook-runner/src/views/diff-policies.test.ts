@@ -8,8 +8,8 @@ import { diffPolicies } from './diff-policies.ts';
 test('a diff compares consecutive generations while their folders are being swapped', async () => {
   await using dir = await tempDir('diff');
   const folders = policyFolders(dir.path, 'east', 'web-1');
-  const diffAfter = async (turns: number) => {
-    for (let turn = 0; turn < turns; turn++) await setImmediate();
+  const diffAfter = async (ticks: number) => {
+    for (let tick = 0; tick < ticks; tick++) await setImmediate();
     return await diffPolicies(dir.path, 'east', 'web-1');
   };
   await assert.rejects(diffAfter(0), { code: 'not_found' });
@@ -17,7 +17,7 @@ test('a diff compares consecutive generations while their folders are being swap
   await swapFolders(folders);
   for (let generation = 1; generation <= 20; generation++) {
     await writeNext(folders, `{"v":"${generation}"}`);
-    const reads = Array.from({ length: 10 }, (_, turns) => diffAfter(turns));
+    const reads = Array.from({ length: 10 }, (_, ticks) => diffAfter(ticks));
     const [, ...diffs] = await Promise.all([swapFolders(folders), ...reads]);
     for (const { changes } of diffs) {
       assert.equal(changes.length, 1);

@@ -8,7 +8,7 @@ import { openRunStore, type RunRecord } from '../store/run-store.ts';
 import { viewGenerationDetail, viewRuns } from './history.ts';
 
 const ID = '2026-01-31T12:00:00.000Z';
-const viewOf = (updated: readonly string[], failed: GenerationRecord['failed']) => {
+const buildView = (updated: readonly string[], failed: GenerationRecord['failed']) => {
   const record: GenerationRecord = {
     id: ID,
     endedAt: ID,
@@ -19,26 +19,26 @@ const viewOf = (updated: readonly string[], failed: GenerationRecord['failed']) 
   };
   return viewGenerationDetail({ id: ID }, { find: () => record, isFullyQueued: () => false });
 };
-const names = (count: number, id = 'web') => Array.from({ length: count }, (_, i) => `east/${id}-${i}`);
+const buildNames = (count: number, id = 'web') => Array.from({ length: count }, (_, i) => `east/${id}-${i}`);
 
 test('shows every name for a generation with few minions', () => {
-  const view = viewOf(names(3), [{ minion: 'east/db-1', reason: 'too_large: x' }]);
+  const view = buildView(buildNames(3), [{ minion: 'east/db-1', reason: 'too_large: x' }]);
   assert.deepEqual([view.updated.length, view.failed.length, view.names_left_out], [3, 1, 0]);
 });
 
 test('says how many names were omitted from a large generation, and still counts them all', () => {
-  const failed = names(LIMITS.generationMinions + 1, 'db').map((minion) => ({ minion, reason: 'no' }));
-  const view = viewOf(names(10_000), failed);
-  const most = LIMITS.generationMinions;
-  assert.deepEqual([view.updated.length, view.failed.length], [most, most]);
-  assert.deepEqual([view.updated_count, view.failed_count], [10_000, most + 1]);
-  assert.equal(view.names_left_out, 10_000 - most + 1);
+  const failed = buildNames(LIMITS.generationMinions + 1, 'db').map((minion) => ({ minion, reason: 'no' }));
+  const view = buildView(buildNames(10_000), failed);
+  const maxMinions = LIMITS.generationMinions;
+  assert.deepEqual([view.updated.length, view.failed.length], [maxMinions, maxMinions]);
+  assert.deepEqual([view.updated_count, view.failed_count], [10_000, maxMinions + 1]);
+  assert.equal(view.names_left_out, 10_000 - maxMinions + 1);
 });
 
 test('the longest possible names and reasons fit in one message', () => {
   const long = 'x'.repeat(LIMITS.idBytes - 6);
-  const failed = names(10_000, long).map((minion) => ({ minion, reason: 'é'.repeat(2000) }));
-  const view = viewOf(names(10_000, long), failed);
+  const failed = buildNames(10_000, long).map((minion) => ({ minion, reason: 'é'.repeat(2000) }));
+  const view = buildView(buildNames(10_000, long), failed);
   assert.ok(encode(zGenerationDetail, view).length < LIMITS.natsPayloadBytes);
   assert.ok(view.failed.length > 0 && view.failed.length < LIMITS.generationMinions);
   assert.equal(view.names_left_out, 20_000 - view.updated.length - view.failed.length);
@@ -48,14 +48,14 @@ test('pages runs with large output so that each page fits in one message and no 
   await using dir = await tempDir('history');
   using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
   const text = 'x'.repeat(1000);
-  const nothing = { code: 0, signal: undefined, durationMs: 1, slow: false, droppedBytes: 0 };
+  const emptyFields = { code: 0, signal: undefined, durationMs: 1, slow: false, droppedBytes: 0 };
   for (let i = 0; i < 60; i += 1) {
     const run = { id: `r${i}`, event: 'pillar-changed', subject: '/pillars/1' };
     const ledger = store.ledger(run);
-    for (let k = 0; k < 20; k += 1) {
-      const hook = `${k}-${'n'.repeat(240)}`;
+    for (let hookIndex = 0; hookIndex < 20; hookIndex += 1) {
+      const hook = `${hookIndex}-${'n'.repeat(240)}`;
       ledger.ended({
-        ...nothing,
+        ...emptyFields,
         hook,
         status: 'warning',
         reason: 'é'.repeat(2000),
@@ -87,12 +87,12 @@ test('shows a hook as slow if it exceeded its warning timeout', async () => {
   using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
   const run = { id: 'r', event: 'pillar-changed', subject: '/pillars/1' };
   const ended = { status: 'ok', reason: 'exit code 0', code: 0, signal: undefined, durationMs: 9 } as const;
-  const wrote = { stdout: '', stderr: '', droppedBytes: 0 };
-  for (const slow of [true, false]) store.ledger(run).ended({ hook: `${slow}`, ...ended, ...wrote, slow });
+  const output = { stdout: '', stderr: '', droppedBytes: 0 };
+  for (const slow of [true, false]) store.ledger(run).ended({ hook: `${slow}`, ...ended, ...output, slow });
   store.end(run, { status: 'ok', notRun: [], fault: undefined });
-  const [shown] = viewRuns({ limit: 1 }, store).runs;
+  const [runView] = viewRuns({ limit: 1 }, store).runs;
   assert.deepEqual(
-    shown?.results.map(({ hook, slow }) => `${hook} ${slow}`),
+    runView?.results.map(({ hook, slow }) => `${hook} ${slow}`),
     ['true true', 'false false'],
   );
 });
@@ -106,13 +106,13 @@ test('lists generations with minion counts instead of names', async () => {
     id: ID,
     endedAt: ID,
     status: 'failed',
-    updated: names(3),
+    updated: buildNames(3),
     failed,
     reason: 'some',
   } as const;
   generations.end(record, undefined, [], []);
   assert.deepEqual(
-    generations.history(1).map((one) => ({ ...one })),
+    generations.history(1).map((summary) => ({ ...summary })),
     [{ id: ID, endedAt: ID, status: 'failed', reason: 'some', updatedCount: 3, failedCount: 1 }],
   );
   assert.deepEqual(generations.find(ID), record);
@@ -156,7 +156,7 @@ test('a failure stays unresolved behind any number of other runs, until its subj
   };
   assert.equal(unresolvedAfter('ok', ['a']), undefined);
   assert.equal(unresolvedAfter('error', ['a', 'b']), 'b');
-  assert.equal(unresolvedAfter('ok', names(LIMITS.healthHookRuns)), 'b');
+  assert.equal(unresolvedAfter('ok', buildNames(LIMITS.healthHookRuns)), 'b');
   assert.equal(unresolvedAfter('ok', ['b']), 'a');
   assert.equal(unresolvedAfter('ok', ['/hooks/node-post-acceptance']), undefined);
   assert.equal(unresolvedAfter('error', ['a'], 'policy-generation-started'), 'a');

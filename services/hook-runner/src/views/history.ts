@@ -14,16 +14,18 @@ import { minionNamed } from '../store/touches.ts';
 import { eventNamed } from './list-folders.ts';
 
 /** Enough for a hook's name, exit status and output. */
-const REASON_CHARACTERS = 600;
+const MAX_REASON_CHARS = 600;
 
 /** @throws ColonnadeError `bad_request`, `unavailable` */
 export function viewRuns(
   { event, limit, after, event_ids: withIds, unresolved }: z.output<typeof hooksHistory.request>,
   store: Pick<RunStore, 'history' | 'unresolved'>,
 ): z.output<typeof hooksHistory.response> {
-  const known = event === undefined ? undefined : eventNamed(event);
+  const hookEvent = event === undefined ? undefined : eventNamed(event);
   const rows =
-    unresolved && known ? store.unresolved(known) : store.history(limit + 1, known, placeOf(after));
+    unresolved && hookEvent
+      ? store.unresolved(hookEvent)
+      : store.history(limit + 1, hookEvent, parseCursor(after));
   // Always include at least one run, or a paging caller could never get past an oversized one.
   const runs = takeWithinLimit(
     rows.slice(0, limit).map((row) => viewRun(row, withIds ? row.eventId : undefined)),
@@ -34,7 +36,7 @@ export function viewRuns(
   return { runs, ...next };
 }
 
-function placeOf(after: string | undefined): number | undefined {
+function parseCursor(after: string | undefined): number | undefined {
   if (after === undefined) return undefined;
   if (/^[0-9]{1,15}$/u.test(after)) return Number(after);
   throw new ColonnadeError('bad_request', 'the history cursor is not valid: start from the first page', {
@@ -55,8 +57,8 @@ function viewRun(
     ended_at: endedMs === undefined ? null : new Date(endedMs).toISOString(),
     status: status ?? null,
     ...(fault === undefined ? {} : { fault }),
-    results: results.map(({ hook, status: one, reason, durationMs, slow, said }) => {
-      return { hook, status: one, reason, duration_ms: Math.round(durationMs), message: said, slow };
+    results: results.map(({ hook, status: hookStatus, reason, durationMs, slow, said }) => {
+      return { hook, status: hookStatus, reason, duration_ms: Math.round(durationMs), message: said, slow };
     }),
     not_run: [...notRun],
   };
@@ -68,10 +70,10 @@ export function viewGenerations(
   store: Pick<GenerationStore, 'history'>,
 ): z.output<typeof hooksGenerations.response> {
   const rows = store.history(limit + 1, after);
-  const shown = rows.slice(0, limit);
-  const last = shown.at(-1);
+  const page = rows.slice(0, limit);
+  const last = page.at(-1);
   const next = rows.length > limit && last !== undefined ? { next: last.id } : {};
-  return { generations: shown.map(viewGeneration), ...next };
+  return { generations: page.map(viewGeneration), ...next };
 }
 
 /** @throws ColonnadeError `not_found`, `unavailable` */
@@ -82,10 +84,14 @@ export function viewGenerationDetail(
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
   if (record === undefined) throw new ColonnadeError('not_found', 'no generation has this ID');
-  const updated = takeWithinLimit(record.updated.map(refOf));
+  const updated = takeWithinLimit(record.updated.map(toMinionRef));
   const failed = takeWithinLimit(
     record.failed.map(({ minion, reason }) => {
-      return { ...refOf(minion), reason: clipText(reason, REASON_CHARACTERS), refresh: 'withheld' as const };
+      return {
+        ...toMinionRef(minion),
+        reason: clipText(reason, MAX_REASON_CHARS),
+        refresh: 'withheld' as const,
+      };
     }),
   );
   // End hooks cannot change their generation's status, so their failures are not in its record.
@@ -93,7 +99,7 @@ export function viewGenerationDetail(
   const failures = (findRun(runIdOf(id, event))?.results ?? [])
     .filter(({ status }) => status !== 'ok' && status !== 'warning')
     .map(({ hook, reason, said }) => [`${event}/${hook}`, reason, said].filter(Boolean).join(': '));
-  const all = record.updated.length + record.failed.length;
+  const totalCount = record.updated.length + record.failed.length;
   return {
     ...viewGeneration({
       ...record,
@@ -106,19 +112,19 @@ export function viewGenerationDetail(
     ...(check_queue ? { is_fully_queued: store.isFullyQueued(record) } : {}),
     updated,
     failed,
-    names_left_out: all - updated.length - failed.length,
+    names_left_out: totalCount - updated.length - failed.length,
   };
 }
 
 /**
  * Returns as many leading items as fit within the item limit and half the maximum response size.
- * @param least how many items to keep regardless of size
+ * @param minItems how many items to keep regardless of size
  */
-function takeWithinLimit<T>(items: readonly T[], least = 0): T[] {
-  let left = LIMITS.generationListBytes;
+function takeWithinLimit<T>(items: readonly T[], minItems = 0): T[] {
+  let remainingBytes = LIMITS.generationListBytes;
   return items.slice(0, LIMITS.generationMinions).filter((item, i) => {
-    left -= Buffer.byteLength(JSON.stringify(item)) + 1;
-    return i < least || left >= 0;
+    remainingBytes -= Buffer.byteLength(JSON.stringify(item)) + 1;
+    return i < minItems || remainingBytes >= 0;
   });
 }
 
@@ -127,13 +133,13 @@ function viewGeneration({ id, endedAt, status, reason, updatedCount, failedCount
     id,
     ended_at: endedAt,
     status,
-    ...(reason === undefined ? {} : { reason: clipText(reason, REASON_CHARACTERS) }),
+    ...(reason === undefined ? {} : { reason: clipText(reason, MAX_REASON_CHARS) }),
     updated_count: updatedCount,
     failed_count: failedCount,
   };
 }
 
-function refOf(name: string): { master: string; minion_id: string } {
+function toMinionRef(name: string): { master: string; minion_id: string } {
   const { master, id } = minionNamed(name);
   return { master, minion_id: id };
 }

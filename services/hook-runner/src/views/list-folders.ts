@@ -10,8 +10,8 @@ type Config = Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes' | 'allowedEn
 
 /** @throws ColonnadeError `bad_request` */
 export function eventNamed(name: string): HookEventName {
-  const known = HOOK_EVENT_NAMES.find((one) => one === name);
-  if (known !== undefined) return known;
+  const event = HOOK_EVENT_NAMES.find((candidate) => candidate === name);
+  if (event !== undefined) return event;
   throw new ColonnadeError('bad_request', `unknown hook event: ${name}`, { field: 'event' });
 }
 
@@ -32,7 +32,7 @@ async function viewFolder(
   event: HookEventName,
 ): Promise<HookFolder> {
   const { when, veto, parameters, timeouts } = HOOK_EVENTS[event];
-  const about = {
+  const eventInfo = {
     event,
     when,
     veto,
@@ -40,7 +40,7 @@ async function viewFolder(
   };
   try {
     const { hooks, ignored } = await listHooks(path.join(hooksDir, event), ignoredSuffixes);
-    const given = [...Object.keys(parameters), ...allowedEnv];
+    const providedVariables = [...Object.keys(parameters), ...allowedEnv];
     const views = hooks.map(async ({ name, file, stated, fault, unsafe }) => ({
       name,
       warn_ms: Math.ceil(stated.warnMs ?? timeouts.warnMs),
@@ -48,13 +48,13 @@ async function viewFolder(
       faults: [
         ...stated.faults,
         ...(unsafe === undefined ? [] : [unsafe]),
-        ...(await warnOfUnsetVariables(file, given)),
+        ...(await warnOfUnsetVariables(file, providedVariables)),
       ],
       ...(fault === undefined ? {} : { fault }),
     }));
-    return { ...about, hooks: await Promise.all(views), ignored: [...ignored] };
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    return { ...about, hooks: [], ignored: [], fault: thrown.message };
+    return { ...eventInfo, hooks: await Promise.all(views), ignored: [...ignored] };
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    return { ...eventInfo, hooks: [], ignored: [], fault: error.message };
   }
 }

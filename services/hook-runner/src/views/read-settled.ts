@@ -5,7 +5,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type PolicyFolders, unlessMissing } from '../generation/policy-folders.ts';
 
 /** This is a count instead of a deadline, because a stall of this process also holds up the swap. */
-const TRIES = 200;
+const MAX_TRIES = 200;
 const PAUSE_MS = 10;
 
 export const statIfThere = (file: string): Promise<Stats | undefined> => stat(file).catch(unlessMissing);
@@ -21,7 +21,7 @@ export async function readSettled<T>(
   { current, archive }: PolicyFolders,
   read: () => Promise<T>,
 ): Promise<T | undefined> {
-  for (let tries = 0; tries < TRIES; tries++) {
+  for (let tries = 0; tries < MAX_TRIES; tries++) {
     const folder = await statIfThere(current);
     if (folder !== undefined) {
       const result = await read();

@@ -14,10 +14,10 @@ import type { Runner } from '../runner.ts';
 import { eventNamed } from './list-folders.ts';
 
 type Request = z.output<typeof hooksTry.request>;
-type Answer = z.output<typeof hooksTry.response>;
+type Reply = z.output<typeof hooksTry.response>;
 
 /** Masks variables from the runner's own environment, which may contain secrets. */
-const HIDDEN = '*******';
+const MASK = '*******';
 
 /**
  * Runs an event's hooks manually with the caller's parameters, without triggering the event itself. A dry run only
@@ -25,7 +25,7 @@ const HIDDEN = '*******';
  * @throws ColonnadeError `bad_request`, `unavailable`
  */
 export async function tryHooks(
-  { event: name, parameters: given = {}, dry_run = false, by }: Request,
+  { event: name, parameters: provided = {}, dry_run = false, by }: Request,
   config: HookRunnerConfig,
   deps: {
     runner: Pick<Runner, 'run'>;
@@ -33,50 +33,53 @@ export async function tryHooks(
     nextId: () => string;
   },
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<Reply> {
   const event = eventNamed(name);
-  const parameters = completeParameters(event, given, config);
+  const parameters = completeParameters(event, provided, config);
   const folder = path.join(config.hooksDir, event);
-  const allowed = Object.fromEntries(config.allowedEnv.map((one) => [one, deps.env[one] && HIDDEN]));
+  const allowed = Object.fromEntries(
+    config.allowedEnv.map((variable) => [variable, deps.env[variable] && MASK]),
+  );
   const environment = buildEnvironment(parameters, { ...deps.env, ...allowed }, config.allowedEnv);
-  const answer = { event, folder, environment };
+  const baseReply = { event, folder, environment };
   if (dry_run) {
     const { hooks } = await listHooks(folder, config.ignoredSuffixes);
     const not_run = selectHooks(hooks, parameters).map((hook) => hook.name);
-    return { ...answer, run: null, status: null, results: [], not_run };
+    return { ...baseReply, run: null, status: null, results: [], not_run };
   }
   const id = `hand:${deps.nextId()}`;
   const subject = `/hooks/${event} by ${by}`;
   const result = await deps.runner.run({ id, event, subject, parameters }, HOOK_EVENTS[event].veto, signal);
-  return { ...answer, run: id, ...answerOf(result) };
+  return { ...baseReply, run: id, ...answerOf(result) };
 }
 
 function completeParameters(
   event: HookEventName,
-  given: Readonly<Record<string, string>>,
+  provided: Readonly<Record<string, string>>,
   config: HookRunnerConfig,
 ): Record<string, string> {
-  const wanted = Object.keys(HOOK_EVENTS[event].parameters);
-  const strange = Object.keys(given).filter((one) => !wanted.includes(one));
-  if (strange.length > 0) throw fault(`unknown parameters for ${event}: ${strange.join(', ')}`);
-  const implied = event === 'external-event' ? impliedByEvent(given) : {};
-  const all = { ...knownParameters(event, given, config), ...implied, ...given };
-  const missing = wanted.filter((one) => !Object.hasOwn(all, one));
-  if (missing.length > 0) throw fault(`missing for ${event}: ${missing.join(', ')}`);
-  return Object.fromEntries(wanted.map((one) => [one, all[one] ?? '']));
+  const expectedNames = Object.keys(HOOK_EVENTS[event].parameters);
+  const unknownNames = Object.keys(provided).filter((name) => !expectedNames.includes(name));
+  if (unknownNames.length > 0)
+    throw invalidParametersError(`unknown parameters for ${event}: ${unknownNames.join(', ')}`);
+  const implied = event === 'external-event' ? deriveEventParameters(provided) : {};
+  const merged = { ...buildRunnerParameters(event, provided, config), ...implied, ...provided };
+  const missing = expectedNames.filter((name) => !Object.hasOwn(merged, name));
+  if (missing.length > 0) throw invalidParametersError(`missing for ${event}: ${missing.join(', ')}`);
+  return Object.fromEntries(expectedNames.map((name) => [name, merged[name] ?? '']));
 }
 
 /** Fills in the variables that follow from the given ones: the event's source or service, and its full JSON. */
-function impliedByEvent(given: Readonly<Record<string, string>>): Record<string, string> {
-  const { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_DATA: data } = given;
-  const source = given.COLONNADE_EVENT_SOURCE ?? (service && serviceSource(service));
+function deriveEventParameters(provided: Readonly<Record<string, string>>): Record<string, string> {
+  const { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_DATA: data } = provided;
+  const source = provided.COLONNADE_EVENT_SOURCE ?? (service && serviceSource(service));
   const attributes = JSON.stringify({
     specversion: '1.0',
-    id: given.COLONNADE_EVENT_ID,
+    id: provided.COLONNADE_EVENT_ID,
     source,
-    type: given.COLONNADE_EVENT_TYPE,
-    subject: given.COLONNADE_EVENT_SUBJECT || undefined,
-    time: given.COLONNADE_EVENT_TIME,
+    type: provided.COLONNADE_EVENT_TYPE,
+    subject: provided.COLONNADE_EVENT_SUBJECT || undefined,
+    time: provided.COLONNADE_EVENT_TIME,
   });
   return {
     COLONNADE_EVENT_JSON: `${attributes.slice(0, -1)},"data":${data || 'null'}}`,
@@ -91,34 +94,36 @@ function impliedByEvent(given: Readonly<Record<string, string>>): Record<string,
  * Returns the parameters that only the runner can supply, such as paths. A manual run has no new policies, so the
  * active ones are used instead.
  */
-function knownParameters(
+function buildRunnerParameters(
   event: HookEventName,
   { RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Readonly<Record<string, string>>,
   { stateDir }: HookRunnerConfig,
 ): Record<string, string> {
   const info = infoFiles(stateDir);
-  const known: Record<string, string> = {
+  const parameters: Record<string, string> = {
     COLONNADE_REFRESH_DIR: refreshFolder(stateDir),
     COLONNADE_NODES_PATH: info.minions,
     RUDDER_NODE_IDS_PATH: info.nodeIds,
     RUDDER_ERROR_MESSAGE_PATH: info.failure,
     COLONNADE_ERROR_MESSAGE: '',
   };
-  if (id !== undefined && master !== undefined && isPlain(id) && isPlain(master)) {
+  if (id !== undefined && master !== undefined && isPlainFileName(id) && isPlainFileName(master)) {
     const { current, next, archive } = policyFolders(stateDir, master, id);
-    known.RUDDER_POLICIES_DIRECTORY_CURRENT = current;
-    known.RUDDER_POLICIES_DIRECTORY_NEW = event === 'policy-generation-node-ready' ? current : next;
-    known.RUDDER_POLICIES_DIRECTORY_ARCHIVE = archive;
+    parameters.RUDDER_POLICIES_DIRECTORY_CURRENT = current;
+    parameters.RUDDER_POLICIES_DIRECTORY_NEW = event === 'policy-generation-node-ready' ? current : next;
+    parameters.RUDDER_POLICIES_DIRECTORY_ARCHIVE = archive;
   }
-  const own = HOOK_EVENTS[event].parameters;
-  return Object.fromEntries(Object.entries(known).filter(([name]) => Object.hasOwn(own, name)));
+  const eventParameters = HOOK_EVENTS[event].parameters;
+  return Object.fromEntries(
+    Object.entries(parameters).filter(([name]) => Object.hasOwn(eventParameters, name)),
+  );
 }
 
 /** Whether a string is a plain file name that cannot escape its folder. */
-function isPlain(text: string): boolean {
+function isPlainFileName(text: string): boolean {
   return text !== '' && text !== '.' && text !== '..' && !/[/\\]/u.test(text);
 }
 
-function fault(why: string): ColonnadeError {
-  return new ColonnadeError('bad_request', why, { field: 'parameters' });
+function invalidParametersError(reason: string): ColonnadeError {
+  return new ColonnadeError('bad_request', reason, { field: 'parameters' });
 }

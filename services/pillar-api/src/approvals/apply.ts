@@ -37,21 +37,21 @@ export function isMet({ approvals, approvedBy }: Need): boolean {
  * @throws ColonnadeError `conflict` if approvals are missing
  */
 export async function prepareApply(
-  parts: RotationParts & { events: Pick<Events, 'jobFailed'>; config: { compatibility: Compatibility } },
+  deps: RotationParts & { events: Pick<Events, 'jobFailed'>; config: { compatibility: Compatibility } },
   proposal: Proposal,
   plan: Planned,
   caller: Caller,
 ): Promise<Transition> {
-  const { estate, config } = parts;
+  const { estate, config } = deps;
   const { content, change, outcome, needs, clock } = plan;
-  const lacking = needs.find((need) => !isMet(need));
-  if (lacking !== undefined) throw lacksApprovals(lacking, proposal, plan.digest);
-  const rotations = await requireRotations(parts, content, caller);
+  const unmet = needs.find((need) => !isMet(need));
+  if (unmet !== undefined) throw missingApprovalsError(unmet, proposal, plan.digest);
+  const rotations = await requireRotations(deps, content, caller);
   const approvers = [...new Set(needs.flatMap(({ approvedBy }) => approvedBy))];
-  const by = caller.principal.sub;
-  const approved = approvers.length === 0 ? '' : `, approved by ${approvers.join(', ')}`;
+  const appliedBy = caller.principal.sub;
+  const approverSuffix = approvers.length === 0 ? '' : `, approved by ${approvers.join(', ')}`;
   annotate({
-    [AUDIT_REASON]: `${proposal.reason} (proposal ${proposal.id}${approved}, applied by ${by})`,
+    [AUDIT_REASON]: `${proposal.reason} (proposal ${proposal.id}${approverSuffix}, applied by ${appliedBy})`,
     [AUDIT_APPROVERS]: approvers.join(),
   });
 
@@ -59,45 +59,47 @@ export async function prepareApply(
   const written = nameChanges(
     await describeChanges(estate.store, outcome?.records ?? [], config.compatibility),
   );
-  const applied = endProposal({ ...proposal, ...written }, 'applied', by);
-  const end = putProposal(applied, { type: 'proposal.applied', by });
-  const shared = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
-  const own = (plan.facts?.unguarded ?? [])
+  const applied = endProposal({ ...proposal, ...written }, 'applied', appliedBy);
+  const end = putProposal(applied, { type: 'proposal.applied', by: appliedBy });
+  const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
+  const scopeGuards = (plan.facts?.unguarded ?? [])
     .slice(0, LIMITS.proposalChanges)
     .map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }) as const);
-  const ending = { ...end, mutations: [...end.mutations, shared, ...own] };
+  const ending = { ...end, mutations: [...end.mutations, sharedGuard, ...scopeGuards] };
   const passes = needs.map(({ protection }) => passOf(protection));
   const actor = { ...caller.actor, ...change.actor };
   return {
     proposal: applied,
     change: await runDeferred(
-      parts,
+      deps,
       { ...change, actor, proposal: { passes, ending }, previewed: outcome },
       caller,
     ),
     async finish() {
       const { repository, commit } = proposal;
       if (repository !== undefined && commit !== undefined)
-        await closeReplaced(parts, { repository, commit, by, atMs });
+        await closeReplaced(deps, { repository, commit, by: appliedBy, atMs });
       for (const { id: name, step } of rotations) {
-        await rotateAuthority(parts, caller.principal, { name, step }, caller.call);
+        await rotateAuthority(deps, caller.principal, { name, step }, caller.call);
         noteChange({ verb: 'create', objectRef: { resource: 'authorities', name, subresource: 'rotate' } });
       }
     },
   };
 }
 
-function lacksApprovals(
+function missingApprovalsError(
   { protection, approvals, approvedBy }: Need,
-  { approvals: given }: Proposal,
+  { approvals: givenApprovals }: Proposal,
   digest: string,
 ): ColonnadeError {
-  const needs = `the protection ${protection.id} needs ${quantity(approvals, 'approval')}, and has ${approvedBy.length}`;
-  const earlier = given.filter((one) => one.digest !== digest).map(({ person }) => nameOf(person));
-  const sentences = [needs];
-  if (earlier.length > 0)
-    sentences.push(`Approvals of an earlier plan no longer count (${earlier.join(', ')})`);
-  if (given.length - earlier.length > approvedBy.length)
+  const requirement = `the protection ${protection.id} needs ${quantity(approvals, 'approval')}, and has ${approvedBy.length}`;
+  const staleApprovers = givenApprovals
+    .filter((approval) => approval.digest !== digest)
+    .map(({ person }) => nameOf(person));
+  const sentences = [requirement];
+  if (staleApprovers.length > 0)
+    sentences.push(`Approvals of an earlier plan no longer count (${staleApprovers.join(', ')})`);
+  if (givenApprovals.length - staleApprovers.length > approvedBy.length)
     sentences.push('Approvals made with a token that was deleted or has expired do not count');
   sentences.push(`Its approvers are ${protection.approvers.join(', ')}`);
   return new ColonnadeError('conflict', sentences.join('. '));
@@ -107,11 +109,11 @@ function lacksApprovals(
  * Returns the CA rotations in a proposal, after checking that the caller may run them. They run in crypto-kms, which
  * needs a grant from an admin.
  */
-async function requireRotations(parts: RotationParts, { mutations }: Content, { principal, call }: Caller) {
-  const rotations = mutations.filter((one) => one.kind === 'authority.rotate');
+async function requireRotations(deps: RotationParts, { mutations }: Content, { principal, call }: Caller) {
+  const rotations = mutations.filter((mutation) => mutation.kind === 'authority.rotate');
   for (const { id, step } of rotations) {
     requirePermission(principal.access.whole, 'key:write');
-    if ((await requireRotatable(parts, id, call)) !== step)
+    if ((await requireRotatable(deps, id, call)) !== step)
       throw new ColonnadeError(
         'conflict',
         'the CA rotation has advanced since the proposal was made; close the proposal and propose again',

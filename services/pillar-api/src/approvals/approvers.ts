@@ -24,11 +24,11 @@ export async function findStuckProtections(
     const usable = countApprovers(protection, tokens, issuers);
     if (usable >= approvals) return [];
     const title = `The protection ${id} needs ${quantity(approvals, 'approval')}, but has ${quantity(usable, 'usable approver')}`;
-    const needs =
+    const requirement =
       issuers.signInSettings?.people === undefined
         ? 'An approver needs a valid token that can read the whole estate, and that is older than the protection or listed with --token'
         : 'Only people who sign in can approve';
-    const detail = `${needs}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency".`;
+    const detail = `${requirement}. If they are gone, an admin can protect the same minions under another name, and then run "colonnade protection delete ${id} --emergency".`;
     return [{ check: 'approvers', about: id, problem: { urgency: 'soon', title, detail } }];
   });
 }

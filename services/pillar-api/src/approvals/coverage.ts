@@ -5,28 +5,33 @@ import { everyRow } from '../estate/estate.ts';
 import { keyOf } from '../minions/reach.ts';
 
 type Store = Pick<EstateStore, 'listMinions' | 'getBranch'>;
-type Side = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
+type Coverage = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
 
-const MINIONS_NAMED = 10;
+const MAX_LISTED_MINIONS = 10;
 
 /** `before` is undefined for a new protection, and `after` for a deleted one. */
 export async function notesOnCoverage(
   store: Store,
   id: string,
-  before: Side,
-  after: Side,
+  before: Coverage,
+  after: Coverage,
 ): Promise<string[]> {
   const notes: string[] = [];
-  const [was, is] = [before, after].map(
-    (side) => side && (side.collection === undefined ? 'all minions' : `collection ${side.collection}`),
+  const [previous, current] = [before, after].map(
+    (coverage) =>
+      coverage && (coverage.collection === undefined ? 'all minions' : `collection ${coverage.collection}`),
   );
-  if (was !== is) {
-    const lost = before === undefined ? [] : await findLost(store, before, after);
-    const named = `${lost.slice(0, MINIONS_NAMED).join(', ')}${lost.length > MINIONS_NAMED ? ' and others' : ''}`;
+  if (previous !== current) {
+    const uncovered = before === undefined ? [] : await findUncoveredMinions(store, before, after);
+    const minionList = `${uncovered.slice(0, MAX_LISTED_MINIONS).join(', ')}${uncovered.length > MAX_LISTED_MINIONS ? ' and others' : ''}`;
     const change =
-      is === undefined ? `stop covering ${was}` : `cover ${is}${was ? ` instead of ${was}` : ''}`;
+      current === undefined
+        ? `stop covering ${previous}`
+        : `cover ${current}${previous ? ` instead of ${previous}` : ''}`;
     const loss =
-      lost.length === 0 ? '' : ` ${quantity(lost.length, 'minion')} will lose this protection: ${named}.`;
+      uncovered.length === 0
+        ? ''
+        : ` ${quantity(uncovered.length, 'minion')} will lose this protection: ${minionList}.`;
     notes.push(`The protection ${id} will ${change}.${loss}`);
   }
   if (after?.via !== undefined && after.via !== before?.via)
@@ -34,21 +39,22 @@ export async function notesOnCoverage(
   return notes;
 }
 
-async function findLost(store: Store, before: Side, after: Side): Promise<string[]> {
+async function findUncoveredMinions(store: Store, before: Coverage, after: Coverage): Promise<string[]> {
   if (after !== undefined && after.collection === undefined) return [];
   const branches = new Map<string, string[]>();
-  const lost: string[] = [];
+  const uncovered: string[] = [];
   for await (const minion of everyRow((page) => store.listMinions({}, page))) {
     for (const id of minion.collections)
       if (!branches.has(id))
         branches.set(
           id,
-          (await store.getBranch(id)).map((one) => one.id),
+          (await store.getBranch(id)).map((collection) => collection.id),
         );
-    const above = minion.collections.flatMap((id) => branches.get(id) ?? []);
-    const isCovered = (side: Side) =>
-      side !== undefined && (side.collection === undefined || above.includes(side.collection));
-    if (isCovered(before) && !isCovered(after)) lost.push(keyOf(minion));
+    const ancestorIds = minion.collections.flatMap((id) => branches.get(id) ?? []);
+    const isCovered = (coverage: Coverage) =>
+      coverage !== undefined &&
+      (coverage.collection === undefined || ancestorIds.includes(coverage.collection));
+    if (isCovered(before) && !isCovered(after)) uncovered.push(keyOf(minion));
   }
-  return lost;
+  return uncovered;
 }

@@ -18,11 +18,11 @@ import { moveSecrets, readMoveSources } from '../secrets/outlines/move.ts';
 import { unsealValue } from '../secrets/unseal.ts';
 
 type Caller = { principal: Principal; call: Call };
-type Parts = { store: Estate['store']; kms: Kms };
+type Deps = { store: Estate['store']; kms: Kms };
 
 /** Returns the mutation that replaces a placeholder. */
 async function runStep(
-  parts: Parts,
+  deps: Deps,
   caller: Caller,
   mutation: Mutation,
   deferred: Deferred,
@@ -30,15 +30,15 @@ async function runStep(
   if (deferred.step === 'move') {
     const hint = 'this proposal moves secrets, so ask someone who has that permission to apply it';
     requirePermission(caller.principal.access.whole, 'secret:reveal', hint);
-    return withFinalValue(mutation, await moveSecrets(parts, caller, deferred, newValueOf(mutation)));
+    return withFinalValue(mutation, await moveSecrets(deps, caller, deferred, newValueOf(mutation)));
   }
-  const pillar = await findPermitted(parts.store, caller.principal, mutation, deferred);
+  const pillar = await requireRevealablePillar(deps.store, caller.principal, mutation, deferred);
   const { pid, tick: expectTick } = pillar;
   return {
     kind: 'pillar.update',
     pid,
     expectTick,
-    ...(await unsealValue(parts.kms, caller, pillar, deferred)),
+    ...(await unsealValue(deps.kms, caller, pillar, deferred)),
   };
 }
 
@@ -54,10 +54,12 @@ export async function runDeferred(
 ): Promise<Change> {
   if (!change.mutations.some(deferredOf)) return change;
   const mutations: Mutation[] = [];
-  for (const one of change.mutations) {
-    const deferred = deferredOf(one);
+  for (const mutation of change.mutations) {
+    const deferred = deferredOf(mutation);
     mutations.push(
-      deferred === undefined ? one : await runStep({ store: estate.store, kms }, caller, one, deferred),
+      deferred === undefined
+        ? mutation
+        : await runStep({ store: estate.store, kms }, caller, mutation, deferred),
     );
   }
   return { ...change, mutations, previewed: undefined };
@@ -70,19 +72,19 @@ export async function mayRunDeferred(
   mutations: readonly Mutation[],
 ): Promise<boolean> {
   try {
-    for (const one of mutations) {
-      const deferred = deferredOf(one);
+    for (const mutation of mutations) {
+      const deferred = deferredOf(mutation);
       if (deferred?.step === 'move') await readMoveSources(store, principal, deferred);
-      else if (deferred !== undefined) await findPermitted(store, principal, one, deferred);
+      else if (deferred !== undefined) await requireRevealablePillar(store, principal, mutation, deferred);
     }
     return true;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError && !thrown.retryable) return false;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError && !error.retryable) return false;
+    throw error;
   }
 }
 
-async function findPermitted(
+async function requireRevealablePillar(
   store: Estate['store'],
   principal: Principal,
   mutation: Mutation,
@@ -90,8 +92,9 @@ async function findPermitted(
 ): Promise<PillarRecord> {
   const pillar = await store.getPillar(pidOf(mutation) ?? '');
   if (pillar?.tick !== tick) {
-    const why = 'the secret has changed since the proposal was made; close the proposal and propose again';
-    throw new ColonnadeError('precondition_failed', why, { reason: 'outdated' });
+    const message =
+      'the secret has changed since the proposal was made; close the proposal and propose again';
+    throw new ColonnadeError('precondition_failed', message, { reason: 'outdated' });
   }
   const hint = 'applying this proposal decrypts a secret, so ask its author or an approver who may reveal it';
   await requireOn(principal, 'secret:reveal', pillar, hint);

@@ -25,25 +25,31 @@ export async function withDeparture(
   compatibility: Compatibility,
 ): Promise<{ effects: Effects; notes: string[] }> {
   const minions = ofKind(records, 'minion');
-  const gone = minions.find(({ after }) => after === undefined)?.before;
-  if (gone === undefined) return { effects, notes: [] };
+  const departed = minions.find(({ after }) => after === undefined)?.before;
+  if (departed === undefined) return { effects, notes: [] };
   const { before: replaced, after: successor } = minions.find(({ after }) => after !== undefined) ?? {};
-  const { mutations, notes } = await (successor ? asMoved(store, gone, successor) : asDeleted(store, gone));
-  const ofHost = await findEffects(store, references, mutations, {
+  const { mutations, notes } = await (successor
+    ? simulateMove(store, departed, successor)
+    : simulateDeletion(store, departed));
+  const hostEffects = await findEffects(store, references, mutations, {
     compatibility,
-    among: [minionEnv(gone.id, gone.master)],
+    among: [minionEnv(departed.id, departed.master)],
   });
   // A minion that already has the new name may be another host, so its rows stay.
-  const shown = replaced === undefined ? ofHost : joinEffects(effects, ofHost);
-  return { effects: { ...shown, ...(effects.misfits && { misfits: effects.misfits }) }, notes };
+  const shownEffects = replaced === undefined ? hostEffects : joinEffects(effects, hostEffects);
+  return { effects: { ...shownEffects, ...(effects.misfits && { misfits: effects.misfits }) }, notes };
 }
 
 /** Mutations that would have the same result without changing the minion's name. They are never written. */
-type InPlace = { mutations: Mutation[]; notes: string[] };
+type SimulatedDeparture = { mutations: Mutation[]; notes: string[] };
 
-async function asMoved(store: Store, gone: MinionRecord, successor: MinionRecord): Promise<InPlace> {
-  const { master, id } = gone;
-  const mutations = [placed(gone, namedCollections(successor), successor.byRule ?? [])];
+async function simulateMove(
+  store: Store,
+  departed: MinionRecord,
+  successor: MinionRecord,
+): Promise<SimulatedDeparture> {
+  const { master, id } = departed;
+  const mutations = [buildMinionPut(departed, namedCollections(successor), successor.byRule ?? [])];
   const destination = await store.getMaster(successor.master);
   if (destination)
     mutations.push({ kind: 'master.put', expect: undefined, record: { ...destination, id: master } });
@@ -54,22 +60,22 @@ async function asMoved(store: Store, gone: MinionRecord, successor: MinionRecord
       expect: undefined,
       record: { master, id, facts: inventory.facts },
     });
-  const note = `The effects on ${keyOf(gone)} compare its current pillar with the one that it will get as ${keyOf(successor)}.`;
+  const note = `The effects on ${keyOf(departed)} compare its current pillar with the one that it will get as ${keyOf(successor)}.`;
   return { mutations, notes: [note] };
 }
 
-async function asDeleted(store: Store, gone: MinionRecord): Promise<InPlace> {
-  const { master, id } = gone;
+async function simulateDeletion(store: Store, departed: MinionRecord): Promise<SimulatedDeparture> {
+  const { master, id } = departed;
   if ((await store.getMaster(master))?.onUnknownMinion === 'refuse') {
-    const note = `${master} refuses unregistered minions, so ${keyOf(gone)} also loses all the pillars that the effects do not list.`;
-    return { mutations: [placed(gone, [], [])], notes: [note] };
+    const note = `${master} refuses unregistered minions, so ${keyOf(departed)} also loses all the pillars that the effects do not list.`;
+    return { mutations: [buildMinionPut(departed, [], [])], notes: [note] };
   }
-  const note = `If ${keyOf(gone)} asks for its pillar again, it is registered as a new minion without an inventory. The effects compare its current pillar with that one.`;
+  const note = `If ${keyOf(departed)} asks for its pillar again, it is registered as a new minion without an inventory. The effects compare its current pillar with that one.`;
   const byRule = await findRuled(store, { master, id, facts: undefined });
-  return { mutations: [placed(gone, [], byRule)], notes: [note] };
+  return { mutations: [buildMinionPut(departed, [], byRule)], notes: [note] };
 }
 
-function placed(
+function buildMinionPut(
   { master, id, registeredBy }: MinionRecord,
   collections: readonly string[],
   byRule: readonly string[],

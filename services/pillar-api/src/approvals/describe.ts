@@ -20,7 +20,7 @@ import { keyOf } from '../minions/reach.ts';
 type Store = Pick<EstateStore, 'getVersion'>;
 
 /** `isSecret` is true if the change may give the record's secrets new values. */
-type Described = Compared & { isSecret?: boolean; replaced?: readonly Replaced[] };
+type DescribedChange = Compared & { isSecret?: boolean; replaced?: readonly Replaced[] };
 
 /** Describes changed records. Values are shown in their file form, so they contain no secrets. */
 export async function describeChanges(
@@ -31,7 +31,7 @@ export async function describeChanges(
   const rows: ProposalRow[] = [];
   for (const record of records) {
     if (record.kind === 'pillar') rows.push(...(await describeWithVerb(store, record, compatibility)));
-    else if (record.kind !== 'history') rows.push(...rowsOf(compare(record)));
+    else if (record.kind !== 'history') rows.push(...buildRows(compareRecord(record)));
   }
   return rows;
 }
@@ -39,9 +39,9 @@ export async function describeChanges(
 /**
  * Builds the rows for one change. A secret's file form doesn't show a new value, so a changed secret gets an extra row.
  */
-function rowsOf(described: Described): ChangeRow[] {
-  const { kind, scope, name, isSecret = false } = described;
-  const rows = visibleRows(described);
+function buildRows(change: DescribedChange): ChangeRow[] {
+  const { kind, scope, name, isSecret = false } = change;
+  const rows = buildVisibleRows(change);
   const path = name === undefined ? '' : writeReference(name, []);
   const mayHideChange = isSecret && rows.every(({ secret }) => !secret);
   return rows.length === 0 || mayHideChange
@@ -49,11 +49,13 @@ function rowsOf(described: Described): ChangeRow[] {
     : rows;
 }
 
-function visibleRows({ replaced = [], ...compared }: Described): ChangeRow[] {
+function buildVisibleRows({ replaced = [], ...compared }: DescribedChange): ChangeRow[] {
   const { kind, scope } = compared;
   return [
     ...changeRows(compared),
-    ...replaced.map((one): ChangeRow => ({ op: 'update', kind, scope, ...one, secret: true })),
+    ...replaced.map(
+      (replacement): ChangeRow => ({ op: 'update', kind, scope, ...replacement, secret: true }),
+    ),
   ];
 }
 
@@ -63,13 +65,14 @@ async function describeWithVerb(
   { id, before, after, isPurged, isRestored, deferred }: PillarChange & { id: string },
   compatibility: Compatibility,
 ): Promise<ProposalRow[]> {
-  const named = (verb: string) => (row: ProposalRow) => ({ ...row, path: `${row.path} (${verb})` });
+  const withVerb = (verb: string) => (row: ProposalRow) => ({ ...row, path: `${row.path} (${verb})` });
   // A deleted pillar can be purged too.
-  if (isPurged) return describePillar(before ?? (await store.getVersion(id)), undefined).map(named('purge'));
-  if (isRestored) return describePillar(before, after, compatibility).map(named('restore'));
+  if (isPurged)
+    return describePillar(before ?? (await store.getVersion(id)), undefined).map(withVerb('purge'));
+  if (isRestored) return describePillar(before, after, compatibility).map(withVerb('restore'));
   if (compatibility === '0.4' && before && after && isMoved(before, after)) {
     const verb = before.pillarenv === after.pillarenv ? 'rename' : 'move';
-    return describePillar(before, after, compatibility).map(named(verb));
+    return describePillar(before, after, compatibility).map(withVerb(verb));
   }
   if (deferred?.step !== 'unseal' || before === undefined) return describePillar(before, after);
   const path = `${writeReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
@@ -82,33 +85,33 @@ export function describePillar(
   after: PillarDraft | undefined,
   compatibility?: Compatibility,
 ): ProposalRow[] {
-  const place = after ?? before;
-  if (place === undefined) return [];
-  const [old, now] = [before && pillarForm(before), after && pillarForm(after)];
+  const pillar = after ?? before;
+  if (pillar === undefined) return [];
+  const [previous, current] = [before && pillarForm(before), after && pillarForm(after)];
   const isSecret = before !== undefined && after !== undefined && hasOtherSecrets(before, after);
-  const described: Described = {
+  const change: DescribedChange = {
     kind: 'pillar',
-    scope: nameEnv(place.pillarenv),
-    name: place.name,
-    before: old?.form,
-    after: now?.form,
-    hidden: [old?.hidden ?? false, now?.hidden ?? false],
-    replaced: isSecret ? findReplacedSecrets(place.name, before.value, after.value) : [],
+    scope: nameEnv(pillar.pillarenv),
+    name: pillar.name,
+    before: previous?.form,
+    after: current?.form,
+    hidden: [previous?.hidden ?? false, current?.hidden ?? false],
+    replaced: isSecret ? findReplacedSecrets(pillar.name, before.value, after.value) : [],
   };
-  if (before === undefined || !isMoved(before, place)) return rowsOf({ ...described, isSecret });
+  if (before === undefined || !isMoved(before, pillar)) return buildRows({ ...change, isSecret });
   if (compatibility === '0.4') {
     // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
-    const unseen = visibleRows({ ...described, before: described.after });
+    const extraRows = buildVisibleRows({ ...change, before: change.after });
     // If the diff masks a value that is becoming secret, the deletion must not show it.
-    const isMasked = changeRows(described).some((row) => row.before === SECRET_MASK);
-    const deleted = describePillar(before, undefined).map((row) =>
+    const isMasked = changeRows(change).some((row) => row.before === SECRET_MASK);
+    const deletionRows = describePillar(before, undefined).map((row) =>
       isMasked ? { ...row, before: SECRET_MASK } : row,
     );
-    return [...deleted, ...describePillar(undefined, after), ...unseen];
+    return [...deletionRows, ...describePillar(undefined, after), ...extraRows];
   }
   // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
   const from = { scope: nameEnv(before.pillarenv), name: before.name };
-  return [moveRow(described, from), ...visibleRows(described)];
+  return [moveRow(change, from), ...buildVisibleRows(change)];
 }
 
 function isMoved(before: PillarDraft, after: PillarDraft): boolean {
@@ -116,47 +119,49 @@ function isMoved(before: PillarDraft, after: PillarDraft): boolean {
 }
 
 /** Whether the pillar's secrets have changed. Fields are compared by ID, which changes whenever the value does. */
-export function hasOtherSecrets(was: PillarDraft | undefined, is: PillarDraft): boolean {
-  const secretsOf = ({ value, isSecret }: PillarDraft) =>
+export function hasOtherSecrets(before: PillarDraft | undefined, after: PillarDraft): boolean {
+  const fingerprintSecrets = ({ value, isSecret }: PillarDraft) =>
     readOutline(value)
       ?.sealed.map(({ id }) => id)
       .sort()
       .join() ?? (isSecret ? canonicalText(value) : '');
-  return (was === undefined ? '' : secretsOf(was)) !== secretsOf(is);
+  return (before === undefined ? '' : fingerprintSecrets(before)) !== fingerprintSecrets(after);
 }
 
-function compare(record: RecordChange): Described {
+function compareRecord(record: RecordChange): DescribedChange {
   const { kind, id, master } = record;
   const scope = `${kind === 'inventory' ? 'inventory of' : kind} ${master === undefined ? id : keyOf({ master, id })}`;
-  const as = <R>(
+  const compareWith = <R>(
     { before, after }: { before: R | undefined; after: R | undefined },
-    show: (side: R) => Value,
+    toValue: (side: R) => Value,
   ) => ({
     kind,
     scope,
-    before: before && show(before),
-    after: after && show(after),
+    before: before && toValue(before),
+    after: after && toValue(after),
   });
-  const fields = (...names: string[]) => as<object>(record, (side) => pick(side, names));
+  const compareFields = (...names: string[]) =>
+    compareWith<object>(record, (side) => pickFields(side, names));
   switch (record.kind) {
     case 'schema': {
       const { collectionId, name } = record.after ?? record.before ?? {};
-      const of = collectionId === undefined ? 'base' : nameScope({ kind: 'collection', id: collectionId });
-      return { ...as(record, (side) => outlineOf(schemaForm(side))), scope: of, name };
+      const schemaScope =
+        collectionId === undefined ? 'base' : nameScope({ kind: 'collection', id: collectionId });
+      return { ...compareWith(record, (side) => outlineOf(schemaForm(side))), scope: schemaScope, name };
     }
     case 'collection':
-      return as(record, collectionForm);
+      return compareWith(record, collectionForm);
     case 'minion':
-      return as(record, (side) => [...namedCollections(side)]);
+      return compareWith(record, (side) => [...namedCollections(side)]);
     case 'repository':
-      return fields('owns', 'trusts');
+      return compareFields('owns', 'trusts');
     case 'protection':
-      return fields(...PROTECTION_FIELDS);
+      return compareFields(...PROTECTION_FIELDS);
     case 'authority':
-      return fields('step');
+      return compareFields('step');
   }
-  if (record.kind === 'inventory' && record.after) return as(record, ({ facts }) => facts);
-  if (record.kind === 'master' && record.after) return fields('envs', 'onUnknownMinion', 'serve');
+  if (record.kind === 'inventory' && record.after) return compareWith(record, ({ facts }) => facts);
+  if (record.kind === 'master' && record.after) return compareFields('envs', 'onUnknownMinion', 'serve');
   // The rest are only named. Templates, tasks and services get here through an emergency import.
   return { kind, scope, before: null, after: null };
 }
@@ -164,10 +169,12 @@ function compare(record: RecordChange): Described {
 const PROTECTION_FIELDS = ['collection', 'approvers', 'approvals', 'via', 'trusted', 'onCall', 'tokens'];
 
 /** Picks the named fields from a record and converts their names to the API's snake case. */
-function pick(record: object, names: readonly string[]): Value {
-  const given = names.flatMap((name) => {
+function pickFields(record: object, names: readonly string[]): Value {
+  const entries = names.flatMap((name) => {
     const field = (record as Record<string, unknown>)[name];
-    return field === undefined ? [] : [[name.replace(/[A-Z]/gu, (c) => `_${c.toLowerCase()}`), field]];
+    return field === undefined
+      ? []
+      : [[name.replace(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`), field]];
   });
-  return fromPlain(Object.fromEntries(given));
+  return fromPlain(Object.fromEntries(entries));
 }

@@ -28,7 +28,7 @@ export type DraftParts = Pick<Estate, 'store' | 'write'> & {
   hasOlderApi(): Promise<boolean>;
 };
 
-type Draft = Offered & {
+type ProposalDraft = Offered & {
   author: Person;
   protections: readonly ProtectionRecord[];
   skipped?: readonly string[];
@@ -36,28 +36,32 @@ type Draft = Offered & {
 };
 
 /** The maximum number of changes that a proposal still lists after its values are dropped. */
-const CHANGES_NAMED = 100;
+const MAX_LISTED_CHANGES = 100;
 
 export function nameChanges(
   rows: readonly ProposalRow[],
-  more = 0,
+  omittedCount = 0,
 ): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
-  const { changes, moves } = separateMoves(rows.slice(0, CHANGES_NAMED));
+  const { changes, moves } = separateMoves(rows.slice(0, MAX_LISTED_CHANGES));
   return {
     changes: changes.map(({ op, kind, scope, path }) => ({ op, kind, scope, path })),
-    changesMore: Math.max(0, rows.length - CHANGES_NAMED) + more,
+    changesMore: Math.max(0, rows.length - MAX_LISTED_CHANGES) + omittedCount,
     moves,
   };
 }
 
-export function draftProposal(draft: Draft, rows: readonly ProposalRow[], state: ProposalState): Proposal {
+export function draftProposal(
+  draft: ProposalDraft,
+  rows: readonly ProposalRow[],
+  state: ProposalState,
+): Proposal {
   const { content, more, author, protections, repository, commit, planned, fileSecrets, renames } = draft;
   const { mutations } = content;
   const createdAtMs = Date.now();
   return {
     id: newProposalId(createdAtMs),
     state,
-    pids: mutations.flatMap((one) => pidOf(one) ?? []),
+    pids: mutations.flatMap((mutation) => pidOf(mutation) ?? []),
     tick: 0,
     reason: currentReason() ?? `Apply ${commit}`,
     author,
@@ -79,40 +83,42 @@ export function draftProposal(draft: Draft, rows: readonly ProposalRow[], state:
  * Stores a write as a proposal. A repeated `apply` gets its existing open proposal back.
  * @throws ColonnadeError `too_large` | `unprocessable` | `conflict` | any store error
  */
-export async function propose(parts: DraftParts, draft: Draft): Promise<Proposal> {
-  const { store, write } = parts;
-  const since = (await parts.hasOlderApi()) ? undefined : (await readChanges(store)).clock.tick;
+export async function propose(deps: DraftParts, draft: ProposalDraft): Promise<Proposal> {
+  const { store, write } = deps;
+  const since = (await deps.hasOlderApi()) ? undefined : (await readChanges(store)).clock.tick;
   const by = nameOf(draft.author);
-  const mutations = await withTicks(store, draft.content.mutations);
+  const mutations = await pinVersions(store, draft.content.mutations);
   const text = writeProposed({ ...draft.content, mutations });
   // Compare with the pinned versions, because a scheduled rotation may already have replaced one.
   const rows = await describeOutdated(
     store,
     { ...draft.content, mutations },
     true,
-    parts.config.compatibility,
+    deps.config.compatibility,
   );
   checkReadable(draft, text, rows);
-  const offered = await findOffer(store, mutations);
-  const sealed = offered && (await store.listRepositories()).length > 0 ? offered : undefined;
+  const offer = await findOffer(store, mutations);
+  const sealed = offer && (await store.listRepositories()).length > 0 ? offer : undefined;
   const isForGit = draft.isForGit || undefined;
   if (isForGit && sealed === undefined) {
-    const why = offered ? 'there is no repository' : 'this is not a new secret for a single pillar';
-    throw new ColonnadeError('unprocessable', `not proposed for git, because ${why}`, { field: 'propose' });
+    const reason = offer ? 'there is no repository' : 'this is not a new secret for a single pillar';
+    throw new ColonnadeError('unprocessable', `not proposed for git, because ${reason}`, {
+      field: 'propose',
+    });
   }
   const proposal = { ...draftProposal(draft, rows, 'open'), since, sealed, isForGit };
-  const own = (await readOpenProposals(store)).filter(
+  const ownProposals = (await readOpenProposals(store)).filter(
     ({ author, expiresAtMs }) => nameOf(author) === by && expiresAtMs > Date.now(),
   );
-  const twin = own.find(
+  const duplicate = ownProposals.find(
     ({ repository, commit }) => commit && commit === proposal.commit && repository === proposal.repository,
   );
-  if (twin !== undefined && twin.planned === proposal.planned) return twin;
-  if (twin !== undefined) {
-    await close(parts, twin, by, `replaced by ${proposal.id}`);
-  } else if (own.length >= LIMITS.proposalsPerAuthor) {
-    const why = `you have ${LIMITS.proposalsPerAuthor} open proposals: close one first`;
-    throw new ColonnadeError('conflict', why, { field: 'propose' });
+  if (duplicate !== undefined && duplicate.planned === proposal.planned) return duplicate;
+  if (duplicate !== undefined) {
+    await close(deps, duplicate, by, `replaced by ${proposal.id}`);
+  } else if (ownProposals.length >= LIMITS.proposalsPerAuthor) {
+    const message = `you have ${LIMITS.proposalsPerAuthor} open proposals: close one first`;
+    throw new ColonnadeError('conflict', message, { field: 'propose' });
   }
   const { clock } = await write({ by, ...putProposal(proposal, { type: 'proposal.created', by }, text) });
   return { ...proposal, tick: clock.tick };
@@ -128,17 +134,17 @@ export function checkReadable(
   rows: readonly ChangeRow[],
 ): void {
   if (records.some(({ kind }) => kind === 'task' || kind === 'template' || kind === 'service')) {
-    const why =
+    const message =
       'a proposal cannot contain tasks, templates or services. Nothing was written: import them separately';
-    throw new ColonnadeError('unprocessable', why, { field: 'propose' });
+    throw new ColonnadeError('unprocessable', message, { field: 'propose' });
   }
-  const replaced = rows.reduce((sum, { before = null }) => sum + canonicalBytes(before).length, 0);
-  const bytes = Math.max(Buffer.byteLength(text), replaced);
+  const replacedBytes = rows.reduce((sum, { before = null }) => sum + canonicalBytes(before).length, 0);
+  const bytes = Math.max(Buffer.byteLength(text), replacedBytes);
   if (more === 0 && bytes <= LIMITS.proposalBytes && rows.length <= LIMITS.proposalRows) return;
-  const most = `${LIMITS.proposalChanges} records, ${LIMITS.proposalRows} fields and ${LIMITS.proposalBytes / 2 ** 20} MiB`;
+  const limits = `${LIMITS.proposalChanges} records, ${LIMITS.proposalRows} fields and ${LIMITS.proposalBytes / 2 ** 20} MiB`;
   throw new ColonnadeError(
     'too_large',
-    `a proposal can change at most ${most}. Nothing was written: split the change`,
+    `a proposal can change at most ${limits}. Nothing was written: split the change`,
   );
 }
 
@@ -146,11 +152,15 @@ export function checkReadable(
  * Pins each pillar to its current version, even if the original write was unconditional. The proposal's edits are the
  * differences from that version.
  */
-async function withTicks(store: Estate['store'], mutations: readonly Mutation[]): Promise<Mutation[]> {
-  const filled: Mutation[] = [];
-  for (const one of mutations) {
-    const isOpen = 'expectTick' in one && 'pid' in one && one.expectTick === undefined;
-    filled.push(isOpen ? ({ ...one, expectTick: (await store.getPillar(one.pid))?.tick } as Mutation) : one);
+async function pinVersions(store: Estate['store'], mutations: readonly Mutation[]): Promise<Mutation[]> {
+  const pinned: Mutation[] = [];
+  for (const mutation of mutations) {
+    const isUnpinned = 'expectTick' in mutation && 'pid' in mutation && mutation.expectTick === undefined;
+    pinned.push(
+      isUnpinned
+        ? ({ ...mutation, expectTick: (await store.getPillar(mutation.pid))?.tick } as Mutation)
+        : mutation,
+    );
   }
-  return filled;
+  return pinned;
 }

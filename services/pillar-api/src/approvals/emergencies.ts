@@ -22,13 +22,13 @@ export function createEmergencyReader(estate: { store: Store }): () => Promise<P
   let from = '';
   return async () => {
     const recent = idPrefixAt(Date.now() - CLOCK_SKEW_MS);
-    const all = await Array.fromAsync(
+    const emergencies = await Array.fromAsync(
       everyRow((page) => estate.store.listProposals('overridden', { ...page, from })),
       readProposal,
     );
-    const oldest = all.findLast(isWaiting)?.id ?? recent;
+    const oldest = emergencies.findLast(isWaiting)?.id ?? recent;
     from = [oldest, recent].sort()[0] ?? recent;
-    return all.filter(isWaiting);
+    return emergencies.filter(isWaiting);
   };
 }
 
@@ -40,7 +40,7 @@ export async function readEmergencyIds(
   store: Store,
   versions: readonly Pick<PillarVersion, 'updatedAtMs'>[],
 ): Promise<Map<number, string>> {
-  const oldestMs = Math.min(Date.now(), ...versions.map((one) => one.updatedAtMs));
+  const oldestMs = Math.min(Date.now(), ...versions.map((version) => version.updatedAtMs));
   const from = idPrefixAt(oldestMs - CLOCK_SKEW_MS);
   const ids = new Map<number, string>();
   for await (const record of everyRow((page) => store.listProposals('overridden', { ...page, from }))) {
@@ -53,7 +53,7 @@ export async function readEmergencyIds(
 /** Returns a function that reports the unacknowledged emergency changes. It throws ColonnadeError `unavailable`. */
 export function createEmergencySearch(store: Store): () => Promise<Finding[]> {
   const read = createEmergencyReader({ store });
-  return async () => findingsOf(await read());
+  return async () => toFindings(await read());
 }
 
 /**
@@ -63,13 +63,13 @@ export function createEmergencySearch(store: Store): () => Promise<Finding[]> {
 export function asReviewed(protection: ProtectionRecord, emergencies: readonly Proposal[]): Reviewed {
   let reviewed: Reviewed = protection;
   for (const emergency of emergencies) {
-    const former = unacknowledged(emergency).find(({ id }) => id === protection.id);
-    if (former === undefined || former.tick >= protection.tick) continue;
-    if (!emergency.changes.some(({ scope }) => scope === `protection ${former.id}`)) continue;
-    const approvers = reviewed.approvers.filter((name) => former.approvers.includes(name));
-    const tokens = reviewed.tokens.filter((id) => former.tokens.includes(id));
+    const previous = unacknowledged(emergency).find(({ id }) => id === protection.id);
+    if (previous === undefined || previous.tick >= protection.tick) continue;
+    if (!emergency.changes.some(({ scope }) => scope === `protection ${previous.id}`)) continue;
+    const approvers = reviewed.approvers.filter((name) => previous.approvers.includes(name));
+    const tokens = reviewed.tokens.filter((id) => previous.tokens.includes(id));
     // Deleting and recreating a protection would otherwise make it accept newer tokens.
-    const createdTick = Math.min(reviewed.createdTick, former.createdTick);
+    const createdTick = Math.min(reviewed.createdTick, previous.createdTick);
     const narrowed = { ...reviewed, approvers, tokens, createdTick };
     if (!isDeepStrictEqual(narrowed, reviewed)) reviewed = { ...narrowed, awaits: emergency.id };
   }
@@ -81,21 +81,23 @@ export function asReviewed(protection: ProtectionRecord, emergencies: readonly P
  * @throws ColonnadeError `conflict`
  */
 export function requireAcknowledged(pid: string, emergencies: readonly Proposal[]): void {
-  const found = emergencies.find((one) => unacknowledged(one).length > 0 && one.trace?.pids.includes(pid));
-  if (found === undefined) return;
+  const unreviewed = emergencies.find(
+    (emergency) => unacknowledged(emergency).length > 0 && emergency.trace?.pids.includes(pid),
+  );
+  if (unreviewed === undefined) return;
   throw new ColonnadeError(
     'conflict',
-    `an emergency change to this pillar has not been reviewed yet. Nothing was purged. An approver must first run "colonnade proposal acknowledge ${found.id}"`,
+    `an emergency change to this pillar has not been reviewed yet. Nothing was purged. An approver must first run "colonnade proposal acknowledge ${unreviewed.id}"`,
   );
 }
 
-function findingsOf(all: readonly Proposal[]): Finding[] {
-  return all.map((proposal) => {
+function toFindings(emergencies: readonly Proposal[]): Finding[] {
+  return emergencies.map((proposal) => {
     const { id, author, reason } = proposal;
-    const protections = unacknowledged(proposal).map((one) => one.id);
-    const who = protections.length === 0 ? 'An admin' : `An approver of ${protections.join(' and of ')}`;
+    const protections = unacknowledged(proposal).map((protection) => protection.id);
+    const reviewer = protections.length === 0 ? 'An admin' : `An approver of ${protections.join(' and of ')}`;
     const title = `${nameOf(author)} made an emergency change: ${reason}`;
-    const detail = `${who} must review it with "colonnade proposal get ${id}" and then run "colonnade proposal acknowledge ${id}".`;
+    const detail = `${reviewer} must review it with "colonnade proposal get ${id}" and then run "colonnade proposal acknowledge ${id}".`;
     return { check: 'emergency', about: id, problem: { urgency: 'soon', title, detail, proposal: id } };
   });
 }

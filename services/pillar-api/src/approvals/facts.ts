@@ -48,7 +48,7 @@ export type Facts = {
   unguarded: string[];
 };
 
-type Parts = {
+type Deps = {
   estate: Estate;
   references: ReferenceCache;
   kms: Pick<Kms, 'listAuthorities'>;
@@ -63,42 +63,44 @@ type Row = Effects['changes'][number];
  * @throws ColonnadeError as for `Estate.preview`, or from crypto-kms
  */
 export async function previewFacts(
-  { estate, references, kms, config }: Parts,
+  { estate, references, kms, config }: Deps,
   change: Change,
   since: number,
 ): Promise<{ outcome: Outcome; facts: Facts }> {
   const { store } = estate;
   const protections = await store.listProtections();
-  const deleted = await readDeleted(store, since);
+  const deleted = await readDeletedMinions(store, since);
   const secretIds = createSecretIds(store, since, new Set(change.mutations.map(pidOf)), () =>
     kms.listAuthorities(startCall(config.requestBudgetMs)),
   );
   const [changed, entering] = [createLedger(), createLedger()];
-  const watchFor =
+  const createWatch =
     (ledger: Ledger, wants: (covering: Both<readonly string[]>) => boolean): Watch =>
     (estateChange) => {
-      const coveringOf = createCovering(protections, estateChange);
-      const future = ledger === changed ? futureMembers(estateChange) : [];
+      const listCovering = createProtectionLookup(protections, estateChange);
+      const future = ledger === changed ? buildFutureMembers(estateChange) : [];
       return {
         ...secretIds,
-        supposed: [...deleted.map((one) => asItLastWas(one, estateChange)), ...future],
-        wants: (member) => wants(coveringOf(member)),
+        supposed: [...deleted.map((minion) => toDeletedMember(minion, estateChange)), ...future],
+        wants: (member) => wants(listCovering(member)),
         add: ledger.add,
       };
     };
 
-  const watch = watchFor(changed, (covering) => covering.flat().length > 0);
+  const watch = createWatch(changed, (covering) => covering.flat().length > 0);
   const unlisted = createMembershipNotes();
   const watched: WatchedChange = {
     ...change,
-    watch: (one) => ({ ...watch(one), addUnlisted: unlisted.add }),
+    watch: (estateChange) => ({ ...watch(estateChange), addUnlisted: unlisted.add }),
   };
   const outcome = await estate.preview(watched);
   const { mutations, records } = withRuled(outcome);
   const unguarded: string[] = [];
   if (protections.length > 0 && records.some(({ kind }) => kind === 'minion' || kind === 'collection')) {
-    const enters = watchFor(entering, ([before, after]) => after.some((id) => !before.includes(id)));
-    const members = await findWholePillars(store, references, mutations, enters);
+    const watchEntering = createWatch(entering, ([before, after]) =>
+      after.some((id) => !before.includes(id)),
+    );
+    const members = await findWholePillars(store, references, mutations, watchEntering);
     unguarded.push(...members.map(({ minion }) => minionEnv(minion.id, minion.master)));
   }
 
@@ -108,38 +110,38 @@ export async function previewFacts(
       : undefined;
 
   // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
-  const former = await store.listFormerMinions(since);
-  const older = new Set(former.filter(({ tick }) => tick <= since).map(keyOf));
+  const previousStates = await store.listFormerMinions(since);
+  const olderKeys = new Set(previousStates.filter(({ tick }) => tick <= since).map(keyOf));
   // A minion that the change itself adds counts too, even if it has registered in the meantime.
-  const written = new Set(change.mutations.map(minionKeyOf));
-  const existed = (key: string, tick: number) => tick <= since || older.has(key) || written.has(key);
-  const [first, whole] = [changed.result(existed), entering.result(existed)];
-  const gained = [...(gains?.contents ?? []), ...linesOf(gains?.minions ?? [], existed)];
-  const shown =
+  const writtenKeys = new Set(change.mutations.map(minionKeyOf));
+  const existed = (key: string, tick: number) => tick <= since || olderKeys.has(key) || writtenKeys.has(key);
+  const [changedResult, enteringResult] = [changed.result(existed), entering.result(existed)];
+  const gainedLines = [...(gains?.contents ?? []), ...formatMinionLines(gains?.minions ?? [], existed)];
+  const display =
     outcome.effects &&
     (await withDeparture(
       store,
       references,
       records,
-      withFirst(first.shown, outcome.effects),
+      prioritizeEffects(changedResult.shown, outcome.effects),
       config.compatibility,
     ));
   const facts = {
-    hash: hash('sha256', first.hash + whole.hash + gained.join('\n')),
-    notes: [...(shown?.notes ?? []), ...(gains?.notes ?? []), ...unlisted.result()],
-    effects: shown?.effects,
-    newlyProtected: whole.shown.affected > 0 ? whole.shown : undefined,
-    morePaths: [...first.omitted.union(whole.omitted)].slice(0, LIMITS.proposalPaths),
-    pathCount: first.paths.union(whole.paths).size,
+    hash: hash('sha256', changedResult.hash + enteringResult.hash + gainedLines.join('\n')),
+    notes: [...(display?.notes ?? []), ...(gains?.notes ?? []), ...unlisted.result()],
+    effects: display?.effects,
+    newlyProtected: enteringResult.shown.affected > 0 ? enteringResult.shown : undefined,
+    morePaths: [...changedResult.omitted.union(enteringResult.omitted)].slice(0, LIMITS.proposalPaths),
+    pathCount: changedResult.paths.union(enteringResult.paths).size,
     unguarded,
   };
   return { outcome, facts };
 }
 
-type Received = { key: string; tick: number; rows: string };
-type Existed = (key: string, tick: number) => boolean;
+type MinionRows = { key: string; tick: number; rows: string };
+type ExistenceCheck = (key: string, tick: number) => boolean;
 
-function linesOf(minions: readonly Received[], existed: Existed): string[] {
+function formatMinionLines(minions: readonly MinionRows[], existed: ExistenceCheck): string[] {
   return minions
     .filter(({ key, tick }) => existed(key, tick))
     .map(({ key, rows }) => `${key} ${rows}`)
@@ -152,56 +154,64 @@ type Ledger = ReturnType<typeof createLedger>;
 function createLedger() {
   const [rows, paths, omitted] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const tally = createTally((path) => omitted.add(path));
-  const minions: Received[] = [];
+  const minions: MinionRows[] = [];
   // Minions with the same layers share their outcomes.
   const hashes = new WeakMap<Compared, string>();
 
-  function hashOf(compared: Compared): string {
-    const known = hashes.get(compared);
-    if (known !== undefined) return known;
-    const keys = [...compared.rows, ...compared.broken].map(({ key }) => `${compared.env ?? ''} ${key}`);
+  function hashComparison(comparison: Compared): string {
+    const cached = hashes.get(comparison);
+    if (cached !== undefined) return cached;
+    const keys = [...comparison.rows, ...comparison.broken].map(
+      ({ key }) => `${comparison.env ?? ''} ${key}`,
+    );
     for (const key of keys) rows.add(key);
-    for (const { shown } of compared.rows) paths.add(shown.path);
-    const made = keys.length === 0 ? '' : hash('sha256', JSON.stringify(keys));
-    hashes.set(compared, made);
-    return made;
+    for (const { shown } of comparison.rows) paths.add(shown.path);
+    const digest = keys.length === 0 ? '' : hash('sha256', JSON.stringify(keys));
+    hashes.set(comparison, digest);
+    return digest;
   }
 
   return {
-    add({ minion, stored }: Member, shown: readonly Compared[], exact: readonly Compared[]): void {
-      const own = exact.map(hashOf).sort().join('');
+    add(
+      { minion, stored }: Member,
+      shownOutcomes: readonly Compared[],
+      exactOutcomes: readonly Compared[],
+    ): void {
+      const joinedHashes = exactOutcomes.map(hashComparison).sort().join('');
       if (minion.id === '') return;
       const key = keyOf(minion);
-      tally.add({ minion: key }, shown);
-      if (own !== '') minions.push({ key, tick: stored?.tick ?? 0, rows: hash('sha256', own) });
+      tally.add({ minion: key }, shownOutcomes);
+      if (joinedHashes !== '')
+        minions.push({ key, tick: stored?.tick ?? 0, rows: hash('sha256', joinedHashes) });
     },
-    result(existed: Existed) {
-      const lines = linesOf(minions, existed);
-      const sum = createHash('sha256').update(JSON.stringify([[...rows].sort(), lines]));
+    result(existed: ExistenceCheck) {
+      const lines = formatMinionLines(minions, existed);
+      const hasher = createHash('sha256').update(JSON.stringify([[...rows].sort(), lines]));
       const shown = tally.result();
       if (shown.more)
-        for (const path of paths.difference(new Set(shown.changes.map(pathOf)))) omitted.add(path);
-      return { hash: sum.digest('hex'), shown, paths, omitted };
+        for (const path of paths.difference(new Set(shown.changes.map(getRowPath)))) omitted.add(path);
+      return { hash: hasher.digest('hex'), shown, paths, omitted };
     },
   };
 }
 
-function pathOf({ path }: Row): string {
+function getRowPath({ path }: Row): string {
   return path;
 }
 
 /** Returns a function that lists the protections that cover a minion, before and after the change. */
-function createCovering(protections: readonly ProtectionRecord[], { fleets }: EstateChange) {
+function createProtectionLookup(protections: readonly ProtectionRecord[], { fleets }: EstateChange) {
   const byCollection = Map.groupBy(protections, ({ collection }) => collection);
-  const coveringOf = (collections: readonly string[], side: 0 | 1) => {
-    const found = [...(byCollection.get(undefined) ?? [])];
+  const listCovering = (collections: readonly string[], side: 0 | 1) => {
+    const covering = [...(byCollection.get(undefined) ?? [])];
     for (const member of collections)
-      for (const above of fleets[side].tree.branch(member)) found.push(...(byCollection.get(above) ?? []));
-    return found.map(({ id }) => id);
+      for (const ancestor of fleets[side].tree.branch(member))
+        covering.push(...(byCollection.get(ancestor) ?? []));
+    return covering.map(({ id }) => id);
   };
   return ({ stored, collections }: Member): Both<readonly string[]> => [
-    stored === undefined ? [] : coveringOf(collections[0], 0),
-    coveringOf(collections[1], 1),
+    stored === undefined ? [] : listCovering(collections[0], 0),
+    listCovering(collections[1], 1),
   ];
 }
 
@@ -209,7 +219,7 @@ function createCovering(protections: readonly ProtectionRecord[], { fleets }: Es
  * A nameless member of each collection that the change can affect, so that the facts also cover a protected collection
  * that is still empty.
  */
-function futureMembers(change: EstateChange): Member[] {
+function buildFutureMembers(change: EstateChange): Member[] {
   const [before, after] = both(change.fleets, ({ collections }) => collections);
   const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
   const reach = before === after ? findReach(change, scopes) : 'all';
@@ -220,39 +230,39 @@ function futureMembers(change: EstateChange): Member[] {
 }
 
 /** Returns the last state of each minion that existed at a tick and has been deleted since. */
-async function readDeleted(store: Estate['store'], since: number): Promise<MinionRecord[]> {
+async function readDeletedMinions(store: Estate['store'], since: number): Promise<MinionRecord[]> {
   const states = Map.groupBy(await store.listFormerMinions(since), keyOf);
-  const present = await readMinions(store, states.keys());
+  const currentMinions = await readMinions(store, states.keys());
   return [...states].flatMap(([key, [first, ...later]]) =>
-    first === undefined || first.tick > since || present.get(key) ? [] : (later.at(-1) ?? first),
+    first === undefined || first.tick > since || currentMinions.get(key) ? [] : (later.at(-1) ?? first),
   );
 }
 
 /** A deleted minion's inventory is gone, so only the rules that change are evaluated again. */
-function asItLastWas(stored: MinionRecord, { fleets }: EstateChange): Member {
-  const named = namedCollections(stored);
+function toDeletedMember(stored: MinionRecord, { fleets }: EstateChange): Member {
+  const explicitCollections = namedCollections(stored);
   const joins = ({ id, rule }: { id: string; rule?: string | undefined }) =>
     rule === fleets[0].collections.get(id)?.rule
       ? stored.byRule?.includes(id)
       : rule !== undefined &&
-        !named.includes(id) &&
+        !explicitCollections.includes(id) &&
         ruleHolds(readRule(rule), { ...stored, facts: undefined });
   const byRule = [...fleets[1].collections.values()].filter(joins).map(({ id }) => id);
-  const minion = { ...stored, ...joinMemberships(named, byRule.sort(compareCodePoints)) };
+  const minion = { ...stored, ...joinMemberships(explicitCollections, byRule.sort(compareCodePoints)) };
   return { minion, stored, collections: [stored.collections, minion.collections] };
 }
 
 /** Lists the rows of `first` before the other rows of `all`. */
-function withFirst(first: Effects, all: Effects): Effects {
+function prioritizeEffects(first: Effects, all: Effects): Effects {
   const identifyBroken = ({ env, path, reason }: Effects['broken'][number]) =>
     JSON.stringify([env, path, reason]);
   const changes = mergeRows(first.changes, all.changes, identifyRow);
   const broken = mergeRows(first.broken, all.broken, identifyBroken);
-  const room = first.more ? first.changes.length : LIMITS.diffChanges;
+  const maxChanges = first.more ? first.changes.length : LIMITS.diffChanges;
   // The count of omitted names in `all` is left behind, because other rows are cut here.
   return {
     affected: all.affected,
-    changes: changes.slice(0, room),
+    changes: changes.slice(0, maxChanges),
     broken: broken.slice(0, LIMITS.diffChanges),
     ...(all.misfits && { misfits: all.misfits }),
     more: all.more || first.more,

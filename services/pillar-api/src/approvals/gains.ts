@@ -36,9 +36,9 @@ export type Gains = {
 };
 
 /** A hash of the pillars that count in a source, and their names. */
-type Content = { digest: string; names: string[] };
+type SourceContent = { digest: string; names: string[] };
 
-const NAMED = 50;
+const MAX_LISTED_NAMES = 50;
 
 /**
  * Finds the scopes and live tasks that protected minions gain, and that their protections have not been guarding.
@@ -58,27 +58,29 @@ export async function findGains(
   for await (const page of reachedMinions(view, change, [])) members.push(...page.filter(watcher.wants));
 
   const tasks = members.length === 0 ? [] : await readLiveTasks(store);
-  const finders = protections.map((one) => createFinder(one, change, tasks));
-  const contents = new Map<Source, Content | undefined>();
+  const finders = protections.map((protection) => createGainFinder(protection, change, tasks));
+  const contents = new Map<Source, SourceContent | undefined>();
   const minions: Gains['minions'] = [];
   const entering: Member['minion'][] = [];
   for (const member of members) {
-    const gained = [...new Set(finders.flatMap((find) => find(member)))].sort();
-    for (const source of gained)
-      if (!contents.has(source)) contents.set(source, await identify(store, source, secretIds));
-    if (gained.some((source) => source.startsWith('minion '))) entering.push(member.minion);
-    const rows = gained.filter((source) => contents.get(source) !== undefined).join();
+    const gainedSources = [...new Set(finders.flatMap((find) => find(member)))].sort();
+    for (const source of gainedSources)
+      if (!contents.has(source)) contents.set(source, await hashSource(store, source, secretIds));
+    if (gainedSources.some((source) => source.startsWith('minion '))) entering.push(member.minion);
+    const rows = gainedSources.filter((source) => contents.get(source) !== undefined).join();
     if (rows !== '' && member.minion.id !== '')
       minions.push({ key: keyOf(member.minion), tick: member.stored?.tick ?? 0, rows });
   }
-  const filled = [...contents].flatMap(([source, content]) => (content ? [{ source, ...content }] : []));
+  const nonEmptySources = [...contents].flatMap(([source, content]) =>
+    content ? [{ source, ...content }] : [],
+  );
   return {
-    contents: filled.map(({ source, digest }) => `${source} ${digest}`).sort(),
+    contents: nonEmptySources.map(({ source, digest }) => `${source} ${digest}`).sort(),
     minions,
     notes: [
-      ...notesOn(filled.map(({ source }) => source).sort()),
-      ...notesOnOwnPillars(entering, contents),
-      ...(await notesOnGenerations(store, entering)),
+      ...buildSourceNotes(nonEmptySources.map(({ source }) => source).sort()),
+      ...buildOwnPillarNotes(entering, contents),
+      ...(await buildGenerationNotes(store, entering)),
     ],
   };
 }
@@ -94,28 +96,38 @@ async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
  * Returns a function that lists what a minion gains under one protection. A minion that enters the protection gains
  * everything it has.
  */
-function createFinder(
-  { collection: top }: ProtectionRecord,
+function createGainFinder(
+  { collection: protectedRoot }: ProtectionRecord,
   { fleets }: EstateChange,
   tasks: readonly TaskRecord[],
 ): (member: Member) => Source[] {
   const trees = both(fleets, ({ tree }) => tree);
   const isGuarded = (id: string) =>
-    top === undefined || trees[0].branch(id).includes(top) || trees[0].branch(top).includes(id);
+    protectedRoot === undefined ||
+    trees[0].branch(id).includes(protectedRoot) ||
+    trees[0].branch(protectedRoot).includes(id);
   const unguarded = tasks.filter(({ collections }) => !collections.some(isGuarded));
   return ({ minion, stored, collections }) => {
-    const [had, has] = both(trees, (tree, side) => new Set(collections[side].flatMap(tree.branch)));
-    if (top !== undefined && !has.has(top)) return [];
-    const enters = stored === undefined || (top !== undefined && !had.has(top));
-    const joined = [...has].filter((id) => (enters || !had.has(id)) && !isGuarded(id));
-    const [listed, lists] = both(fleets, ({ envs }) => envs.get(minion.master) ?? []);
+    const [collectionsBefore, collectionsAfter] = both(
+      trees,
+      (tree, side) => new Set(collections[side].flatMap(tree.branch)),
+    );
+    if (protectedRoot !== undefined && !collectionsAfter.has(protectedRoot)) return [];
+    const isEntering =
+      stored === undefined || (protectedRoot !== undefined && !collectionsBefore.has(protectedRoot));
+    const joined = [...collectionsAfter].filter(
+      (id) => (isEntering || !collectionsBefore.has(id)) && !isGuarded(id),
+    );
+    const [envsBefore, envsAfter] = both(fleets, ({ envs }) => envs.get(minion.master) ?? []);
     const reaches = (task: TaskRecord) =>
       task.collections.some((id) => joined.includes(id)) ||
-      (enters && task.minions.some((one) => keyOf(one) === keyOf(minion)));
+      (isEntering && task.minions.some((target) => keyOf(target) === keyOf(minion)));
     return [
       ...joined.map((id) => `collection ${id}` as const),
-      ...lists.filter((env) => enters || !listed.includes(env)).map((env) => `environment ${env}` as const),
-      ...(enters && minion.id !== '' ? [`minion ${minionEnv(minion.id, minion.master)}` as const] : []),
+      ...envsAfter
+        .filter((env) => isEntering || !envsBefore.includes(env))
+        .map((env) => `environment ${env}` as const),
+      ...(isEntering && minion.id !== '' ? [`minion ${minionEnv(minion.id, minion.master)}` as const] : []),
       ...unguarded.filter(reaches).map(({ id }) => `task ${id}` as const),
     ];
   };
@@ -125,32 +137,38 @@ function createFinder(
  * Hashes a source's pillars in a way that ignores rewraps and scheduled rotations. A minion's generated value counts
  * only once a user has changed it, because it may be generated at any time. Returns undefined if nothing counts.
  */
-async function identify(store: Store, source: Source, secretIds: SecretIds): Promise<Content | undefined> {
-  const filter = filterOf(source);
-  const all = await Array.fromAsync(everyRow((page) => store.listPillars(filter, page)));
-  const pillars = all.filter((one) => one.tgtType === 'task' || reachesMinions(one));
+async function hashSource(
+  store: Store,
+  source: Source,
+  secretIds: SecretIds,
+): Promise<SourceContent | undefined> {
+  const filter = toPillarFilter(source);
+  const allPillars = await Array.fromAsync(everyRow((page) => store.listPillars(filter, page)));
+  const pillars = allPillars.filter((pillar) => pillar.tgtType === 'task' || reachesMinions(pillar));
   await secretIds.prepare(pillars);
-  const texts = pillars.map((one) => textOf(secretIds.identify(one)));
+  const texts = pillars.map((pillar) => serializePillar(secretIds.identify(pillar)));
   const names = pillars.map(({ name }) => name);
-  for (const one of all.filter((pillar) => !reachesMinions(pillar) && isGenerated(pillar))) {
-    const replacedAt = await secretIds.findReplacement(one);
+  for (const generatedPillar of allPillars.filter(
+    (pillar) => !reachesMinions(pillar) && isGenerated(pillar),
+  )) {
+    const replacedAt = await secretIds.findReplacement(generatedPillar);
     if (replacedAt > 0) {
-      texts.push(orderedText([one.name, replacedAt]));
-      names.push(one.name);
+      texts.push(orderedText([generatedPillar.name, replacedAt]));
+      names.push(generatedPillar.name);
     }
   }
   if (texts.length === 0) return undefined;
   return { digest: hash('sha256', JSON.stringify(texts.sort())), names: names.sort() };
 }
 
-function filterOf(source: Source): PillarFilter {
+function toPillarFilter(source: Source): PillarFilter {
   const kind = source.slice(0, source.indexOf(' '));
   const id = source.slice(kind.length + 1);
   if (kind === 'collection' || kind === 'task') return { tgtTypes: [kind], tgtId: id };
   return { tgtTypes: [kind === 'minion' ? kind : 'root'], pillarenv: id };
 }
 
-function textOf(pillar: PillarRecord): string {
+function serializePillar(pillar: PillarRecord): string {
   const { pillarenv, name, value, isSecret } = pillar;
   const outline = targetsOf(pillar) && readOutline(value);
   if (outline) return orderedText([pillarenv, name, 'outline', outline.value]);
@@ -158,18 +176,20 @@ function textOf(pillar: PillarRecord): string {
   return orderedText([pillarenv, name, isSecret, envelope?.ct_b64 ?? value]);
 }
 
-function notesOn(sources: readonly Source[]): string[] {
-  const list = (kind: string, note: (names: string) => string) => {
-    const ids = sources.filter((one) => one.startsWith(`${kind} `)).map((one) => one.slice(kind.length + 1));
-    return ids.length === 0 ? [] : [note(nameSome(ids))];
+function buildSourceNotes(sources: readonly Source[]): string[] {
+  const buildNote = (kind: string, formatNote: (names: string) => string) => {
+    const ids = sources
+      .filter((source) => source.startsWith(`${kind} `))
+      .map((source) => source.slice(kind.length + 1));
+    return ids.length === 0 ? [] : [formatNote(formatNames(ids))];
   };
   return [
-    ...list(
+    ...buildNote(
       'task',
       (ids) =>
         `Protected minions gain live tasks, whose pillars the effects do not show: ${ids}. Review each with "colonnade task get ID".`,
     ),
-    ...list(
+    ...buildNote(
       'collection',
       (ids) =>
         `Protected minions can also request the overridden values of these collections: ${ids}. Review them with "colonnade pillar list --collection ID" and "colonnade pillar get".`,
@@ -178,31 +198,32 @@ function notesOn(sources: readonly Source[]): string[] {
 }
 
 /** A merged pillar omits hidden pillars, and doesn't show whether a secret is inherited or the minion's own. */
-function notesOnOwnPillars(
+function buildOwnPillarNotes(
   entering: readonly Member['minion'][],
-  contents: ReadonlyMap<Source, Content | undefined>,
+  contents: ReadonlyMap<Source, SourceContent | undefined>,
 ): string[] {
-  const described = entering.flatMap((minion) => {
-    const own = contents.get(`minion ${minionEnv(minion.id, minion.master)}`);
-    return own === undefined ? [] : [`${keyOf(minion)} (${nameSome(own.names)})`];
+  const descriptions = entering.flatMap((minion) => {
+    const ownContent = contents.get(`minion ${minionEnv(minion.id, minion.master)}`);
+    return ownContent === undefined ? [] : [`${keyOf(minion)} (${formatNames(ownContent.names)})`];
   });
-  if (described.length === 0) return [];
+  if (descriptions.length === 0) return [];
   return [
-    `Newly protected minions have pillars of their own, which may be hidden or override inherited secrets: ${nameSome(described)}. Review them with "colonnade pillar get" and "colonnade pillar reveal".`,
+    `Newly protected minions have pillars of their own, which may be hidden or override inherited secrets: ${formatNames(descriptions)}. Review them with "colonnade pillar get" and "colonnade pillar reveal".`,
   ];
 }
 
-async function notesOnGenerations(store: Store, entering: readonly Member['minion'][]): Promise<string[]> {
-  const served: string[] = [];
+async function buildGenerationNotes(store: Store, entering: readonly Member['minion'][]): Promise<string[]> {
+  const nameLists: string[] = [];
   for (const [master, minions] of Map.groupBy(entering, (minion) => minion.master))
-    if ((await store.getMaster(master))?.serve === 'generation') served.push(nameSome(minions.map(keyOf)));
-  return served.map(
+    if ((await store.getMaster(master))?.serve === 'generation')
+      nameLists.push(formatNames(minions.map(keyOf)));
+  return nameLists.map(
     (names) =>
       `These minions keep their last accepted generation until the hooks accept a new one, and it may have values that this plan does not show: ${names}. Check that "colonnade explain" lists nothing as not accepted yet.`,
   );
 }
 
-function nameSome(names: readonly string[]): string {
-  const more = names.length > NAMED ? ` and ${names.length - NAMED} more` : '';
-  return names.slice(0, NAMED).join(', ') + more;
+function formatNames(names: readonly string[]): string {
+  const suffix = names.length > MAX_LISTED_NAMES ? ` and ${names.length - MAX_LISTED_NAMES} more` : '';
+  return names.slice(0, MAX_LISTED_NAMES).join(', ') + suffix;
 }

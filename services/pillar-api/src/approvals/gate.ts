@@ -34,69 +34,79 @@ export function createGate(estate: DraftParts): Gate {
    * Stores the write as a proposal.
    * @throws Waiting always, with the new proposal
    */
-  async function wait(
+  async function holdAsProposal(
     attempt: Attempt<unknown>,
     author: Person,
-    held: readonly ProtectionRecord[],
+    protections: readonly ProtectionRecord[],
   ): Promise<never> {
     const { isForGit } = attempt.actor;
-    const proposal = await propose(estate, { ...attempt.offer(), author, protections: held, isForGit });
+    const proposal = await propose(estate, { ...attempt.offer(), author, protections, isForGit });
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
     throw new Waiting(viewProposal(proposal));
   }
 
-  async function override<R>(attempt: Attempt<R>, { principal }: CallerRequest, author: Person): Promise<R> {
-    const held = await findHeld(store, attempt, author);
+  async function writeEmergency<R>(
+    attempt: Attempt<R>,
+    { principal }: CallerRequest,
+    author: Person,
+  ): Promise<R> {
+    const protections = await findHoldingProtections(store, attempt, author);
     const isAdmin = principal.access.whole.has('review:write');
-    if (!isAdmin && held.length === 0) throw new NoEmergency();
+    if (!isAdmin && protections.length === 0) throw new NoEmergency();
     annotate({ [AUDIT_EMERGENCY]: 'true' });
-    if (!isAdmin && !held.every((one) => isAmong(one.onCall, one, author))) {
-      const who = `an admin or someone on call for ${held.map(({ id }) => id).join(' and ')}`;
-      throw new ColonnadeError('forbidden', `only ${who} can write in an emergency`, { field: 'emergency' });
+    if (!isAdmin && !protections.every((protection) => isAmong(protection.onCall, protection, author))) {
+      const allowedUsers = `an admin or someone on call for ${protections.map(({ id }) => id).join(' and ')}`;
+      throw new ColonnadeError('forbidden', `only ${allowedUsers} can write in an emergency`, {
+        field: 'emergency',
+      });
     }
-    const draft = { ...attempt.offer(), author, protections: held, skipped: await attempt.findSkipped() };
+    const draft = { ...attempt.offer(), author, protections, skipped: await attempt.findSkipped() };
     const rows = await describeChanges(store, draft.records, estate.config.compatibility);
     const proposal = draftProposal(draft, rows, 'overridden');
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
     const record = putProposal(proposal, { type: 'proposal.overridden', by: principal.sub });
-    return await attempt.commit({ passes: held.map(passOf) }, record);
+    return await attempt.commit({ passes: protections.map(passOf) }, record);
   }
 
   /**
    * Retries a held write with the passes that the caller qualifies for. A protection lets it through if it trusts the
    * caller, or if the caller is the CI job of a repository whose reviews it accepts.
    */
-  async function writeHeld<R>(attempt: Attempt<R>, asked: CallerRequest, first: HeldError): Promise<R> {
-    const { principal } = asked;
+  async function retryHeldWrite<R>(
+    attempt: Attempt<R>,
+    request: CallerRequest,
+    heldError: HeldError,
+  ): Promise<R> {
+    const { principal } = request;
     const person = await personOf(store, principal);
-    const held = await readProtections(store, first.protections, person);
+    const protections = await readProtections(store, heldError.protections, person);
     const { repository } = attempt.offer();
     const via = repository && isTrustedToApply(principal, repository) ? repository.id : undefined;
-    const passes = held.flatMap((one): Pass[] => {
-      if (via !== undefined && one.via === via) return [passOf(one)];
-      const only = ROUTINES.filter((kind) => isAmong(trustedNames(one, kind), one, person));
-      return only.length > 0 ? [{ ...passOf(one), only }] : [];
+    const passes = protections.flatMap((protection): Pass[] => {
+      if (via !== undefined && protection.via === via) return [passOf(protection)];
+      const only = ROUTINES.filter((kind) => isAmong(trustedNames(protection, kind), protection, person));
+      return only.length > 0 ? [{ ...passOf(protection), only }] : [];
     });
-    const outcome = passes.length === 0 ? first : await orHeld(attempt.commit({ passes }));
+    const outcome = passes.length === 0 ? heldError : await orHeld(attempt.commit({ passes }));
     if (!(outcome instanceof HeldError)) return outcome;
-    if (repository !== undefined) return await wait(attempt, person, held);
+    if (repository !== undefined) return await holdAsProposal(attempt, person, protections);
     noteResult('held');
-    throw new ColonnadeError('conflict', heldMessage(outcome, held, attempt, person), {
+    throw new ColonnadeError('conflict', heldMessage(outcome, protections, attempt, person), {
       field: 'protection',
       cause: outcome,
     });
   }
 
   return async (attempt) => {
-    const { way, request: asked } = attempt.actor;
-    if (asked === undefined) return await attempt.commit({});
+    const { way, request } = attempt.actor;
+    if (request === undefined) return await attempt.commit({});
     if (way === 'write') {
       const outcome = await orHeld(attempt.commit({}));
-      return outcome instanceof HeldError ? await writeHeld(attempt, asked, outcome) : outcome;
+      return outcome instanceof HeldError ? await retryHeldWrite(attempt, request, outcome) : outcome;
     }
-    const person = await personOf(store, asked.principal);
-    if (way === 'emergency') return await override(attempt, asked, person);
-    return await wait(attempt, person, await findHeld(store, attempt, person));
+    const person = await personOf(store, request.principal);
+    if (way === 'emergency') return await writeEmergency(attempt, request, person);
+    return await holdAsProposal(attempt, person, await findHoldingProtections(store, attempt, person));
   };
 }
 
@@ -109,7 +119,7 @@ export function passOf({ id, tick }: ProtectionRecord): Pass {
  * @param caller used for the write's audit record
  * @throws whatever the write itself would throw
  */
-async function findHeld(
+async function findHoldingProtections(
   store: Pick<EstateStore, 'listProtections'>,
   { commit }: Pick<Attempt<unknown>, 'commit'>,
   caller: Person,
@@ -122,13 +132,13 @@ async function readProtections(
   ids: readonly string[],
   caller: Person,
 ): Promise<ProtectionRecord[]> {
-  const held = (await store.listProtections()).filter(({ id }) => ids.includes(id));
-  annotateHeld(held, caller);
-  return held;
+  const protections = (await store.listProtections()).filter(({ id }) => ids.includes(id));
+  annotateHeld(protections, caller);
+  return protections;
 }
 
-export function annotateHeld(held: readonly ProtectionRecord[], caller: Person): void {
-  if (held.length > 0) annotate({ [AUDIT_PROTECTIONS]: held.map(({ id }) => id).join() });
-  const others = new Set(held.flatMap((one) => creatorsUnder(one, caller)));
-  if (others.size > 0) annotate({ [AUDIT_COUNTS_AS]: [...others].join() });
+export function annotateHeld(protections: readonly ProtectionRecord[], caller: Person): void {
+  if (protections.length > 0) annotate({ [AUDIT_PROTECTIONS]: protections.map(({ id }) => id).join() });
+  const creators = new Set(protections.flatMap((protection) => creatorsUnder(protection, caller)));
+  if (creators.size > 0) annotate({ [AUDIT_COUNTS_AS]: [...creators].join() });
 }

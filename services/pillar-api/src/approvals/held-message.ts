@@ -21,20 +21,20 @@ export function heldMessage(
     return `${refusal}. Only users trusted by the protection can do this; "colonnade protection list" shows them`;
   const { master, id } = inventory;
   const commands = protections
-    .filter((one) => error.protections.includes(one.id))
-    .map((one) => trustCommand(one, caller));
-  const held = refusal.replace('this change', () => `the inventory of ${master}/${id}`);
-  return `${held}. To trust its sender, have an admin run: ${commands.join('; ')}`;
+    .filter((protection) => error.protections.includes(protection.id))
+    .map((protection) => buildTrustCommand(protection, caller));
+  const inventoryRefusal = refusal.replace('this change', () => `the inventory of ${master}/${id}`);
+  return `${inventoryRefusal}. To trust its sender, have an admin run: ${commands.join('; ')}`;
 }
 
 /** The command only adds to the protection, so it reveals no other settings and stays valid when they change. */
-function trustCommand(protection: ProtectionRecord, sender: Person): string {
+function buildTrustCommand(protection: ProtectionRecord, sender: Person): string {
   const [{ id, sub }] = sender.tokens;
   const args = [protection.id, `${sub}:inventories`];
   const options = [
     ...(knownName(protection, sender) === undefined ? ['--token', id] : []),
     ...['--propose', '--reason', 'Accept its inventories'],
   ];
-  const words = sub.startsWith('-') ? [...options, '--', ...args] : [...args, ...options];
-  return commandLine(['colonnade', 'protection', 'trust', ...words]);
+  const argv = sub.startsWith('-') ? [...options, '--', ...args] : [...args, ...options];
+  return commandLine(['colonnade', 'protection', 'trust', ...argv]);
 }

@@ -16,9 +16,9 @@ export function createMembershipNotes(): {
     result() {
       const { changes, more } = tally.result();
       const notes = changes.map(({ before, after, count, minions }) => {
-        const deed = after === undefined ? `leave ${before}` : `join ${after}`;
+        const action = after === undefined ? `leave ${before}` : `join ${after}`;
         const others = count > minions.length ? ' and others' : '';
-        return `${quantity(count, 'minion')} will ${deed}, which Salt can target: ${minions.join(', ')}${others}.`;
+        return `${quantity(count, 'minion')} will ${action}, which Salt can target: ${minions.join(', ')}${others}.`;
       });
       return more ? [...notes, 'Other memberships change too.'] : notes;
     },

@@ -7,7 +7,7 @@ import { describePillar } from './describe.ts';
 import { nameChanges } from './draft.ts';
 import { viewChanges } from './proposal.ts';
 
-function draft(name: string, outline: object, hidden = false): PillarDraft {
+function buildDraft(name: string, outline: object, hidden = false): PillarDraft {
   const value = joinOutline(fromPlain({ $enc: null }), { value: fromPlain(outline), hidden });
   return { pid: 'p', ...rootTarget, name, value, isSecret: true };
 }
@@ -15,8 +15,8 @@ function draft(name: string, outline: object, hidden = false): PillarDraft {
 test('a moved pillar is a move and a diff, and a removal marker does not make it a secret', () => {
   const fields = { port: { '!remove': null } };
   const rows = describePillar(
-    draft('app', fields),
-    draft('app2', { ...fields, mail: { '!secret-ref': 'mail' } }),
+    buildDraft('app', fields),
+    buildDraft('app2', { ...fields, mail: { '!secret-ref': 'mail' } }),
   );
   assert.deepEqual(
     rows.map(({ op, path, secret }) => [op, path, secret]),
@@ -28,7 +28,7 @@ test('a moved pillar is a move and a diff, and a removal marker does not make it
 });
 
 test('in the form of 0.4, a move still shows that its pillar is no longer hidden', () => {
-  const rows = describePillar(draft('app', { port: 1 }, true), draft('app2', { port: 1 }), '0.4');
+  const rows = describePillar(buildDraft('app', { port: 1 }, true), buildDraft('app2', { port: 1 }), '0.4');
   assert.deepEqual(
     rows.map(({ op, path }) => `${op} ${path}`),
     ['delete app', 'create app2', 'update app2 (hidden)'],
@@ -36,16 +36,18 @@ test('in the form of 0.4, a move still shows that its pillar is no longer hidden
 });
 
 test('the source of a move is stored outside its row, so that earlier releases can still show the proposal', () => {
-  const stored = JSON.parse(JSON.stringify(nameChanges(describePillar(draft('app', {}), draft('app2', {})))));
+  const stored = JSON.parse(
+    JSON.stringify(nameChanges(describePillar(buildDraft('app', {}), buildDraft('app2', {})))),
+  );
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'app2 (moved from base app)' };
   assert.deepEqual(stored.changes, [row]);
   assert.deepEqual(viewChanges(stored), [{ ...row, moved_from: { scope: 'base', name: 'app' } }]);
 });
 
 test('neither form of a move shows a value that is becoming secret', () => {
-  const after = draft('app2', { password: { '!sealed': '00000000000a' } });
+  const after = buildDraft('app2', { password: { '!sealed': '00000000000a' } });
   for (const compatibility of [undefined, '0.4'] as const) {
-    const rows = describePillar(draft('app', { password: 'hunter2' }), after, compatibility);
+    const rows = describePillar(buildDraft('app', { password: 'hunter2' }), after, compatibility);
     assert.doesNotMatch(JSON.stringify(rows), /hunter2/u, `COMPATIBILITY=${compatibility}`);
   }
 });

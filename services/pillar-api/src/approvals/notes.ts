@@ -23,22 +23,22 @@ import type { Proposal } from './proposal.ts';
 
 // Warnings that a reviewer needs in addition to the changes and their effects.
 
-type Parts = { estate: Estate; signInSettings: SignInSettings | undefined };
+type Deps = { estate: Estate; signInSettings: SignInSettings | undefined };
 
-const GENERATED = 'Minions may get new generated values, and the effects do not show all of them.';
-const OF_TASKS = 'The effects do not show the pillars of tasks and templates.';
-const MOVE =
+const GENERATED_NOTE = 'Minions may get new generated values, and the effects do not show all of them.';
+const TASKS_NOTE = 'The effects do not show the pillars of tasks and templates.';
+const MOVE_NOTE =
   'This moves secrets, so only a user who may reveal all secrets can apply it. Check who will receive them.';
-const PURGE = 'A purge permanently removes the pillar and its whole history. It cannot be undone.';
-const PURGES_HISTORY =
+const PURGE_NOTE = 'A purge permanently removes the pillar and its whole history. It cannot be undone.';
+const HISTORY_PURGE_NOTE =
   "Encrypting a plain field permanently removes the earlier values from the pillar's history.";
 
 export async function notesOnProposal(
-  parts: Parts,
+  deps: Deps,
   { fileSecrets, planned, renames, repository }: Proposal,
   records: readonly RecordChange[],
 ): Promise<string[]> {
-  const { store } = parts.estate;
+  const { store } = deps.estate;
   const notes = new Set(renames);
   for (const name of nameSuppliers(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
@@ -48,27 +48,27 @@ export async function notesOnProposal(
     if (kind !== 'protection') continue;
     for (const note of await notesOnCoverage(store, id, before, after)) notes.add(note);
     const createdTick = before?.createdTick ?? Number.POSITIVE_INFINITY;
-    for (const note of after ? await notesOnProtection(parts, { ...after, createdTick }) : [])
-      notes.add(note);
+    for (const note of after ? await notesOnProtection(deps, { ...after, createdTick }) : []) notes.add(note);
   }
   for (const { before, after, deferred, isPurged, purgesHistory } of ofKind(records, 'pillar')) {
     const pillar = after ?? before;
-    if (isPurged) notes.add(PURGE);
-    if (purgesHistory) notes.add(PURGES_HISTORY);
+    if (isPurged) notes.add(PURGE_NOTE);
+    if (purgesHistory) notes.add(HISTORY_PURGE_NOTE);
     if (deferred !== undefined)
-      notes.add(deferred.step === 'move' ? MOVE : noteOnUnseal(deferred.except ?? []));
+      notes.add(deferred.step === 'move' ? MOVE_NOTE : buildUnsealNote(deferred.except ?? []));
     else if (repository !== undefined && before && after)
-      for (const note of notesOnPlainValues(before, after)) notes.add(note);
-    if (!recipesOf(pillar, fileSecrets?.reused).isSubsetOf(recipesOf(before))) notes.add(GENERATED);
+      for (const note of buildPlainValueNotes(before, after)) notes.add(note);
+    if (!collectRecipes(pillar, fileSecrets?.reused).isSubsetOf(collectRecipes(before)))
+      notes.add(GENERATED_NOTE);
     if (pillar !== undefined && !reachesMinions(pillar))
-      notes.add(pillar.tgtType === 'minion' ? GENERATED : OF_TASKS);
+      notes.add(pillar.tgtType === 'minion' ? GENERATED_NOTE : TASKS_NOTE);
   }
   if (planned !== undefined) notes.add(`The author's plan had the digest ${planned.split(' ')[0]}.`);
   return [...notes];
 }
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
-function notesOnPlainValues(before: PillarDraft, after: PillarDraft): string[] {
+function buildPlainValueNotes(before: PillarDraft, after: PillarDraft): string[] {
   const { form } = pillarForm(after);
   return secretsIn(pillarForm(before).form)
     .filter(({ path }) => !isInList(path) && typeof (fieldAt(form, path) ?? null) !== 'object')
@@ -78,37 +78,41 @@ function notesOnPlainValues(before: PillarDraft, after: PillarDraft): string[] {
     );
 }
 
-function noteOnUnseal(except: readonly string[]): string {
-  const kept = except.length === 0 ? '' : `, except ${except.join(', ')},`;
-  return `Applying this shows the secret${kept} to everyone who can read the estate. Minions keep getting the same value. Only a user who may reveal it can apply the proposal.`;
+function buildUnsealNote(except: readonly string[]): string {
+  const exceptClause = except.length === 0 ? '' : `, except ${except.join(', ')},`;
+  return `Applying this shows the secret${exceptClause} to everyone who can read the estate. Minions keep getting the same value. Only a user who may reveal it can apply the proposal.`;
 }
 
 /** Returns a pillar's recipes as text. The text includes the state, so a rotated value counts as a new recipe. */
-function recipesOf(pillar: PillarDraft | undefined, except: readonly string[] = []): Set<string> {
+function collectRecipes(pillar: PillarDraft | undefined, except: readonly string[] = []): Set<string> {
   const markers = pillar ? sourcesIn(pillar as PillarRecord).map(({ marker }) => marker) : [];
-  return new Set(markers.filter((one) => !except.includes(idOf(one))).map((one) => canonicalText(one)));
+  return new Set(
+    markers.filter((marker) => !except.includes(idOf(marker))).map((marker) => canonicalText(marker)),
+  );
 }
 
 /**
  * Lists the existing tokens for the users that a protection names, because an admin may have created them in advance.
  */
 export async function notesOnProtection(
-  { estate, signInSettings }: Parts,
+  { estate, signInSettings }: Deps,
   protection: Omit<ProtectionRecord, 'tick'>,
 ): Promise<string[]> {
   const { approvers, approvals, trusted, onCall } = protection;
   const hasSignIn = signInSettings?.people !== undefined;
   const names = new Set([...(hasSignIn ? [] : approvers), ...trustedNames(protection), ...onCall]);
-  const tokens = (await estate.store.listTokens()).filter((one) => !isSignIn(one) && isLive(one, Date.now()));
-  const named = tokens.filter(({ id, sub }) => names.has(sub) || protection.tokens.includes(id));
-  const notes = named.map((token) => {
+  const tokens = (await estate.store.listTokens()).filter(
+    (token) => !isSignIn(token) && isLive(token, Date.now()),
+  );
+  const namedTokens = tokens.filter(({ id, sub }) => names.has(sub) || protection.tokens.includes(id));
+  const notes = namedTokens.map((token) => {
     const holder = holderOf(token);
-    const made = holder.tokens[1] === undefined ? '' : ` (created by ${holder.tokens[1].sub})`;
-    const how =
+    const creatorSuffix = holder.tokens[1] === undefined ? '' : ` (created by ${holder.tokens[1].sub})`;
+    const status =
       knownName(protection, holder) === undefined
         ? `does not count as ${token.sub} until the protection lists it`
         : `counts as ${token.sub}`;
-    return `Token ${token.id}${made} ${how}.`;
+    return `Token ${token.id}${creatorSuffix} ${status}.`;
   });
   for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))
     notes.push(

@@ -47,7 +47,7 @@ export type Standing =
   | { outdated?: undefined; overtaken: ReadonlyMap<string, Overtaken> };
 
 /** How many later versions to search for the one that made a proposal outdated. */
-const VERSIONS_SEARCHED = 100;
+const MAX_VERSIONS_SEARCHED = 100;
 const MAX_NOTES = 10;
 
 /** Returns a proposal's view, which says whether it is outdated. */
@@ -61,22 +61,22 @@ export async function viewCurrent(store: Store, proposal: Proposal): Promise<Pro
 
 /**
  * Describes an outdated proposal's changes, comparing each pillar with the version that it was based on.
- * @param readsAll whether a pillar's current version may stand in for one that the history has lost. It may have moved
+ * @param canReadAll whether a pillar's current version may stand in for one that the history has lost. It may have moved
  * to a place that others cannot read
  */
 export async function describeOutdated(
   store: Store,
   { mutations }: Content,
-  readsAll: boolean,
+  canReadAll: boolean,
   compatibility: Compatibility,
 ): Promise<ProposalRow[]> {
   const pillars = new Map<string, PillarRecord | undefined>();
-  for (const one of mutations) {
-    const pid = pidOf(one);
+  for (const mutation of mutations) {
+    const pid = pidOf(mutation);
     if (pid === undefined) continue;
-    const base = await store.getVersion(pid, ('expectTick' in one && one.expectTick) || 0);
+    const base = await store.getVersion(pid, ('expectTick' in mutation && mutation.expectTick) || 0);
     if (base === undefined || base.purged)
-      pillars.set(pid, readsAll ? await store.getPillar(pid) : undefined);
+      pillars.set(pid, canReadAll ? await store.getPillar(pid) : undefined);
     else if (base.op !== 'delete') pillars.set(pid, base);
   }
   return await describeChanges(store, await compareRecords(store, mutations, { pillars }), compatibility);
@@ -90,17 +90,17 @@ export async function notesOnOutdated(store: Store, { mutations }: Content): Pro
   const pillars = await readStored(store, mutations);
   const notes: string[] = [];
   for (const mutation of mutations) {
-    const present = pillars.get(pidOf(mutation) ?? '');
+    const current = pillars.get(pidOf(mutation) ?? '');
     const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
-    if (present === undefined || tick === undefined || tick === present.tick) continue;
-    const base = await store.getVersion(present.pid, tick);
-    if (base !== undefined && !base.purged) notes.push(...describePillar(base, present).map(noteOnRow));
+    if (current === undefined || tick === undefined || tick === current.tick) continue;
+    const base = await store.getVersion(current.pid, tick);
+    if (base !== undefined && !base.purged) notes.push(...describePillar(base, current).map(buildRowNote));
     if (notes.length > MAX_NOTES) return [...notes.slice(0, MAX_NOTES), 'Other values have changed too.'];
   }
   return notes;
 }
 
-function noteOnRow(row: ChangeRow): string {
+function buildRowNote(row: ChangeRow): string {
   const { op, path, scope, secret } = row;
   const values = secret || op === 'delete' ? '' : inlineText(viewChange(row));
   const verb = { create: 'added to', update: 'changed in', delete: 'removed from' }[op];
@@ -112,12 +112,12 @@ function noteOnRow(row: ChangeRow): string {
  * empty, the proposal updates it instead of creating one.
  */
 export async function withRegistrations(store: Store, content: Content): Promise<Content> {
-  const isNew = (one: Mutation) => one.kind === 'minion.put' && one.expect === 'absent';
-  const keys = content.mutations.filter(isNew).flatMap((one) => minionKeyOf(one) ?? []);
+  const isNew = (mutation: Mutation) => mutation.kind === 'minion.put' && mutation.expect === 'absent';
+  const keys = content.mutations.filter(isNew).flatMap((mutation) => minionKeyOf(mutation) ?? []);
   const ticks = new Map<string | undefined, number>();
   const paths = new Set<string>();
-  for await (const some of inPieces(keys))
-    for (const [key, minion] of await store.pickMinions(some)) {
+  for await (const batch of inPieces(keys))
+    for (const [key, minion] of await store.pickMinions(batch)) {
       if (minion?.registeredBy !== REGISTRAR || namedCollections(minion).length > 0) continue;
       if (!(await readOwnPillars(store, minion)).every(isGenerated)) continue;
       ticks.set(key, minion.tick);
@@ -126,11 +126,15 @@ export async function withRegistrations(store: Store, content: Content): Promise
   if (ticks.size === 0) return content;
   return {
     ...content,
-    mutations: content.mutations.map((one) =>
-      isNew(one) ? ({ ...one, expect: ticks.get(minionKeyOf(one)) ?? 'absent' } as Mutation) : one,
+    mutations: content.mutations.map((mutation) =>
+      isNew(mutation)
+        ? ({ ...mutation, expect: ticks.get(minionKeyOf(mutation)) ?? 'absent' } as Mutation)
+        : mutation,
     ),
-    events: content.events.map((one) =>
-      one.type === 'minion.registered' && paths.has(one.subject) ? { ...one, type: 'minion.updated' } : one,
+    events: content.events.map((event) =>
+      event.type === 'minion.registered' && paths.has(event.subject)
+        ? { ...event, type: 'minion.updated' }
+        : event,
     ),
   };
 }
@@ -145,7 +149,7 @@ export async function compareWithPresent(
   const pillars = await readStored(store, mutations);
   const minions = await readMinions(
     store,
-    mutations.flatMap((one) => minionKeyOf(one) ?? []),
+    mutations.flatMap((mutation) => minionKeyOf(mutation) ?? []),
   );
   const overtaken = new Map<string, Overtaken>();
   for (const mutation of mutations) {
@@ -158,13 +162,14 @@ export async function compareWithPresent(
       continue;
     }
     // Edits from git are not replayed, because that would hide drift.
-    const replays = proposal.repository === undefined;
-    const found = await comparePillar(store, mutation, pillars.get(pid), replays);
-    if (found !== undefined && 'why' in found) return { outdated: found };
-    if (found !== undefined) overtaken.set(pid, found);
+    const canReplay = proposal.repository === undefined;
+    const comparison = await comparePillar(store, mutation, pillars.get(pid), canReplay);
+    if (comparison !== undefined && 'why' in comparison) return { outdated: comparison };
+    if (comparison !== undefined) overtaken.set(pid, comparison);
   }
-  const asStored = mutations.filter((one) => !overtaken.has(pidOf(one) ?? ''));
-  const outdated = (await compareNewPillars(store, mutations)) ?? (await findBarredKey(store, asStored));
+  const unreplayedMutations = mutations.filter((mutation) => !overtaken.has(pidOf(mutation) ?? ''));
+  const outdated =
+    (await compareNewPillars(store, mutations)) ?? (await findBarredKey(store, unreplayedMutations));
   return outdated === undefined ? { overtaken } : { outdated };
 }
 
@@ -172,7 +177,7 @@ async function comparePillar(
   store: Store,
   mutation: Mutation,
   present: PillarRecord | undefined,
-  replays: boolean,
+  canReplay: boolean,
 ): Promise<Outdated | Overtaken | undefined> {
   const [pid = '', tick] = [pidOf(mutation), 'expectTick' in mutation ? mutation.expectTick : undefined];
   if (tick === undefined || tick === (present ?? (await store.getVersion(pid)))?.tick) return undefined;
@@ -183,33 +188,41 @@ async function comparePillar(
     };
 
   /** @returns the path of the conflict, if there is one */
-  const judge = (now: PillarRecord): readonly Step[] | Overtaken => {
-    if (now.name !== base.name || now.pillarenv !== base.pillarenv) return [];
-    const isRotated = isOnlyRotated(base, now);
+  const checkVersion = (version: PillarRecord): readonly Step[] | Overtaken => {
+    if (version.name !== base.name || version.pillarenv !== base.pillarenv) return [];
+    const isRotated = isOnlyRotated(base, version);
     if (mutation.kind === 'pillar.delete' || mutation.kind === 'pillar.purge')
-      return isRotated ? { present: now } : [];
-    if (mutation.kind !== 'pillar.update' || 'deferred' in mutation || !(replays || isRotated)) return [];
-    const outline = replay(base, mutation, now);
-    return 'conflict' in outline ? outline.conflict : { present: now, outline };
+      return isRotated ? { present: version } : [];
+    if (mutation.kind !== 'pillar.update' || 'deferred' in mutation || !(canReplay || isRotated)) return [];
+    const outline = replay(base, mutation, version);
+    return 'conflict' in outline ? outline.conflict : { present: version, outline };
   };
-  const verdict = present === undefined ? [] : judge(present);
+  const verdict = present === undefined ? [] : checkVersion(present);
   if ('present' in verdict) return verdict;
-  const later = await store.listVersions(pid, { after: tick, limit: VERSIONS_SEARCHED });
-  const cause = later.find((one) => one.op === 'delete' || !('present' in judge(one)));
-  const record = namePillar(base, verdict);
-  if (cause === undefined) return blame(record, 'changed', undefined);
+  const laterVersions = await store.listVersions(pid, { after: tick, limit: MAX_VERSIONS_SEARCHED });
+  const cause = laterVersions.find(
+    (version) => version.op === 'delete' || !('present' in checkVersion(version)),
+  );
+  const record = formatPillarLocation(base, verdict);
+  if (cause === undefined) return buildOutdatedReason(record, 'changed', undefined);
   const emergencies = await readEmergencyIds(store, [cause]);
-  const how = (one: PillarVersion) => (emergencies.has(one.tick) ? ' in an emergency' : '');
-  const outdated = blame(record, verbOf(cause), { by: cause.updatedBy, tick: cause.tick });
-  const writes = [outdated.why + how(cause)];
+  const getEmergencySuffix = (version: PillarVersion) =>
+    emergencies.has(version.tick) ? ' in an emergency' : '';
+  const outdated = buildOutdatedReason(record, getOperationVerb(cause), {
+    by: cause.updatedBy,
+    tick: cause.tick,
+  });
+  const writes = [outdated.why + getEmergencySuffix(cause)];
   const last = await store.getVersion(pid);
   // The pillar may have moved to a place that the proposal's author cannot read.
   if (last !== undefined && last.tick > cause.tick && last.pillarenv === base.pillarenv)
-    writes.push(`${last.updatedBy} last ${verbOf(last)} the pillar at clock ${last.tick}${how(last)}`);
+    writes.push(
+      `${last.updatedBy} last ${getOperationVerb(last)} the pillar at clock ${last.tick}${getEmergencySuffix(last)}`,
+    );
   return { ...outdated, why: writes.join(', and ') };
 }
 
-function verbOf({ op }: PillarVersion): string {
+function getOperationVerb({ op }: PillarVersion): string {
   return op === 'delete' ? 'deleted' : op === 'move' ? 'moved' : 'changed';
 }
 
@@ -219,9 +232,9 @@ async function compareRecord(store: Store, mutation: Mutation): Promise<Outdated
   const { id = '' } = ('record' in mutation ? mutation.record : mutation) as { id?: string };
   const { expect } = mutation;
   if (kind === 'repository' || kind === 'protection') {
-    const found = await (kind === 'repository' ? store.getRepository(id) : store.getProtection(id));
-    if (isAsExpected(found, expect)) return undefined;
-    return blame(`the ${kind} ${id}`, found === undefined ? 'deleted' : 'changed', found);
+    const current = await (kind === 'repository' ? store.getRepository(id) : store.getProtection(id));
+    if (isAsExpected(current, expect)) return undefined;
+    return buildOutdatedReason(`the ${kind} ${id}`, current === undefined ? 'deleted' : 'changed', current);
   }
   if (kind !== 'minion' && kind !== 'collection' && kind !== 'master' && kind !== 'schema') return undefined;
   return await compareStates(store, `${kind}s`, minionKeyOf(mutation) ?? id, expect);
@@ -232,19 +245,22 @@ async function compareNewPillars(
   store: Store,
   mutations: readonly Mutation[],
 ): Promise<Outdated | undefined> {
-  const created = mutations.flatMap((one) => (one.kind === 'pillar.create' ? one.record : []));
+  const created = mutations.flatMap((mutation) => (mutation.kind === 'pillar.create' ? mutation.record : []));
   const written = new Set(
-    mutations.map((one) =>
-      one.kind === 'collection.put' ? one.record.id : (pidOf(one) ?? minionKeyOf(one)),
+    mutations.map((mutation) =>
+      mutation.kind === 'collection.put' ? mutation.record.id : (pidOf(mutation) ?? minionKeyOf(mutation)),
     ),
   );
-  for (const [pillarenv, pillars] of Map.groupBy(created, (one) => one.pillarenv)) {
-    for await (const name of inPieces(pillars.map((one) => one.name))) {
-      const found = (await store.pickPillars({ pillarenv: [pillarenv], name })).find(
+  for (const [pillarenv, pillars] of Map.groupBy(created, (pillar) => pillar.pillarenv)) {
+    for await (const name of inPieces(pillars.map((pillar) => pillar.name))) {
+      const existing = (await store.pickPillars({ pillarenv: [pillarenv], name })).find(
         ({ pid }) => !written.has(pid),
       );
-      if (found !== undefined)
-        return blame(namePillar(found), 'wrote', { by: found.updatedBy, tick: found.tick });
+      if (existing !== undefined)
+        return buildOutdatedReason(formatPillarLocation(existing), 'wrote', {
+          by: existing.updatedBy,
+          tick: existing.tick,
+        });
     }
     const env = parseEnv(pillarenv);
     if (env.kind !== 'collection' && env.kind !== 'minion') continue;
@@ -261,7 +277,7 @@ async function compareNewPillars(
 async function findBarredKey(store: Store, mutations: readonly Mutation[]): Promise<Outdated | undefined> {
   const kids = kidsOf(mutations.map(newValueOf));
   const barred = kids.length === 0 ? [] : await store.readClosedKids();
-  const kid = kids.find((one) => barred.includes(one));
+  const kid = kids.find((candidate) => barred.includes(candidate));
   return kid === undefined
     ? undefined
     : { why: `its secrets are encrypted with the barred key version ${kid}` };
@@ -275,26 +291,30 @@ async function compareStates(
 ): Promise<Outdated | undefined> {
   const states = await store.readStates(table, key);
   const last = states.at(-1);
-  const present = last?.end === undefined ? last?.record : undefined;
-  if (isAsExpected(present, expect)) return undefined;
+  const current = last?.end === undefined ? last?.record : undefined;
+  if (isAsExpected(current, expect)) return undefined;
   const record = `the ${table.slice(0, -1)} ${key}`;
-  if (expect === 'absent') return blame(record, 'created', present);
-  const { end } = (present && states.find((one) => one.record.tick === expect)) ?? last ?? {};
-  return blame(record, present === undefined ? 'deleted' : 'changed', end ?? present);
+  if (expect === 'absent') return buildOutdatedReason(record, 'created', current);
+  const { end } = (current && states.find((state) => state.record.tick === expect)) ?? last ?? {};
+  return buildOutdatedReason(record, current === undefined ? 'deleted' : 'changed', end ?? current);
 }
 
-function isAsExpected(found: { tick?: number } | undefined, expect: number | 'absent' | undefined): boolean {
+function isAsExpected(record: { tick?: number } | undefined, expect: number | 'absent' | undefined): boolean {
   return expect === 'absent'
-    ? found === undefined
-    : found !== undefined && found.tick === (expect ?? found.tick);
+    ? record === undefined
+    : record !== undefined && record.tick === (expect ?? record.tick);
 }
 
-function namePillar({ name, pillarenv }: PillarDraft, path: readonly Step[] = []): string {
+function formatPillarLocation({ name, pillarenv }: PillarDraft, path: readonly Step[] = []): string {
   return `${writeReference(name, path)} in ${nameEnv(pillarenv)}`;
 }
 
-function blame(record: string, verb: string, cause: { by?: string; tick: number } | undefined): Outdated {
+function buildOutdatedReason(
+  record: string,
+  verb: string,
+  cause: { by?: string; tick: number } | undefined,
+): Outdated {
   const { by, tick: clock } = cause ?? {};
-  const what = by === undefined ? `${record} was ${verb}` : `${by} ${verb} ${record}`;
-  return { why: clock === undefined ? what : `${what} at clock ${clock}`, record, by, clock };
+  const description = by === undefined ? `${record} was ${verb}` : `${by} ${verb} ${record}`;
+  return { why: clock === undefined ? description : `${description} at clock ${clock}`, record, by, clock };
 }

@@ -21,28 +21,28 @@ const PROD: ProtectionRecord = {
 };
 
 /** A token, and the admin who really holds it, whatever its name says. */
-type Held = ApiTokenRecord & { admin: string };
+type HeldToken = ApiTokenRecord & { admin: string };
 
 test('no chain of new tokens lets an admin approve their own proposal, or approve as someone else', async () => {
   const creation = fc.record({ maker: fc.nat(), sub: fc.constantFrom(...NAMES) });
   await fc.assert(
     fc.asyncProperty(fc.array(creation, { minLength: 6, maxLength: 12 }), async (creations) => {
-      const tokens = ADMINS.map((sub) => ({ id: sub, sub, tick: 1, admin: sub }) as Held);
+      const tokens = ADMINS.map((sub) => ({ id: sub, sub, tick: 1, admin: sub }) as HeldToken);
       const store = {
-        getToken: async (id: string) => tokens.find((one) => one.id === id),
+        getToken: async (id: string) => tokens.find((token) => token.id === id),
         listProtections: async () => [PROD],
       };
-      for (const [at, { maker, sub }] of creations.entries()) {
-        const { id: tokenId, admin } = tokens[maker % tokens.length] as Held;
+      for (const [index, { maker, sub }] of creations.entries()) {
+        const { id: tokenId, admin } = tokens[maker % tokens.length] as HeldToken;
         const makers = await makersOf(store, { tokenId } as Principal);
-        tokens.push({ id: `new-${at}`, sub, tick: PROD.tick + 1 + at, makers, admin } as Held);
+        tokens.push({ id: `new-${index}`, sub, tick: PROD.tick + 1 + index, makers, admin } as HeldToken);
       }
       for (const approver of tokens) {
         if (isApprover(PROD, holderOf(approver))) assert.equal(approver.sub, approver.admin);
         for (const author of tokens.filter(({ admin }) => admin === approver.admin))
           assert.equal(mayApprove(PROD, [holderOf(author)], holderOf(approver)), false);
       }
-      const [ann, bob] = tokens as [Held, Held];
+      const [ann, bob] = tokens as [HeldToken, HeldToken];
       assert.ok(mayApprove(PROD, [holderOf(ann)], holderOf(bob)));
     }),
   );

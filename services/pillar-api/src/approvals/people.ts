@@ -13,7 +13,7 @@ type TokenPolicy = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
  */
 export function knownName(protection: TokenPolicy, person: Person): string | undefined {
   const name = nameOf(person);
-  const chain = chainUnder(protection, person);
+  const chain = getCredentialChain(protection, person);
   return chain.some((link) => isAccepted(protection, link)) && chain.every(({ sub }) => sub === name)
     ? name
     : undefined;
@@ -31,23 +31,27 @@ export function isApprover(protection: ProtectionRecord, person: Person): boolea
 
 /** Returns the other users who count as authors of whatever a token does, because the protection doesn't know it. */
 export function creatorsUnder(protection: TokenPolicy, person: Person): string[] {
-  const names = new Set(chainUnder(protection, person).map(({ sub }) => sub));
+  const names = new Set(getCredentialChain(protection, person).map(({ sub }) => sub));
   return [...names].filter((name) => name !== nameOf(person));
 }
 
 /** Whether one person could be behind both credentials. */
-export function isSamePerson(protection: TokenPolicy, one: Person, other: Person): boolean {
-  const allNames = (person: Person) => new Set([...namesOf(person), ...creatorsUnder(protection, person)]);
-  return isSameIdentity(one.identity, other.identity) || !allNames(one).isDisjointFrom(allNames(other));
+export function isSamePerson(protection: TokenPolicy, first: Person, second: Person): boolean {
+  const collectNames = (person: Person) =>
+    new Set([...namesOf(person), ...creatorsUnder(protection, person)]);
+  return (
+    isSameIdentity(first.identity, second.identity) ||
+    !collectNames(first).isDisjointFrom(collectNames(second))
+  );
 }
 
 /** Returns the name on the caller's own token. */
-export function nameOf({ tokens: [own] }: Person): string {
-  return own.sub;
+export function nameOf({ tokens: [ownToken] }: Person): string {
+  return ownToken.sub;
 }
 
 /** Returns a credential and its creators, up to the first one that the protection accepts in its own right. */
-function chainUnder(protection: TokenPolicy, { tokens }: Person): readonly Link[] {
+function getCredentialChain(protection: TokenPolicy, { tokens }: Person): readonly Link[] {
   const last = tokens.findIndex((link) => isAccepted(protection, link));
   return last < 0 ? tokens : tokens.slice(0, last + 1);
 }

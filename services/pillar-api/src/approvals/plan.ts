@@ -40,18 +40,18 @@ export type ReplayParts = {
   kms: Pick<Kms, 'changeFields' | 'listAuthorities'>;
   config: { requestBudgetMs: number };
 };
-type Parts = ReplayParts & { references: ReferenceCache; config: { compatibility?: Compatibility } };
+type Deps = ReplayParts & { references: ReferenceCache; config: { compatibility?: Compatibility } };
 
 /**
  * @param emergencies those that are not acknowledged yet
  * @throws ColonnadeError `conflict` if the proposal is not open | `unavailable` | errors from crypto-kms
  */
 export async function planProposal(
-  parts: Parts,
+  deps: Deps,
   proposal: Proposal,
   emergencies: readonly Proposal[],
 ): Promise<Planned> {
-  const { store } = parts.estate;
+  const { store } = deps.estate;
   const { clock } = await readChanges(store, undefined);
   const text = await store.getProposed(proposal.id);
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw notOpen(proposal);
@@ -59,13 +59,13 @@ export async function planProposal(
     store,
     await withAuthorityScopes(store, readProposed<Content>(text)),
   );
-  const standing = await compareWithPresent(store, proposal, stored);
-  const asOutdated = async (what: string): Promise<Planned> => {
+  const freshness = await compareWithPresent(store, proposal, stored);
+  const buildOutdatedPlan = async (reason: string): Promise<Planned> => {
     // The write that made this proposal outdated may have been its own apply.
     if ((await store.getProposed(proposal.id)) === undefined) throw notOpen(proposal);
-    const why = `the estate has changed since the proposal was made (${what}); close it and propose again`;
-    const problem = new ColonnadeError('precondition_failed', why, { reason: 'outdated' });
-    const change = changeOf(proposal, stored);
+    const message = `the estate has changed since the proposal was made (${reason}); close it and propose again`;
+    const problem = new ColonnadeError('precondition_failed', message, { reason: 'outdated' });
+    const change = toChange(proposal, stored);
     return {
       clock,
       content: stored,
@@ -76,32 +76,34 @@ export async function planProposal(
       problem,
     };
   };
-  if (standing.outdated !== undefined) return await asOutdated(standing.outdated.why);
+  if (freshness.outdated !== undefined) return await buildOutdatedPlan(freshness.outdated.why);
 
-  const content = await orRefusal(withReplayed(parts, stored, standing.overtaken));
-  if (content instanceof ColonnadeError) return await asOutdated(content.message);
-  const change = changeOf(proposal, content);
-  const previewed = await orRefusal(previewFacts(parts, change, proposal.since ?? clock.tick));
-  if (previewed instanceof ColonnadeError) {
+  const content = await catchRefusal(withReplayed(deps, stored, freshness.overtaken));
+  if (content instanceof ColonnadeError) return await buildOutdatedPlan(content.message);
+  const change = toChange(proposal, content);
+  const preview = await catchRefusal(previewFacts(deps, change, proposal.since ?? clock.tick));
+  if (preview instanceof ColonnadeError) {
     // The store's error for staged changes mentions an import, which would be confusing here.
-    const isStaged = content.staged !== undefined && previewed.code === 'precondition_failed';
-    return await asOutdated(isStaged ? 'one of the records that it touches was modified' : previewed.message);
+    const isStaged = content.staged !== undefined && preview.code === 'precondition_failed';
+    return await buildOutdatedPlan(
+      isStaged ? 'one of the records that it touches was modified' : preview.message,
+    );
   }
-  const { outcome, facts } = previewed;
+  const { outcome, facts } = preview;
   const { effects, held, faults } = outcome;
   const problem =
-    refuseForGit(proposal) ?? faults.find(({ isRefused }) => isRefused)?.error ?? refuseUnreadable(facts);
+    refuseForGit(proposal) ?? faults.find(({ isRefused }) => isRefused)?.error ?? findSizeRefusal(facts);
   const digest =
     proposal.since === undefined
       ? digestOf([text], effects, held)
       : digestOf([text, facts.hash], undefined, held);
-  const needs = held.map((one) => needOf(asReviewed(one, emergencies), proposal, digest));
+  const needs = held.map((protection) => needOf(asReviewed(protection, emergencies), proposal, digest));
   return { clock, content, change, outcome, facts, digest, problem, needs };
 }
 
-function changeOf({ author }: Proposal, content: Content): Change {
+function toChange({ author }: Proposal, content: Content): Change {
   return {
-    door: content.door ?? guessDoor(content),
+    door: content.door ?? guessEntryPoint(content),
     actor: { name: nameOf(author), way: 'write', force: content.isForced },
     mutations: content.mutations,
     events: content.events,
@@ -118,40 +120,42 @@ export async function withReplayed(
   overtaken: ReadonlyMap<string, Overtaken>,
 ): Promise<Content> {
   const mutations: Mutation[] = [];
-  for (const one of content.mutations) {
-    const { present, outline } = overtaken.get(pidOf(one) ?? '') ?? {};
-    const versions = present && { proposed: newValueOf(one), present };
+  for (const mutation of content.mutations) {
+    const { present, outline } = overtaken.get(pidOf(mutation) ?? '') ?? {};
+    const versions = present && { proposed: newValueOf(mutation), present };
     const value =
       outline && versions && (await storeReplayed(kms, outline, versions, startCall(config.requestBudgetMs)));
     mutations.push(
-      present === undefined ? one : ({ ...one, ...value, expectTick: present.tick } as Mutation),
+      present === undefined ? mutation : ({ ...mutation, ...value, expectTick: present.tick } as Mutation),
     );
   }
   return { ...content, mutations };
 }
 
-function refuseUnreadable({ pathCount }: Facts): ColonnadeError | undefined {
+function findSizeRefusal({ pathCount }: Facts): ColonnadeError | undefined {
   if (pathCount <= LIMITS.proposalPaths) return undefined;
-  const why = `the proposal changes more than ${LIMITS.proposalPaths} paths in the pillars of protected minions`;
+  const reason = `the proposal changes more than ${LIMITS.proposalPaths} paths in the pillars of protected minions`;
   return new ColonnadeError(
     'too_large',
-    `${why}, which is too many to review; close it and split the change`,
+    `${reason}, which is too many to review; close it and split the change`,
   );
 }
 
 /** Infers the door of a proposal made before 0.4.0, which has no `door` field. */
-function guessDoor({ mutations, staged, isForced }: Content): Door {
+function guessEntryPoint({ mutations, staged, isForced }: Content): Door {
   if (staged !== undefined) return isForced ? 'import' : 'git';
-  const has = (kind: string) => mutations.some((one) => one.kind.startsWith(kind));
-  if (has('minion.delete')) return 'minion';
-  if (has('collection.rule')) return 'rule';
-  return has('pillar.') || has('schema.') ? 'pillar' : 'membership';
+  const hasKind = (kind: string) => mutations.some((mutation) => mutation.kind.startsWith(kind));
+  if (hasKind('minion.delete')) return 'minion';
+  if (hasKind('collection.rule')) return 'rule';
+  return hasKind('pillar.') || hasKind('schema.') ? 'pillar' : 'membership';
 }
 
 /** Looks up the scopes again, because protected minions may have started using a CA since its rotation was proposed. */
 async function withAuthorityScopes(store: Estate['store'], content: Content): Promise<Content> {
-  const mutations = content.mutations.map(async (one) =>
-    one.kind === 'authority.rotate' ? { ...one, scopes: await findScopesOfAuthority(store, one.id) } : one,
+  const mutations = content.mutations.map(async (mutation) =>
+    mutation.kind === 'authority.rotate'
+      ? { ...mutation, scopes: await findScopesOfAuthority(store, mutation.id) }
+      : mutation,
   );
   return { ...content, mutations: await Promise.all(mutations) };
 }
@@ -163,8 +167,8 @@ export function notOpen({ state, ended }: Proposal): ColonnadeError {
       'this is an emergency change and is already written; use "proposal acknowledge" to clear its alert',
     );
   if (state === 'open') return new ColonnadeError('conflict', 'the proposal has just ended or expired');
-  const why = state === 'closed' ? `; ${explainClosing(ended)}` : '';
-  return new ColonnadeError('conflict', `the proposal is ${state}${why}`);
+  const suffix = state === 'closed' ? `; ${explainClosing(ended)}` : '';
+  return new ColonnadeError('conflict', `the proposal is ${state}${suffix}`);
 }
 
 function explainClosing(ended: Proposal['ended']): string {
@@ -175,10 +179,10 @@ function explainClosing(ended: Proposal['ended']): string {
   return reason ?? `it was closed by ${by}`;
 }
 
-function orRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
-  return work.catch((thrown: unknown) => {
-    if (thrown instanceof ColonnadeError && !thrown.retryable && thrown.code !== 'internal') return thrown;
-    throw thrown;
+function catchRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
+  return work.catch((error: unknown) => {
+    if (error instanceof ColonnadeError && !error.retryable && error.code !== 'internal') return error;
+    throw error;
   });
 }
 
@@ -189,7 +193,7 @@ function orRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
 export function needOf(protection: ProtectionRecord, proposal: Proposal, digest: string): Need {
   const { author, approvals } = proposal;
   const people: Person[] = [];
-  for (const { person } of approvals.filter((one) => one.digest === digest))
+  for (const { person } of approvals.filter((approval) => approval.digest === digest))
     if (mayApprove(protection, [...authorsOf(proposal), ...people], person)) people.push(person);
   return {
     protection,

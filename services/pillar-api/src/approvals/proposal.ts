@@ -30,9 +30,9 @@ export function isWaiting({ state, ended, isForGit }: Proposal): boolean {
 
 /** Applying a secret that is meant for the files would be drift, for which their own apply would be refused. */
 export function refuseForGit({ isForGit }: Proposal): ColonnadeError | undefined {
-  const why =
+  const message =
     'this proposal only holds a secret for git; review the pull request with its !sealed line instead';
-  return isForGit ? new ColonnadeError('conflict', why) : undefined;
+  return isForGit ? new ColonnadeError('conflict', message) : undefined;
 }
 
 /**
@@ -40,20 +40,20 @@ export function refuseForGit({ isForGit }: Proposal): ColonnadeError | undefined
  * @param proposal has the `tick` that it was read at, or 0 if it is new
  */
 export function putProposal(
-  { id, state, pids, tick, ...about }: Proposal,
+  { id, state, pids, tick, ...details }: Proposal,
   event: { type: Extract<EventType, `proposal.${string}`>; by: string },
   content?: string,
 ): { mutations: Bookkeeping[]; events: OutboxDraft[] } {
-  if (state === 'overridden' && tick > 0) about.writtenTick ??= tick;
-  const record = { id, state, pids: state === 'open' ? pids : [], about: JSON.stringify(about) };
+  if (state === 'overridden' && tick > 0) details.writtenTick ??= tick;
+  const record = { id, state, pids: state === 'open' ? pids : [], about: JSON.stringify(details) };
   const mutation: Bookkeeping = { kind: 'proposal.put', expect: tick || 'absent', record, content };
-  const { author, reason, protections } = about;
+  const { author, reason, protections } = details;
   const data = {
     id,
     author: nameOf(author),
     by: event.by,
     reason,
-    protections: about.isForGit ? [] : protections.map((one) => one.id),
+    protections: details.isForGit ? [] : protections.map((protection) => protection.id),
   };
   return { mutations: [mutation], events: [estateEvent(event.type, `/proposals/${id}`, data)] };
 }
@@ -108,15 +108,16 @@ export function viewProposal(proposal: Proposal): ProposalView {
     author: nameOf(proposal.author),
     created_at: viewTime(proposal.createdAtMs),
     expires_at: viewTime(proposal.expiresAtMs),
-    protections: proposal.protections.map((one) => one.id),
-    unacknowledged: state === 'overridden' ? unacknowledged(proposal).map((one) => one.id) : undefined,
+    protections: proposal.protections.map((protection) => protection.id),
+    unacknowledged:
+      state === 'overridden' ? unacknowledged(proposal).map((protection) => protection.id) : undefined,
     changes: viewChanges(proposal),
     changes_more: proposal.changesMore,
-    approvals: proposal.approvals.map(({ person, digest, atMs, reason: why }) => ({
+    approvals: proposal.approvals.map(({ person, digest, atMs, reason: approvalReason }) => ({
       by: nameOf(person),
       at: viewTime(atMs),
       digest,
-      reason: why,
+      reason: approvalReason,
     })),
     repository,
     commit,

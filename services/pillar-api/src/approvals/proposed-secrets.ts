@@ -10,7 +10,7 @@ import { compareWithPresent } from './outdated.ts';
 import { type ReplayParts, withReplayed } from './plan.ts';
 
 type Store = Estate['store'];
-type Sides = { before: PillarDraft | undefined; after: PillarDraft };
+type PillarVersions = { before: PillarDraft | undefined; after: PillarDraft };
 
 /** Lists the pillars whose proposed secrets a reviewer may want to reveal: new ones, and those about to be unsealed. */
 export async function listProposedSecrets(
@@ -18,12 +18,12 @@ export async function listProposedSecrets(
   mutations: readonly Mutation[],
 ): Promise<NonNullable<ProposalPlan['secrets']>> {
   const secrets: NonNullable<ProposalPlan['secrets']> = [];
-  for (const one of mutations) {
-    const sides = await sidesOf(store, one);
+  for (const mutation of mutations) {
+    const versions = await readPillarVersions(store, mutation);
     // A deferred move has no ciphertext for its new place yet.
-    if (!sides?.after.isSecret || deferredOf(one)?.step === 'move') continue;
-    const { before, after } = sides;
-    if (!deferredOf(one) && (!hasOtherSecrets(before, after) || onlyRemoves(before, after))) continue;
+    if (!versions?.after.isSecret || deferredOf(mutation)?.step === 'move') continue;
+    const { before, after } = versions;
+    if (!deferredOf(mutation) && (!hasOtherSecrets(before, after) || onlyRemoves(before, after))) continue;
     const { pid, name, pillarenv } = after;
     secrets.push({ pid, name, pillarenv, scope: nameEnv(pillarenv), is_whole: isWholeSecret(after) });
   }
@@ -31,10 +31,10 @@ export async function listProposedSecrets(
 }
 
 function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boolean {
-  const [old, fresh] = [before, after].map(
-    (one) => one && readOutline(one.value)?.sealed.map(({ id }) => id),
+  const [previousIds, proposedIds] = [before, after].map(
+    (pillar) => pillar && readOutline(pillar.value)?.sealed.map(({ id }) => id),
   );
-  return fresh?.every((id) => old?.includes(id)) === true;
+  return proposedIds?.every((id) => previousIds?.includes(id)) === true;
 }
 
 /**
@@ -44,11 +44,11 @@ function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boole
  * @throws ColonnadeError `not_found` | `conflict` if the proposal has ended | errors from crypto-kms
  */
 export async function readProposedPillar(
-  parts: ReplayParts,
+  deps: ReplayParts,
   id: string,
   pid: string,
-): Promise<Sides & { tick: number; since: number; isTransfer: boolean }> {
-  const { store } = parts.estate;
+): Promise<PillarVersions & { tick: number; since: number; isTransfer: boolean }> {
+  const { store } = deps.estate;
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
     throw new ColonnadeError('not_found', 'there is no such proposal', missing('proposal'));
@@ -56,21 +56,28 @@ export async function readProposedPillar(
   if (text === undefined)
     throw new ColonnadeError('conflict', 'the proposal is not open, so it no longer holds any values');
   const stored = readProposed<Content>(text);
-  const own = { ...stored, mutations: stored.mutations.filter((one) => writtenPidOf(one) === pid) };
-  const standing = await compareWithPresent(store, readProposal(proposal), own);
+  const pillarContent = {
+    ...stored,
+    mutations: stored.mutations.filter((candidate) => writtenPidOf(candidate) === pid),
+  };
+  const freshness = await compareWithPresent(store, readProposal(proposal), pillarContent);
   const {
     mutations: [mutation],
-  } = standing.outdated === undefined ? await withReplayed(parts, own, standing.overtaken) : own;
-  const sides = mutation && (await sidesOf(store, mutation));
-  if (sides === undefined) throw new ColonnadeError('not_found', 'the proposal does not write this pillar');
+  } =
+    freshness.outdated === undefined
+      ? await withReplayed(deps, pillarContent, freshness.overtaken)
+      : pillarContent;
+  const versions = mutation && (await readPillarVersions(store, mutation));
+  if (versions === undefined)
+    throw new ColonnadeError('not_found', 'the proposal does not write this pillar');
   const { since = proposal.tick } = readProposal(proposal);
-  const before = (await store.getPillar(pid)) ?? sides.before;
+  const before = (await store.getPillar(pid)) ?? versions.before;
   const isTransfer = mutation?.kind === 'pillar.move' || mutation?.kind === 'pillar.restore';
-  return { ...sides, before, tick: proposal.tick, since, isTransfer };
+  return { ...versions, before, tick: proposal.tick, since, isTransfer };
 }
 
 /** `before` is the version that the mutation is based on, which may have been replaced, moved or deleted since. */
-async function sidesOf(store: Store, mutation: Mutation): Promise<Sides | undefined> {
+async function readPillarVersions(store: Store, mutation: Mutation): Promise<PillarVersions | undefined> {
   const pid = pidOf(mutation);
   const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
   const before = pid === undefined ? undefined : await readBase(store, pid, tick);
@@ -79,9 +86,9 @@ async function sidesOf(store: Store, mutation: Mutation): Promise<Sides | undefi
 }
 
 async function readBase(store: Store, pid: string, tick: number | undefined) {
-  const present = await store.getPillar(pid);
-  if (tick === undefined || tick === present?.tick) return present;
+  const current = await store.getPillar(pid);
+  if (tick === undefined || tick === current?.tick) return current;
   const base = await store.getVersion(pid, tick);
-  if (base === undefined || base.purged) return present;
+  if (base === undefined || base.purged) return current;
   return base.op === 'delete' ? undefined : base;
 }

@@ -5,12 +5,12 @@ import { orderedText, parseValue } from '@colonnade/value';
 import { replay } from './replay.ts';
 
 /** Replays outlines written as single-quoted JSON. Returns the result in that form, or the path of the conflict. */
-function replayed(...outlines: [base: string, proposed: string, present: string]): string {
-  const storedOf = (text: string) => {
+function replayOutlines(...outlines: [base: string, proposed: string, present: string]): string {
+  const toStored = (text: string) => {
     const value = parseValue(text.replaceAll("'", '"'));
     return { value: joinOutline(parseValue('{"$enc":{}}'), { value, hidden: false }), isSecret: true };
   };
-  const result = replay(storedOf(outlines[0]), storedOf(outlines[1]), storedOf(outlines[2]));
+  const result = replay(toStored(outlines[0]), toStored(outlines[1]), toStored(outlines[2]));
   return 'conflict' in result
     ? `at ${result.conflict.join(':')}`
     : orderedText(result.value).replaceAll('"', "'");
@@ -18,27 +18,35 @@ function replayed(...outlines: [base: string, proposed: string, present: string]
 
 test('combines edits of different paths, at any depth', () => {
   assert.equal(
-    replayed("{'a':{'x':1,'y':1},'b':1}", "{'a':{'x':2,'y':1},'c':1}", "{'a':{'x':1,'y':2},'b':1,'d':1}"),
+    replayOutlines(
+      "{'a':{'x':1,'y':1},'b':1}",
+      "{'a':{'x':2,'y':1},'c':1}",
+      "{'a':{'x':1,'y':2},'b':1,'d':1}",
+    ),
     "{'a':{'x':2,'y':2},'d':1,'c':1}",
   );
 });
 
 test('reports the path that both sides changed, and treats a list or a new order of keys as one edit', () => {
   const conflicts = [
-    replayed("{'a':{'x':1}}", "{'a':{'x':2}}", "{'a':{'x':2}}"),
-    replayed("{'a':{'x':1}}", '{}', "{'a':{'x':1,'y':1}}"),
-    replayed("{'a':1}", "{'a':2}", '{}'),
-    replayed("{'a':[1,1]}", "{'a':[2,1]}", "{'a':[1,2]}"),
-    replayed("{'a':1,'b':1}", "{'b':1,'a':1}", "{'a':2,'b':1}"),
+    replayOutlines("{'a':{'x':1}}", "{'a':{'x':2}}", "{'a':{'x':2}}"),
+    replayOutlines("{'a':{'x':1}}", '{}', "{'a':{'x':1,'y':1}}"),
+    replayOutlines("{'a':1}", "{'a':2}", '{}'),
+    replayOutlines("{'a':[1,1]}", "{'a':[2,1]}", "{'a':[1,2]}"),
+    replayOutlines("{'a':1,'b':1}", "{'b':1,'a':1}", "{'a':2,'b':1}"),
   ];
   assert.deepEqual(conflicts, ['at a:x', 'at a', 'at a', 'at a', 'at ']);
 });
 
 test('keeps a value that was rotated in the meantime', () => {
-  const made = (id: string) =>
+  const buildGenerated = (id: string) =>
     `{'!generate':{'type':'password','state':{'id':'aaaaaaaaaaaa','current':{'!sealed':'${id.repeat(12)}'}}}}`;
   assert.equal(
-    replayed(`{'a':${made('1')}}`, `{'b':${made('1')}}`, `{'a':${made('2')}}`),
-    `{'b':${made('2')}}`,
+    replayOutlines(
+      `{'a':${buildGenerated('1')}}`,
+      `{'b':${buildGenerated('1')}}`,
+      `{'a':${buildGenerated('2')}}`,
+    ),
+    `{'b':${buildGenerated('2')}}`,
   );
 });

@@ -33,33 +33,52 @@ import {
 import type { Kms } from '../kms/kms.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
 
-type Stored = Pick<PillarRecord, 'value' | 'isSecret'>;
-type Side = Value | undefined;
+type StoredValue = Pick<PillarRecord, 'value' | 'isSecret'>;
+type OptionalValue = Value | undefined;
 
 /** The outline with both sets of edits, or the first path that both have changed. */
 export type Replayed = Outline | { conflict: readonly Step[] };
 
 /**
- * Replays the edits that lead from `base` to `proposed` on `present`. Each edited path must still have its old value,
+ * Replays the edits that lead from `base` to `proposed` on `current`. Each edited path must still have its old value,
  * apart from rotations. A list counts as one value, and so does a whole secret.
  */
-export function replay(base: Stored, proposed: Stored, present: Stored): Replayed {
-  if ([base, proposed, present].some(isWholeSecret)) return { conflict: [] };
-  const [old, wanted, now] = [base, proposed, present].map(outlineIn) as [Outline, Outline, Outline];
-  const rotate = rotationsOf(old.value, now.value);
+export function replay(base: StoredValue, proposed: StoredValue, current: StoredValue): Replayed {
+  if ([base, proposed, current].some(isWholeSecret)) return { conflict: [] };
+  const [baseOutline, proposedOutline, currentOutline] = [base, proposed, current].map(getOutline) as [
+    Outline,
+    Outline,
+    Outline,
+  ];
+  const rotate = createRotationMapper(baseOutline.value, currentOutline.value);
   const conflicts: (readonly Step[])[] = [];
-  const value = combine(rotate(old.value), rotate(wanted.value), now.value, [], conflicts) ?? null;
+  const value =
+    mergeThreeWay(
+      rotate(baseOutline.value),
+      rotate(proposedOutline.value),
+      currentOutline.value,
+      [],
+      conflicts,
+    ) ?? null;
   const [conflict] = conflicts;
   if (conflict !== undefined) return { conflict };
-  return { ...now, value, hidden: wanted.hidden === old.hidden ? now.hidden : wanted.hidden };
+  return {
+    ...currentOutline,
+    value,
+    hidden: proposedOutline.hidden === baseOutline.hidden ? currentOutline.hidden : proposedOutline.hidden,
+  };
 }
 
 /** Whether two versions of a pillar differ in nothing but their generated values. */
-export function isOnlyRotated(base: Stored, present: Stored): boolean {
-  if (isWholeSecret(base) || isWholeSecret(present)) return false;
-  const [old, now] = [outlineIn(base), outlineIn(present)];
+export function isOnlyRotated(base: StoredValue, current: StoredValue): boolean {
+  if (isWholeSecret(base) || isWholeSecret(current)) return false;
+  const [baseOutline, currentOutline] = [getOutline(base), getOutline(current)];
   return (
-    old.hidden === now.hidden && valuesIdentical(rotationsOf(old.value, now.value)(old.value), now.value)
+    baseOutline.hidden === currentOutline.hidden &&
+    valuesIdentical(
+      createRotationMapper(baseOutline.value, currentOutline.value)(baseOutline.value),
+      currentOutline.value,
+    )
   );
 }
 
@@ -73,92 +92,100 @@ export async function storeReplayed(
   outline: Outline,
   { proposed, present }: { proposed: Value; present: PillarRecord },
   call: Call,
-): Promise<Stored> {
+): Promise<StoredValue> {
   const plain = outline.hidden ? undefined : plainOf(outline.value);
   if (plain !== undefined) return { value: plain, isSecret: false };
-  const wanted = new Set(sealedIn(outline.value).map(({ id }) => id));
-  const idsOf = (stored: Value) => new Set(readOutline(stored)?.sealed.map(({ id }) => id));
-  const keptOf = (stored: Value, ids: Set<string>) =>
+  const requiredIds = new Set(sealedIn(outline.value).map(({ id }) => id));
+  const getSealedIds = (stored: Value) => new Set(readOutline(stored)?.sealed.map(({ id }) => id));
+  const selectFields = (stored: Value, ids: Set<string>) =>
     ids.size === 0 ? undefined : { enc: sealedPart(stored), ids: [...ids] };
   const combineFields = async () => {
-    const keep = keptOf(present.value, wanted.intersection(idsOf(present.value)));
-    const also = keptOf(proposed, wanted.difference(idsOf(present.value)));
-    const asked = { context: present, keep, also, set: [], generate: [] };
-    const [made] = await kms.changeFields([asked], call).catch(explainOlderKms);
-    return made?.enc ?? null;
+    const keep = selectFields(present.value, requiredIds.intersection(getSealedIds(present.value)));
+    const also = selectFields(proposed, requiredIds.difference(getSealedIds(present.value)));
+    const request = { context: present, keep, also, set: [], generate: [] };
+    const [result] = await kms.changeFields([request], call).catch(explainOlderKms);
+    return result?.enc ?? null;
   };
-  const fitting = [present.value, proposed].find(
-    (stored) => hasOutline(stored) && idsOf(stored).symmetricDifference(wanted).size === 0,
+  const reusable = [present.value, proposed].find(
+    (stored) => hasOutline(stored) && getSealedIds(stored).symmetricDifference(requiredIds).size === 0,
   );
-  const value = joinOutline(fitting ?? (await combineFields()), outline);
+  const value = joinOutline(reusable ?? (await combineFields()), outline);
   checkStoredSize(value);
   return { value, isSecret: true };
 }
 
-function explainOlderKms(thrown: unknown): never {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'bad_request') throw thrown;
-  const why = 'crypto-kms could not combine the secret fields of this proposal with the current ones';
-  throw new ColonnadeError('kms_unavailable', `${why}; check that it is upgraded`, { cause: thrown });
+function explainOlderKms(error: unknown): never {
+  if (!(error instanceof ColonnadeError) || error.code !== 'bad_request') throw error;
+  const reason = 'crypto-kms could not combine the secret fields of this proposal with the current ones';
+  throw new ColonnadeError('kms_unavailable', `${reason}; check that it is upgraded`, { cause: error });
 }
 
-function outlineIn({ value }: Stored): Outline {
+function getOutline({ value }: StoredValue): Outline {
   return readOutline(value) ?? { value: outlineOf(value), hidden: false };
 }
 
-/** Returns a function that gives an outline the generated values that were rotated between `base` and `present`. */
-function rotationsOf(base: Value, present: Value): (outline: Value) => Value {
-  const [old, now] = [base, present].map((outline) => {
+/** Returns a function that gives an outline the generated values that were rotated between `base` and `current`. */
+function createRotationMapper(base: Value, current: Value): (outline: Value) => Value {
+  const [baseRecipes, currentRecipes] = [base, current].map((outline) => {
     const recipes = markersIn(outline).filter(({ tag }) => tag === '!generate');
     return new Map(recipes.map(({ marker }) => [stateOf(marker)?.id, marker]));
   });
   return (outline) =>
     mapMarkers(outline, ({ tag, marker }) => {
       const state = tag === '!generate' ? stateOf(marker) : undefined;
-      const [was, is] = [old?.get(state?.id), now?.get(state?.id)];
-      if (state === undefined || was === undefined || is === undefined) return marker;
-      const isRotated = isSame(state, stateOf(was)) && isSame(recipeOf(was), recipeOf(is));
-      return isRotated ? withState(recipeOf(marker), stateOf(is) ?? state) : marker;
+      const [before, after] = [baseRecipes?.get(state?.id), currentRecipes?.get(state?.id)];
+      if (state === undefined || before === undefined || after === undefined) return marker;
+      const isRotated = isSame(state, stateOf(before)) && isSame(recipeOf(before), recipeOf(after));
+      return isRotated ? withState(recipeOf(marker), stateOf(after) ?? state) : marker;
     });
 }
 
-function combine(
-  base: Side,
-  proposed: Side,
-  present: Side,
+function mergeThreeWay(
+  base: OptionalValue,
+  proposed: OptionalValue,
+  current: OptionalValue,
   path: Step[],
   conflicts: (readonly Step[])[],
-): Side {
-  if (isSame(base, proposed)) return present;
-  if (isSame(base, present)) return proposed;
-  if (!hasFields(base) || !hasFields(proposed) || !hasFields(present) || reorders(base, proposed)) {
+): OptionalValue {
+  if (isSame(base, proposed)) return current;
+  if (isSame(base, current)) return proposed;
+  if (!hasFields(base) || !hasFields(proposed) || !hasFields(current) || hasReorderedKeys(base, proposed)) {
     conflicts.push(path);
-    return present;
+    return current;
   }
-  const [old, wanted, now] = [base, proposed, present].map((one) => new Map(entriesOf(one)));
-  const keys = new Set([present, proposed, base].flatMap(keysOf));
+  const [baseFields, proposedFields, currentFields] = [base, proposed, current].map(
+    (mapping) => new Map(entriesOf(mapping)),
+  );
+  const keys = new Set([current, proposed, base].flatMap(listKeys));
   return objectOf(
     [...keys].flatMap((key): [string, Value][] => {
-      const value = combine(old?.get(key), wanted?.get(key), now?.get(key), [...path, key], conflicts);
+      const value = mergeThreeWay(
+        baseFields?.get(key),
+        proposedFields?.get(key),
+        currentFields?.get(key),
+        [...path, key],
+        conflicts,
+      );
       return value === undefined ? [] : [[key, value]];
     }),
   );
 }
 
 /** Whether the proposal changes the order of the keys that it keeps, which edits the mapping as a whole. */
-function reorders(base: ValueObject, proposed: ValueObject): boolean {
-  const keptIn = (one: ValueObject, other: ValueObject) =>
-    keysOf(one).filter((key) => Object.hasOwn(other, key));
-  return !valuesIdentical(keptIn(base, proposed), keptIn(proposed, base));
+function hasReorderedKeys(base: ValueObject, proposed: ValueObject): boolean {
+  const listSharedKeys = (mapping: ValueObject, other: ValueObject) =>
+    listKeys(mapping).filter((key) => Object.hasOwn(other, key));
+  return !valuesIdentical(listSharedKeys(base, proposed), listSharedKeys(proposed, base));
 }
 
-function keysOf(mapping: ValueObject): string[] {
+function listKeys(mapping: ValueObject): string[] {
   return entriesOf(mapping).map(([key]) => key);
 }
 
-function hasFields(value: Side): value is ValueObject {
+function hasFields(value: OptionalValue): value is ValueObject {
   return isMapping(value) && !isMarker(value);
 }
 
-function isSame(a: Side, b: Side): boolean {
+function isSame(a: OptionalValue, b: OptionalValue): boolean {
   return a === undefined || b === undefined ? a === b : valuesIdentical(a, b);
 }

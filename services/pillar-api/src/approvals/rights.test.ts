@@ -33,16 +33,17 @@ const PROD: ProtectionRecord = {
 };
 const WITH_PEOPLE = { people: {} } as SignInSettings;
 
-const identityOf = (subject: string) => ({ kind: 'person', issuer: 'https://id.example', subject }) as const;
-const signedIn = (sub: string, subject = sub): Person => ({
+const buildIdentity = (subject: string) =>
+  ({ kind: 'person', issuer: 'https://id.example', subject }) as const;
+const buildSignedInPerson = (sub: string, subject = sub): Person => ({
   tokens: [{ id: sub, sub, tick: 0 }],
-  identity: identityOf(subject),
+  identity: buildIdentity(subject),
 });
-const oldToken = (sub: string, id = sub): Person => ({ tokens: [{ id, sub, tick: 5 }] });
-const proposalOf = (author: Person, more: Partial<Proposal> = {}) =>
-  ({ author, protections: [PROD], state: 'overridden', createdAtMs: Date.now(), ...more }) as Proposal;
+const buildOldTokenHolder = (sub: string, id = sub): Person => ({ tokens: [{ id, sub, tick: 5 }] });
+const buildProposal = (author: Person, overrides: Partial<Proposal> = {}) =>
+  ({ author, protections: [PROD], state: 'overridden', createdAtMs: Date.now(), ...overrides }) as Proposal;
 
-function reviewerOf(person: Person, signInSettings?: SignInSettings) {
+function buildReviewer(person: Person, signInSettings?: SignInSettings) {
   const [{ sub, tick }] = person.tokens;
   const identity = tick === 0 ? person.identity : undefined;
   const principal = { sub, identity, access: { whole: permissionsOf(['viewer']) } } as Principal;
@@ -50,65 +51,84 @@ function reviewerOf(person: Person, signInSettings?: SignInSettings) {
 }
 
 test('with sign-in, only a signed-in person can approve, and a token counts as its creator whatever its name', () => {
-  const refusal = (approver: Person, author: Person) =>
-    refuseApproval(reviewerOf(approver, WITH_PEOPLE), proposalOf(author), [PROD])?.message;
-  assert.equal(refusal(signedIn('lead'), signedIn('deputy')), undefined);
-  assert.match(refusal(oldToken('lead'), signedIn('deputy')) ?? '', /only a person who has signed in/u);
-  const madeByLead = { ...oldToken('token/tool'), identity: identityOf('lead') };
-  assert.match(refusal(signedIn('lead'), madeByLead) ?? '', /you are its author/u);
-  assert.match(refusal(signedIn('lead', 'one'), signedIn('former name', 'one')) ?? '', /you are its author/u);
+  const getRefusal = (approver: Person, author: Person) =>
+    refuseApproval(buildReviewer(approver, WITH_PEOPLE), buildProposal(author), [PROD])?.message;
+  assert.equal(getRefusal(buildSignedInPerson('lead'), buildSignedInPerson('deputy')), undefined);
+  assert.match(
+    getRefusal(buildOldTokenHolder('lead'), buildSignedInPerson('deputy')) ?? '',
+    /only a person who has signed in/u,
+  );
+  const madeByLead = { ...buildOldTokenHolder('token/tool'), identity: buildIdentity('lead') };
+  assert.match(getRefusal(buildSignedInPerson('lead'), madeByLead) ?? '', /you are its author/u);
+  assert.match(
+    getRefusal(buildSignedInPerson('lead', 'one'), buildSignedInPerson('former name', 'one')) ?? '',
+    /you are its author/u,
+  );
 });
 
 test('the supplier of a secret can neither approve nor acknowledge the apply that stores it', () => {
-  const [lead, deputy] = [signedIn('lead'), signedIn('deputy')];
-  const proposal = proposalOf(signedIn('editor'), {
-    fileSecrets: { suppliers: [oldToken('lead')], reused: [] },
+  const [lead, deputy] = [buildSignedInPerson('lead'), buildSignedInPerson('deputy')];
+  const proposal = buildProposal(buildSignedInPerson('editor'), {
+    fileSecrets: { suppliers: [buildOldTokenHolder('lead')], reused: [] },
     approvals: [lead, deputy].map((person) => ({ person, digest: 'd', atMs: 0 })),
   });
   assert.match(
-    String(refuseApproval(reviewerOf(lead), proposal, [PROD])),
+    String(refuseApproval(buildReviewer(lead), proposal, [PROD])),
     /you supplied one of its secrets/u,
   );
-  assert.match(String(findAcknowledgeable(reviewerOf(lead), proposal, [PROD])), /you supplied/u);
-  assert.equal(refuseApproval(reviewerOf(deputy), proposal, [PROD]), undefined);
+  assert.match(String(findAcknowledgeable(buildReviewer(lead), proposal, [PROD])), /you supplied/u);
+  assert.equal(refuseApproval(buildReviewer(deputy), proposal, [PROD]), undefined);
   assert.deepEqual(needOf(PROD, proposal, 'd').approvedBy, ['deputy']);
 });
 
 test('an approver with two tokens counts once', () => {
-  const younger: Person = { tokens: [{ id: 'new', sub: 'deputy', tick: 20 }, ...oldToken('lead').tokens] };
-  const approvals = [oldToken('lead'), oldToken('lead', 'second'), younger].map((person) => ({
+  const newerTokenHolder: Person = {
+    tokens: [{ id: 'new', sub: 'deputy', tick: 20 }, ...buildOldTokenHolder('lead').tokens],
+  };
+  const approvals = [
+    buildOldTokenHolder('lead'),
+    buildOldTokenHolder('lead', 'second'),
+    newerTokenHolder,
+  ].map((person) => ({
     person,
     digest: 'd',
     atMs: 0,
   }));
-  assert.deepEqual(needOf(PROD, proposalOf(oldToken('author'), { approvals }), 'd').approvedBy, ['lead']);
+  assert.deepEqual(
+    needOf(PROD, buildProposal(buildOldTokenHolder('author'), { approvals }), 'd').approvedBy,
+    ['lead'],
+  );
 });
 
 test('a token that is newer than the protection cannot acknowledge an emergency, even if its creator is unknown', () => {
   const maker = { id: 'maker', sub: 'lead', tick: 20 };
   const chains: Person['tokens'][] = [[maker], [{ id: 'made', sub: 'lead', tick: 21 }, maker]];
   for (const tokens of chains) {
-    const refusal = findAcknowledgeable(reviewerOf({ tokens }), proposalOf(oldToken('night')), []);
+    const refusal = findAcknowledgeable(
+      buildReviewer({ tokens }),
+      buildProposal(buildOldTokenHolder('night')),
+      [],
+    );
     assert.match(String(refusal), /newer than the protection prod/u);
   }
 });
 
 test('after seven days, a current approver can acknowledge an emergency, or another admin if the protection is gone', () => {
-  const author = oldToken('night');
-  const now = [{ ...PROD, approvers: ['successor', 'night'], tokens: ['new'] }];
-  const successor = reviewerOf({ tokens: [{ id: 'new', sub: 'successor', tick: 20 }, ...author.tokens] });
-  const adminOf = (person: Person) => ({
-    ...reviewerOf(person),
+  const author = buildOldTokenHolder('night');
+  const currentProtections = [{ ...PROD, approvers: ['successor', 'night'], tokens: ['new'] }];
+  const successor = buildReviewer({ tokens: [{ id: 'new', sub: 'successor', tick: 20 }, ...author.tokens] });
+  const buildAdmin = (person: Person) => ({
+    ...buildReviewer(person),
     principal: { access: { whole: permissionsOf(['admin']) } } as Principal,
   });
   const allowedAfter = (ageMs: number) => {
-    const emergency = proposalOf(author, { createdAtMs: Date.now() - ageMs });
+    const emergency = buildProposal(author, { createdAtMs: Date.now() - ageMs });
     return [
-      findAcknowledgeable(successor, emergency, now),
-      findAcknowledgeable(adminOf(oldToken('boss')), emergency, []),
-      findAcknowledgeable(adminOf(oldToken('boss')), emergency, now),
-      findAcknowledgeable(reviewerOf(author), emergency, now),
-      findAcknowledgeable(adminOf(author), emergency, []),
+      findAcknowledgeable(successor, emergency, currentProtections),
+      findAcknowledgeable(buildAdmin(buildOldTokenHolder('boss')), emergency, []),
+      findAcknowledgeable(buildAdmin(buildOldTokenHolder('boss')), emergency, currentProtections),
+      findAcknowledgeable(buildReviewer(author), emergency, currentProtections),
+      findAcknowledgeable(buildAdmin(author), emergency, []),
     ].map(Array.isArray);
   };
   assert.deepEqual(allowedAfter(0), [false, false, false, false, false]);
@@ -122,17 +142,17 @@ test('an expired token no longer approves, and a deleted one no longer proposes'
     scopedRoles: [],
     expiresAtMs: id === 'expired' ? 1 : undefined,
   });
-  const parts = {
+  const deps = {
     store: { getToken: async (id: string) => (id === 'deleted' ? undefined : record(id)) },
   } as never;
-  const approvals = [oldToken('lead'), oldToken('deputy', 'expired')].map((person) => ({
+  const approvals = [buildOldTokenHolder('lead'), buildOldTokenHolder('deputy', 'expired')].map((person) => ({
     person,
     digest: 'd',
     atMs: 0,
   }));
   const { needs, problem } = await planWithStanding(
-    parts,
-    proposalOf(oldToken('author', 'deleted'), { approvals }),
+    deps,
+    buildProposal(buildOldTokenHolder('author', 'deleted'), { approvals }),
     async (proposal) => ({ needs: [needOf(PROD, proposal, 'd')] }) as Planned,
   );
   assert.deepEqual(needs[0]?.approvedBy, ['lead']);
@@ -141,38 +161,47 @@ test('an expired token no longer approves, and a deleted one no longer proposes'
 
 test('a bearer token that 0.3.0 stored without an identity is the person with that subject', () => {
   const author: Person = { tokens: [{ id: '', sub: 'u1', tick: 0 }] };
-  const refusal = refuseApproval(reviewerOf(signedIn('lead', 'u1'), WITH_PEOPLE), proposalOf(author), [PROD]);
+  const refusal = refuseApproval(
+    buildReviewer(buildSignedInPerson('lead', 'u1'), WITH_PEOPLE),
+    buildProposal(author),
+    [PROD],
+  );
   assert.match(refusal?.message ?? '', /you are its author/u);
 });
 
 test('closes only the proposals that have expired', async () => {
   const rows = Object.entries({ old: 1, fresh: Number.MAX_SAFE_INTEGER }).map(
     ([id, expiresAtMs]): ProposalRecord => {
-      const about = JSON.stringify({ ...proposalOf(oldToken('author')), reason: 'Why', expiresAtMs });
+      const about = JSON.stringify({
+        ...buildProposal(buildOldTokenHolder('author')),
+        reason: 'Why',
+        expiresAtMs,
+      });
       return { id, state: 'open', pids: [], about, tick: 7 };
     },
   );
   const written: unknown[] = [];
-  const parts: Parameters<typeof closeExpired>[0] = {
+  const deps: Parameters<typeof closeExpired>[0] = {
     store: { listProposals: async () => ({ rows, next: undefined }) },
-    async write({ mutations: [one] }) {
-      if (one?.kind === 'proposal.put') written.push([one.record.id, one.record.state, one.expect]);
+    async write({ mutations: [mutation] }) {
+      if (mutation?.kind === 'proposal.put')
+        written.push([mutation.record.id, mutation.record.state, mutation.expect]);
       return { replayed: false, clock: { incarnation: '', tick: 8 }, atMs: 0 };
     },
   };
-  await closeExpired(parts, { trustedNowMs: () => undefined });
+  await closeExpired(deps, { trustedNowMs: () => undefined });
   assert.equal(written.length, 0);
-  await closeExpired(parts, { trustedNowMs: Date.now });
+  await closeExpired(deps, { trustedNowMs: Date.now });
   assert.deepEqual(written, [['old', 'closed', 7]]);
 });
 
 test('an approver must be able to read the whole estate, and only an admin can acknowledge a change that no protection held', () => {
-  const lead = reviewerOf(oldToken('lead'));
+  const lead = buildReviewer(buildOldTokenHolder('lead'));
   const scoped = {
     ...lead,
     principal: { ...lead.principal, access: { whole: permissionsOf([]) } } as Principal,
   };
-  const unheld = proposalOf(oldToken('author'), { protections: [] });
+  const unheld = buildProposal(buildOldTokenHolder('author'), { protections: [] });
   assert.deepEqual(
     [
       refuseApproval(scoped, unheld, [PROD])?.message,
@@ -184,16 +213,16 @@ test('an approver must be able to read the whole estate, and only an admin can a
 
 test('refuses a proposal that an approver could not review in full', () => {
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'a' } as ChangeRow;
-  const outcome = ({ kind = 'pillar', more = 0, bytes = 0, rows = [row] }) => {
+  const getOutcome = ({ kind = 'pillar', more = 0, bytes = 0, rows = [row] }) => {
     try {
       checkReadable({ records: [{ kind } as RecordChange], more }, 'x'.repeat(bytes), rows);
       return 'ok';
-    } catch (thrown) {
-      return (thrown as { code?: string }).code;
+    } catch (error) {
+      return (error as { code?: string }).code;
     }
   };
   const { proposalBytes, proposalRows } = LIMITS;
-  assert.equal(outcome({ bytes: proposalBytes, rows: Array(proposalRows).fill(row) }), 'ok');
+  assert.equal(getOutcome({ bytes: proposalBytes, rows: Array(proposalRows).fill(row) }), 'ok');
   const refused = [
     { more: 1 },
     { bytes: proposalBytes + 1 },
@@ -201,16 +230,16 @@ test('refuses a proposal that an approver could not review in full', () => {
     { rows: [{ ...row, before: 'x'.repeat(proposalBytes) }] },
     { kind: 'task' },
   ];
-  assert.deepEqual(refused.map(outcome), [...Array(4).fill('too_large'), 'unprocessable']);
+  assert.deepEqual(refused.map(getOutcome), [...Array(4).fill('too_large'), 'unprocessable']);
 });
 
 test('a proposal is applied only if no shared scope has changed since it was planned', async () => {
-  const parts = { estate: { store: {} }, config: {} };
+  const deps = { estate: { store: {} }, config: {} };
   const content = { mutations: [], events: [] };
   const plan = { clock: { tick: 7 }, content, change: content, needs: [] } as unknown as Planned;
-  const author = oldToken('author');
-  const proposal = proposalOf(author, { id: 'one', reason: 'Why' });
-  const { change } = await prepareApply(parts as never, proposal, plan, reviewerOf(author) as never);
+  const author = buildOldTokenHolder('author');
+  const proposal = buildProposal(author, { id: 'one', reason: 'Why' });
+  const { change } = await prepareApply(deps as never, proposal, plan, buildReviewer(author) as never);
   assert.deepEqual(
     change.proposal?.ending?.mutations.filter(({ kind }) => kind !== 'proposal.put'),
     [{ kind: 'scope.requireSharedUnchanged', since: 7 }],
@@ -238,7 +267,7 @@ test('a protection of all minions holds any change that reaches a minion, and ev
     hasMinion: () => true,
     listChildren: () => [],
   };
-  const hit = async (change: Partial<Parameters<typeof findHits>[1]>) => {
+  const findHitsFor = async (change: Partial<Parameters<typeof findHits>[1]>) => {
     const protections = [
       { ...PROD, id: 'all' },
       { ...PROD, collection: 'prod' },
@@ -251,10 +280,10 @@ test('a protection of all minions holds any change that reaches a minion, and ev
     return hits.map(({ protection }) => protection.id).join();
   };
   const hits = [
-    hit({}),
-    hit({ minions: new Map([['m1/new', [undefined, { collections: [] }]]]) }),
-    hit({ masters: ['m1'] }),
-    hit({ tasks: [{ minions: [{ master: 'm1', id: 'later' }], collections: [] }] }),
+    findHitsFor({}),
+    findHitsFor({ minions: new Map([['m1/new', [undefined, { collections: [] }]]]) }),
+    findHitsFor({ masters: ['m1'] }),
+    findHitsFor({ tasks: [{ minions: [{ master: 'm1', id: 'later' }], collections: [] }] }),
   ];
   assert.deepEqual(await Promise.all(hits), ['', 'all', 'all,prod', 'all,prod']);
 });

@@ -9,7 +9,7 @@ import { authorsOf, type Proposal, unacknowledged } from './proposal.ts';
 // Permission checks for proposals. Each `refuse` function returns an error, or undefined if the action is allowed.
 
 export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
-type Refusal = ColonnadeError | undefined;
+type OptionalRefusal = ColonnadeError | undefined;
 
 export function readsAll({ access }: Principal): boolean {
   return access.whole.has('estate:read');
@@ -24,48 +24,51 @@ export function refuseApproval(
   reviewer: Reviewer,
   proposal: Proposal,
   protections: readonly Reviewed[],
-): Refusal {
+): OptionalRefusal {
   const [{ author }, authors] = [proposal, authorsOf(proposal)];
   const { person } = reviewer;
   if (protections.length === 0)
     return new ColonnadeError('conflict', 'no protection holds this proposal, so it needs no approval');
-  const refusal = refuseReviewer(reviewer);
-  if (refusal !== undefined || protections.some((one) => mayApprove(one, authors, person))) return refusal;
-  const shared = protections.find((one) => isSamePerson(one, author, person));
-  if (shared !== undefined)
-    return forbid(
-      `you are its author, and a second person must do this.${explainAuthors(shared, author, person)}`,
+  const refusal = findReviewerRefusal(reviewer);
+  if (refusal !== undefined || protections.some((protection) => mayApprove(protection, authors, person)))
+    return refusal;
+  const selfApprovedProtection = protections.find((protection) => isSamePerson(protection, author, person));
+  if (selfApprovedProtection !== undefined)
+    return createForbiddenError(
+      `you are its author, and a second person must do this.${explainAuthors(selfApprovedProtection, author, person)}`,
     );
-  if (protections.some((one) => authors.some((other) => isSamePerson(one, other, person))))
-    return forbid(
+  if (protections.some((protection) => authors.some((other) => isSamePerson(protection, other, person))))
+    return createForbiddenError(
       'you supplied one of its secrets, so you count as an author, and someone else must review it',
     );
-  const awaited = protections.find(({ awaits }) => awaits !== undefined);
-  if (awaited !== undefined)
-    return forbid(
-      `the emergency change ${awaited.awaits} edited the protection ${awaited.id}. Until it is acknowledged, only the approvers and tokens from before it count, and you are not among them`,
+  const unreviewedProtection = protections.find(({ awaits }) => awaits !== undefined);
+  if (unreviewedProtection !== undefined)
+    return createForbiddenError(
+      `the emergency change ${unreviewedProtection.awaits} edited the protection ${unreviewedProtection.id}. Until it is acknowledged, only the approvers and tokens from before it count, and you are not among them`,
     );
-  const approvers = [...new Set(protections.flatMap((one) => one.approvers))].join(', ');
-  const unknown = protections.find((one) => knownName(one, person) === undefined);
-  const why =
-    unknown === undefined
+  const approvers = [...new Set(protections.flatMap((protection) => protection.approvers))].join(', ');
+  const olderProtection = protections.find((protection) => knownName(protection, person) === undefined);
+  const hint =
+    olderProtection === undefined
       ? ''
-      : ` Your token is newer than the protection ${unknown.id}, and counts only if the protection lists it with --token.`;
-  return forbid(`you are not among its approvers: ${approvers}.${why}`);
+      : ` Your token is newer than the protection ${olderProtection.id}, and counts only if the protection lists it with --token.`;
+  return createForbiddenError(`you are not among its approvers: ${approvers}.${hint}`);
 }
 
-function refuseReviewer({ principal, signInSettings }: Reviewer): Refusal {
+function findReviewerRefusal({ principal, signInSettings }: Reviewer): OptionalRefusal {
   if (signInSettings?.people !== undefined && principal.identity?.kind !== 'person')
-    return forbid('only a person who has signed in can do this: run "colonnade login"');
-  return readsAll(principal) ? undefined : forbid('an approver must be able to read the whole estate');
+    return createForbiddenError('only a person who has signed in can do this: run "colonnade login"');
+  return readsAll(principal)
+    ? undefined
+    : createForbiddenError('an approver must be able to read the whole estate');
 }
 
 /** Explains why two different names count as one person, if a token's creator is the reason. */
 function explainAuthors(protection: ProtectionRecord, author: Person, person: Person): string {
   if (nameOf(author) === nameOf(person)) return '';
-  const explain = (whose: string, holder: Person) => {
+  const explain = (possessive: string, holder: Person) => {
     const creators = creatorsUnder(protection, holder).join(' and ');
-    return creators && ` ${whose} token is newer than the protection, so it counts as ${creators} too.`;
+    return creators && ` ${possessive} token is newer than the protection, so it counts as ${creators} too.`;
   };
   return explain('Your', person) + explain("The author's", author);
 }
@@ -74,16 +77,17 @@ export function refuseApply(
   { principal, person }: Reviewer,
   proposal: Proposal,
   protections: readonly ProtectionRecord[],
-): Refusal {
-  if (isAuthor(principal, proposal) || protections.some((one) => isApprover(one, person))) return undefined;
-  return forbid('only its author or an approver can do this');
+): OptionalRefusal {
+  if (isAuthor(principal, proposal) || protections.some((protection) => isApprover(protection, person)))
+    return undefined;
+  return createForbiddenError('only its author or an approver can do this');
 }
 
 export function refuseClose(
   reviewer: Reviewer,
   proposal: Proposal,
   protections: readonly ProtectionRecord[],
-): Refusal {
+): OptionalRefusal {
   return isAdmin(reviewer) ? undefined : refuseApply(reviewer, proposal, protections);
 }
 
@@ -96,31 +100,35 @@ export function refuseClose(
 export function findAcknowledgeable(
   reviewer: Reviewer,
   proposal: Proposal,
-  present: readonly ProtectionRecord[],
+  currentProtections: readonly ProtectionRecord[],
 ): string[] | ColonnadeError {
   const [{ createdAtMs }, authors] = [proposal, authorsOf(proposal)];
   const { person } = reviewer;
   const pending = unacknowledged(proposal);
-  if (pending.length === 0) return isAdmin(reviewer) ? [] : forbid('only an admin can do this');
+  if (pending.length === 0) return isAdmin(reviewer) ? [] : createForbiddenError('only an admin can do this');
   const isLate = Date.now() >= createdAtMs + LIMITS.proposalMs;
-  const isSuccessor = (former: ProtectionRecord) => {
-    const current = present.find(({ id }) => id === former.id);
+  const isSuccessor = (previous: ProtectionRecord) => {
+    const current = currentProtections.find(({ id }) => id === previous.id);
     if (current !== undefined) return mayApprove(current, authors, person);
     return (
       isAdmin(reviewer) &&
-      !authors.some((one) => isSamePerson({ createdTick: Number.POSITIVE_INFINITY, tokens: [] }, one, person))
+      !authors.some((author) =>
+        isSamePerson({ createdTick: Number.POSITIVE_INFINITY, tokens: [] }, author, person),
+      )
     );
   };
   const ids = pending
-    .filter((one) => mayApprove(one, authors, person) || (isLate && isSuccessor(one)))
+    .filter((protection) => mayApprove(protection, authors, person) || (isLate && isSuccessor(protection)))
     .map(({ id }) => id);
-  return (ids.length > 0 ? refuseReviewer(reviewer) : refuseApproval(reviewer, proposal, pending)) ?? ids;
+  return (
+    (ids.length > 0 ? findReviewerRefusal(reviewer) : refuseApproval(reviewer, proposal, pending)) ?? ids
+  );
 }
 
 function isAdmin({ principal }: Reviewer): boolean {
   return principal.access.whole.has('review:write');
 }
 
-function forbid(why: string): ColonnadeError {
-  return new ColonnadeError('forbidden', why.replace(/\.$/u, ''));
+function createForbiddenError(reason: string): ColonnadeError {
+  return new ColonnadeError('forbidden', reason.replace(/\.$/u, ''));
 }

@@ -17,7 +17,7 @@ import { targetsOf } from '../effects/graph.ts';
 import { GENERATOR } from '../estate/pipeline-types.ts';
 import { certificatesIn } from '../generated/slots.ts';
 
-const VERSIONS_SEARCHED = 100;
+const MAX_VERSIONS_SEARCHED = 100;
 const FIELD_ID_LENGTH = 12;
 
 export type SecretIds = Pick<Watcher, 'prepare' | 'identify'> & {
@@ -29,12 +29,12 @@ export type SecretIds = Pick<Watcher, 'prepare' | 'identify'> & {
  * A generated value counts by its recipe, so that a scheduled rotation changes nothing, and a secret field by its ID.
  * An import can keep both while changing the values, so the last time that a user changed a pillar's secrets after
  * `since` counts too. So does the rotation step of a certificate's CA, which advances before the certificate is reissued.
- * @param edited the pids of the proposal's own pillars, whose later changes are replayed instead
+ * @param editedPids the pids of the proposal's own pillars, whose later changes are replayed instead
  */
 export function createSecretIds(
   store: Pick<EstateStore, 'listVersions' | 'readReasons'>,
   since: number,
-  edited: ReadonlySet<string | undefined>,
+  editedPids: ReadonlySet<string | undefined>,
   listAuthorities: () => Promise<readonly Authority[]>,
 ): SecretIds {
   let authorities: readonly Authority[] | undefined;
@@ -42,30 +42,32 @@ export function createSecretIds(
   const identified = new WeakMap<PillarRecord, PillarRecord>();
 
   async function findReplacement({ pid, tick }: PillarRecord): Promise<number> {
-    if (tick <= since || edited.has(pid)) return 0;
+    if (tick <= since || editedPids.has(pid)) return 0;
     const versions = await store.listVersions(pid, {
       after: tick + 1,
-      limit: VERSIONS_SEARCHED,
+      limit: MAX_VERSIONS_SEARCHED,
       newestFirst: true,
     });
-    const reasons = await store.readReasons(versions.map((one) => one.tick).filter((at) => at > since));
-    const found = versions.find((one, i) => {
+    const reasons = await store.readReasons(
+      versions.map((version) => version.tick).filter((versionTick) => versionTick > since),
+    );
+    const replacement = versions.find((version, i) => {
       const earlier = versions[i + 1];
-      if (one.tick <= since) return true;
-      const isGenerated = one.updatedBy === GENERATOR && !reasons.has(one.tick);
+      if (version.tick <= since) return true;
+      const isGenerated = version.updatedBy === GENERATOR && !reasons.has(version.tick);
       // The oldest version that was read may hide a user's change, unless it is a minion's first generated value.
-      if (earlier === undefined) return !isGenerated || one.createdAtMs !== one.updatedAtMs;
-      return !isGenerated && secretsOf(one) !== secretsOf(earlier);
+      if (earlier === undefined) return !isGenerated || version.createdAtMs !== version.updatedAtMs;
+      return !isGenerated && fingerprintSecrets(version) !== fingerprintSecrets(earlier);
     });
-    const at = versions.length === 0 ? tick : (found?.tick ?? 0);
-    return at > since ? at : 0;
+    const replacedTick = versions.length === 0 ? tick : (replacement?.tick ?? 0);
+    return replacedTick > since ? replacedTick : 0;
   }
 
   return {
     findReplacement,
     async prepare(pillars) {
       for (const pillar of pillars) {
-        const outline = identified.has(pillar) ? undefined : outlineIn(pillar);
+        const outline = identified.has(pillar) ? undefined : tryReadOutline(pillar);
         if (outline === undefined) continue;
         if (certificatesIn(pillar).length > 0) authorities ??= await listAuthorities();
         const value = withIds(outline.value, await findReplacement(pillar), authorities ?? []);
@@ -77,20 +79,20 @@ export function createSecretIds(
 }
 
 function withIds(outline: Value, replacedAt: number, authorities: readonly Authority[]): Value {
-  const idOf = (...parts: Value[]) => hash('sha256', orderedText([replacedAt, ...parts]));
+  const computeId = (...parts: Value[]) => hash('sha256', orderedText([replacedAt, ...parts]));
   return mapMarkers(outline, ({ tag, marker }) => {
     if (tag === '!sealed' && replacedAt > 0)
-      return markerOf(tag, idOf(contentOf(marker)).slice(0, FIELD_ID_LENGTH));
+      return markerOf(tag, computeId(contentOf(marker)).slice(0, FIELD_ID_LENGTH));
     if (tag !== '!generate') return marker;
     const recipe = recipeOf(marker);
     const steps = authorities.filter(({ name }) => name === recipe.ca).map(({ step }) => step);
-    return withState(recipe, objectOf([['id', idOf(recipe, stateOf(marker)?.id ?? null, ...steps)]]));
+    return withState(recipe, objectOf([['id', computeId(recipe, stateOf(marker)?.id ?? null, ...steps)]]));
   });
 }
 
 /** A pillar's ciphertext and generated values. A rewrap changes neither. */
-function secretsOf(pillar: PillarRecord): string {
-  const outline = outlineIn(pillar);
+function fingerprintSecrets(pillar: PillarRecord): string {
+  const outline = tryReadOutline(pillar);
   if (outline === undefined) return '';
   const { ct_b64 = null } = (pillar.value as ValueObject)[ENC_MARKER] as ValueObject;
   const states = markersIn(outline.value).flatMap(
@@ -100,6 +102,6 @@ function secretsOf(pillar: PillarRecord): string {
 }
 
 /** An unreadable outline counts as none, because the comparison reports it as a broken reference. */
-function outlineIn(pillar: PillarRecord) {
+function tryReadOutline(pillar: PillarRecord) {
   return targetsOf(pillar) && readOutline(pillar.value);
 }

@@ -15,27 +15,29 @@ import type { Planned } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 import { type Reviewer, refuseApply } from './rights.ts';
 
-type Parts = PlaceParts & {
+type Deps = PlaceParts & {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & Access['tree'];
 };
-type Refusal = ColonnadeError | undefined;
+type OptionalRefusal = ColonnadeError | undefined;
 
 /** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
-type Standing = HeldRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
+type CredentialStatus = HeldRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
 
 /** Plans a proposal with only the approvals that still count, and reports it if the author has lost the right to it. */
 export async function planWithStanding(
-  parts: Parts,
+  deps: Deps,
   proposal: Proposal,
   plan: (proposal: Proposal) => Promise<Planned>,
 ): Promise<Planned> {
-  const standingOf = createStandings(parts.store);
-  const standings = await Promise.all(proposal.approvals.map(({ person, atMs }) => standingOf(person, atMs)));
-  const approvals = proposal.approvals.filter((_, at) => mayStillApprove(standings[at] as Standing));
+  const readStatus = createStatusReader(deps.store);
+  const statuses = await Promise.all(proposal.approvals.map(({ person, atMs }) => readStatus(person, atMs)));
+  const approvals = proposal.approvals.filter((_, index) =>
+    canStillApprove(statuses[index] as CredentialStatus),
+  );
   const planned = await plan({ ...proposal, approvals });
   if (planned.problem !== undefined) return planned;
-  const standing = await standingOf(proposal.author, proposal.createdAtMs);
-  return { ...planned, problem: await refuseAuthor(parts, proposal, planned, standing) };
+  const status = await readStatus(proposal.author, proposal.createdAtMs);
+  return { ...planned, problem: await findAuthorRefusal(deps, proposal, planned, status) };
 }
 
 /**
@@ -43,19 +45,20 @@ export async function planWithStanding(
  * there may be no protection to name an approver. The author needs those rights in the credential that they use now.
  */
 export async function refuseApplier(
-  parts: Parts,
+  deps: Deps,
   reviewer: Reviewer,
   proposal: Proposal,
   planned: Planned,
-): Promise<Refusal> {
+): Promise<OptionalRefusal> {
   const protections = planned.needs.map(({ protection }) => protection);
   const finishesMove =
     reviewer.principal.access.whole.has('secret:reveal') &&
-    planned.content.mutations.some((one) => deferredOf(one)?.step === 'move');
-  if (finishesMove || protections.some((one) => isApprover(one, reviewer.person))) return undefined;
+    planned.content.mutations.some((mutation) => deferredOf(mutation)?.step === 'move');
+  if (finishesMove || protections.some((protection) => isApprover(protection, reviewer.person)))
+    return undefined;
   return (
     refuseApply(reviewer, proposal, protections) ??
-    (await findMissingRight(parts, reviewer.principal, proposal, planned))
+    (await findMissingRight(deps, reviewer.principal, proposal, planned))
   );
 }
 
@@ -64,79 +67,80 @@ export async function refuseApplier(
  * @returns whether the author may still write the pillar
  */
 export async function mayStillWrite(
-  store: Parts['store'],
+  store: Deps['store'],
   { author, createdAtMs }: Pick<Proposal, 'author' | 'createdAtMs'>,
   place: PillarPlace,
 ): Promise<boolean> {
-  const standing = await createStandings(store)(author, createdAtMs);
-  if (typeof standing === 'string') return standing === 'unknown';
-  return !(await findDenial(() => requireOn(rightsOf(standing, store), 'pillar:write', place)));
+  const status = await createStatusReader(store)(author, createdAtMs);
+  if (typeof status === 'string') return status === 'unknown';
+  return !(await findDenial(() => requireOn(rightsOf(status, store), 'pillar:write', place)));
 }
 
 /** Returns a function that finds the current roles of someone who used a credential at `sinceMs`. */
-function createStandings(store: Parts['store']) {
-  let listed: Promise<readonly ApiTokenRecord[]> | undefined;
-  return async (person: Person, sinceMs: number): Promise<Standing> => {
+function createStatusReader(store: Deps['store']) {
+  let allTokens: Promise<readonly ApiTokenRecord[]> | undefined;
+  return async (person: Person, sinceMs: number): Promise<CredentialStatus> => {
     const { tokens, identity, held, jti, issuedAtMs = sinceMs } = person;
-    const [own] = tokens;
-    if (!isFromIssuer(own)) {
-      const token = await store.getToken(own.id);
+    const [ownToken] = tokens;
+    if (!isFromIssuer(ownToken)) {
+      const token = await store.getToken(ownToken.id);
       return token === undefined || isEnded(token) ? 'deleted' : token;
     }
     // Check again, because revocations from 0.3.0 withdrew nothing, and newer ones miss requests in flight.
-    const [sub = own.sub, signInName] = namesOf(person);
+    const [sub = ownToken.sub, signInName] = namesOf(person);
     if (await isRevoked(store, { sub, signInName, jti, issuedAtMs })) return 'revoked';
     // Bearer tokens get their roles from another file, so a sign-in says nothing about them.
-    if (own.id === '') return held ?? 'unknown';
-    listed ??= store.listTokens();
-    const newest = (await listed)
+    if (ownToken.id === '') return held ?? 'unknown';
+    allTokens ??= store.listTokens();
+    const newest = (await allTokens)
       .filter(
-        (one) =>
-          isSameIdentity(one.identity, identity) && (identity?.kind === 'person' || one.sub === own.sub),
+        (token) =>
+          isSameIdentity(token.identity, identity) &&
+          (identity?.kind === 'person' || token.sub === ownToken.sub),
       )
-      .filter((one) => held === undefined || one.createdAtMs >= sinceMs)
+      .filter((token) => held === undefined || token.createdAtMs >= sinceMs)
       .sort((a, b) => b.createdAtMs - a.createdAtMs)[0];
     return newest ?? held ?? 'unknown';
   };
 }
 
 /** An approval ends when its API token expires, whereas a proposal outlives the token of its author. */
-function mayStillApprove(standing: Standing): boolean {
-  if (typeof standing === 'string') return standing === 'unknown';
-  const hasExpired = 'hash' in standing && !isSignIn(standing) && !isLive(standing, Date.now());
-  return !hasExpired && permissionsOf(standing.roles).has('estate:read');
+function canStillApprove(status: CredentialStatus): boolean {
+  if (typeof status === 'string') return status === 'unknown';
+  const hasExpired = 'hash' in status && !isSignIn(status) && !isLive(status, Date.now());
+  return !hasExpired && permissionsOf(status.roles).has('estate:read');
 }
 
-async function refuseAuthor(
-  parts: Parts,
+async function findAuthorRefusal(
+  deps: Deps,
   proposal: Proposal,
   planned: Planned,
-  standing: Standing,
-): Promise<Refusal> {
-  if (standing === 'unknown') return undefined;
+  status: CredentialStatus,
+): Promise<OptionalRefusal> {
+  if (status === 'unknown') return undefined;
   const { author } = proposal;
   const sub = nameOf(author);
-  const lost = `its author, ${sub}, can no longer make this change`;
+  const summary = `its author, ${sub}, can no longer make this change`;
   const advice = 'Close the proposal and propose again';
-  if (typeof standing === 'string') {
-    const why = standing === 'revoked' ? 'their access was revoked' : 'their token was deleted';
-    return new ColonnadeError('forbidden', `${lost}: ${why}. ${advice}`);
+  if (typeof status === 'string') {
+    const reason = status === 'revoked' ? 'their access was revoked' : 'their token was deleted';
+    return new ColonnadeError('forbidden', `${summary}: ${reason}. ${advice}`);
   }
   const identity = isFromIssuer(author.tokens[0]) ? author.identity : undefined;
-  const caller = { sub, identity, ...rightsOf(standing, parts.store) } as Principal;
-  const cause = await findMissingRight(parts, caller, proposal, planned);
-  return cause && new ColonnadeError('forbidden', `${lost}: ${cause.message}. ${advice}`, { cause });
+  const caller = { sub, identity, ...rightsOf(status, deps.store) } as Principal;
+  const cause = await findMissingRight(deps, caller, proposal, planned);
+  return cause && new ColonnadeError('forbidden', `${summary}: ${cause.message}. ${advice}`, { cause });
 }
 
 function findMissingRight(
-  parts: Parts,
+  deps: Deps,
   caller: Principal,
   { repository }: Proposal,
   { change, outcome }: Planned,
-): Promise<Refusal> {
+): Promise<OptionalRefusal> {
   return findDenial(async () => {
     const principal =
-      repository === undefined ? caller : asApplier(caller, await parts.store.getRepository(repository));
-    if (outcome !== undefined) await requireProposalRights(parts, principal, change.door, outcome);
+      repository === undefined ? caller : asApplier(caller, await deps.store.getRepository(repository));
+    if (outcome !== undefined) await requireProposalRights(deps, principal, change.door, outcome);
   });
 }

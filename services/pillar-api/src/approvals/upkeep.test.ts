@@ -17,42 +17,42 @@ import { closeReplaced, removeEnded } from './upkeep.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 
-async function openEstate(owned: AsyncDisposableStack) {
-  const { path } = owned.use(await tempDir('upkeep'));
-  const store = owned.use(await openSqliteStore({ path: `${path}/estate.sqlite` }));
+async function openEstate(stack: AsyncDisposableStack) {
+  const { path } = stack.use(await tempDir('upkeep'));
+  const store = stack.use(await openSqliteStore({ path: `${path}/estate.sqlite` }));
   const write: Estate['write'] = async ({ by, mutations }) => ({
     ...(await store.write({ by, mutations, events: [], atMs: 1 })),
     atMs: 1,
   });
   await write({ by: 'admin', mutations: [{ kind: 'reviews.switch', isOn: true }] });
   /** Stores a proposal that was made, and perhaps ended, this many days ago. */
-  async function add(
+  async function addProposal(
     reason: string,
     state: ProposalState,
-    made: number,
-    ended?: number,
-    more: Partial<Proposal> = {},
+    createdDaysAgo: number,
+    endedDaysAgo?: number,
+    overrides: Partial<Proposal> = {},
   ): Promise<void> {
     const proposal = {
-      id: newProposalId(daysAgo(made)),
+      id: newProposalId(daysAgo(createdDaysAgo)),
       state,
       pids: [],
       tick: 0,
       reason,
       protections: [],
       author: { tokens: [{ id: 'ann', sub: 'ann', tick: 1 }] },
-      expiresAtMs: daysAgo(made - 7),
-      ended: ended === undefined ? undefined : { by: 'lead', atMs: daysAgo(ended) },
-      ...more,
+      expiresAtMs: daysAgo(createdDaysAgo - 7),
+      ended: endedDaysAgo === undefined ? undefined : { by: 'lead', atMs: daysAgo(endedDaysAgo) },
+      ...overrides,
     } as unknown as Proposal;
     await write({ by: 'ann', ...putProposal(proposal, { type: 'proposal.created', by: 'ann' }) });
   }
-  return { store, write, add };
+  return { store, write, add: addProposal };
 }
 
 test('removes only the proposals that ended before the given time', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { store, write, add } = await openEstate(owned);
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
   await add('applied long ago', 'applied', 60, 59);
   await add('closed by a purge', 'closed', 58);
   await add('acknowledged long ago', 'overridden', 57, 56);
@@ -63,38 +63,39 @@ test('removes only the proposals that ended before the given time', async () => 
   await removeEnded({ store, write }, daysAgo(30), new AbortController().signal);
   const { rows } = await store.listProposals(undefined, { after: undefined, limit: 10 });
   assert.deepEqual(
-    rows.map((one) => readProposal(one).reason),
+    rows.map((row) => readProposal(row).reason),
     ['closed lately', 'open', 'acknowledged lately', 'not acknowledged'],
   );
 });
 
 test('the health check does not read acknowledged emergencies again, and misses no other', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { store, add } = await openEstate(owned);
+  await using stack = new AsyncDisposableStack();
+  const { store, add } = await openEstate(stack);
   for (const days of [50, 40, 30]) await add('acknowledged', 'overridden', days, days);
   await add('old', 'overridden', 20);
-  let read = 0;
-  const listProposals: EstateStore['listProposals'] = async (...asked) => {
-    const page = await store.listProposals(...asked);
-    read = page.rows.length;
+  let rowsRead = 0;
+  const listProposals: EstateStore['listProposals'] = async (...args) => {
+    const page = await store.listProposals(...args);
+    rowsRead = page.rows.length;
     return page;
   };
   const search = createEmergencySearch({ listProposals });
-  assert.deepEqual([(await search()).length, read], [1, 4]);
+  assert.deepEqual([(await search()).length, rowsRead], [1, 4]);
   await add('new', 'overridden', 0);
-  assert.deepEqual([(await search()).length, read], [2, 2]);
+  assert.deepEqual([(await search()).length, rowsRead], [2, 2]);
 });
 
 test('a proposal is outdated once the key version of its secrets is barred', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { store } = await openEstate(owned);
+  await using stack = new AsyncDisposableStack();
+  const { store } = await openEstate(stack);
   const value = fromPlain({ $enc: { kid: 'v1' } });
   const record = { pid: 'new', ...rootTarget, name: 'db', value, isSecret: true };
   const content = { mutations: [{ kind: 'pillar.create', record }], events: [], isForced: false } as const;
-  const why = async () => (await compareWithPresent(store, {} as Proposal, content)).outdated?.why;
-  assert.equal(await why(), undefined);
+  const getOutdatedReason = async () =>
+    (await compareWithPresent(store, {} as Proposal, content)).outdated?.why;
+  assert.equal(await getOutdatedReason(), undefined);
   await store.closeKids(['v1']);
-  assert.equal(await why(), 'its secrets are encrypted with the barred key version v1');
+  assert.equal(await getOutdatedReason(), 'its secrets are encrypted with the barred key version v1');
 });
 
 const SECRET = {
@@ -106,26 +107,26 @@ const SECRET = {
 };
 
 test('a secret is traced to the person who proposed or wrote it, and its proposal ends as used', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { store, write, add } = await openEstate(owned);
+  await using stack = new AsyncDisposableStack();
+  const { store, write, add } = await openEstate(stack);
   const mutations = [{ kind: 'pillar.create', record: SECRET }] as const;
   const { clock } = await store.write({ by: 'eve', mutations, events: [], atMs: 1 });
   const { id } = sealedIds(SECRET)[0] ?? assert.fail();
-  const find = (wanted: string) => createSupplierSearch(store)({ pid: 'key', tick: clock.tick }, wanted);
+  const find = (fieldId: string) => createSupplierSearch(store)({ pid: 'key', tick: clock.tick }, fieldId);
   assert.equal((await find(id))?.tokens[0].sub, 'eve');
   assert.equal(await find('unknown'), undefined);
 
   await add('a key', 'open', 1, undefined, {
     sealed: { pillarenv: 'base', name: 'key', fields: [{ id, path: '' }] },
   });
-  const events = { jobFailed: (_: string, error: unknown) => assert.ifError(error) };
+  const telemetry = { jobFailed: (_: string, error: unknown) => assert.ifError(error) };
   await closeReplaced(
-    { estate: { store, write }, events },
+    { estate: { store, write }, events: telemetry },
     { repository: 'main', commit: 'abc', by: 'lead', atMs: 1 },
   );
   const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
   assert.deepEqual(
-    rows.map((one) => readProposal(one).ended?.how),
+    rows.map((row) => readProposal(row).ended?.how),
     ['used'],
   );
   const restored = { op: 'restore', supplier: await find(id) };
@@ -140,10 +141,10 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
 });
 
 test('a proposal warns of drift only if a repository owns its pillar', async () => {
-  await using owned = new AsyncDisposableStack();
-  const { store } = await openEstate(owned);
-  const warnings = () => warnOfDrift(store, [{ before: undefined, after: SECRET }]);
-  assert.deepEqual(await warnings(), []);
+  await using stack = new AsyncDisposableStack();
+  const { store } = await openEstate(stack);
+  const getWarnings = () => warnOfDrift(store, [{ before: undefined, after: SECRET }]);
+  assert.deepEqual(await getWarnings(), []);
   const record = { id: 'main', owner: 'admin', owns: [{ kind: 'all' } as const], trusts: [] };
   await store.write({
     by: 'admin',
@@ -152,7 +153,7 @@ test('a proposal warns of drift only if a repository owns its pillar', async () 
     atMs: 1,
   });
   assert.match(
-    (await warnings())[0]?.detail ?? '',
+    (await getWarnings())[0]?.detail ?? '',
     /the repository main owns key, so applying this causes drift/u,
   );
 });

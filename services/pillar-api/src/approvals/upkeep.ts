@@ -7,14 +7,14 @@ import { sealedIds } from '../secrets/sealed-ids.ts';
 import type { Events } from '../telemetry.ts';
 import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal } from './proposal.ts';
 
-type Parts = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
+type Deps = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
 
-const SELF = 'pillar-api';
+const SYSTEM_ACTOR = 'pillar-api';
 /** The number of proposals that one transaction removes. */
-const REMOVED_AT_ONCE = 100;
+const REMOVAL_BATCH_SIZE = 100;
 
 export async function close(
-  { write }: Parts,
+  { write }: Deps,
   proposal: Proposal,
   by: string,
   reason: string,
@@ -28,11 +28,11 @@ export async function close(
  * Closes expired proposals, which drops their values.
  * @throws ColonnadeError if the store fails
  */
-export async function closeExpired(parts: Parts, dateGuard: DateGuard): Promise<void> {
+export async function closeExpired(deps: Deps, dateGuard: DateGuard): Promise<void> {
   const nowMs = dateGuard.trustedNowMs();
   if (nowMs === undefined) return;
-  for (const proposal of await readOpenProposals(parts.store))
-    if (proposal.expiresAtMs <= nowMs) await close(parts, proposal, SELF, 'it expired');
+  for (const proposal of await readOpenProposals(deps.store))
+    if (proposal.expiresAtMs <= nowMs) await close(deps, proposal, SYSTEM_ACTOR, 'it expired');
 }
 
 /**
@@ -51,8 +51,8 @@ export async function closeReplaced(
     if (proposal.sealed === undefined) return;
     const { pillarenv, name, fields } = proposal.sealed;
     const [pillar] = await estate.store.pickPillars({ pillarenv: [pillarenv], name: [name] });
-    const stored = new Set(sealedIds(pillar).map(({ id }) => id));
-    if (fields.every(({ id }) => stored.has(id)))
+    const storedIds = new Set(sealedIds(pillar).map(({ id }) => id));
+    if (fields.every(({ id }) => storedIds.has(id)))
       await close(estate, proposal, by, `its secret was stored by the apply of ${commit}`, 'used');
   };
   for (const proposal of (await readOpenProposals(estate.store).catch(log)) ?? [])
@@ -64,17 +64,18 @@ export async function closeReplaced(
  * @throws ColonnadeError if the store fails
  */
 export async function removeEnded(
-  { store, write }: Parts,
+  { store, write }: Deps,
   beforeMs: number,
   signal: AbortSignal,
 ): Promise<void> {
   // The store records no time when it closes a proposal itself, but that can't have happened after it expired.
-  const hasEnded = (one: Proposal) => !isWaiting(one) && (one.ended?.atMs ?? one.expiresAtMs) < beforeMs;
+  const hasEnded = (proposal: Proposal) =>
+    !isWaiting(proposal) && (proposal.ended?.atMs ?? proposal.expiresAtMs) < beforeMs;
   for (let after: string | undefined = idPrefixAt(beforeMs); after !== undefined && !signal.aborted; ) {
-    const { rows, next } = await store.listProposals(undefined, { after, limit: REMOVED_AT_ONCE });
+    const { rows, next } = await store.listProposals(undefined, { after, limit: REMOVAL_BATCH_SIZE });
     const ended = rows.map(readProposal).filter(hasEnded);
     if (ended.length > 0)
-      await write({ by: SELF, mutations: ended.map(({ id }) => ({ kind: 'proposal.delete', id })) });
+      await write({ by: SYSTEM_ACTOR, mutations: ended.map(({ id }) => ({ kind: 'proposal.delete', id })) });
     after = next;
   }
 }

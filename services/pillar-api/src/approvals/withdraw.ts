@@ -14,7 +14,7 @@ export type Withdrawal = {
 };
 
 /** The maximum number of proposals that one transaction updates. */
-const PER_WRITE = 100;
+const PROPOSALS_PER_WRITE = 100;
 
 /**
  * Closes the affected people's open proposals and drops their approvals, in the same transaction as `mutations`.
@@ -27,20 +27,20 @@ export async function withdraw(
 ): Promise<void> {
   const { by } = withdrawal;
   const findWrites = async () =>
-    (await readOpenProposals(estate.store)).flatMap((one) => withdrawFrom(one, withdrawal));
+    (await readOpenProposals(estate.store)).flatMap((proposal) => withdrawFrom(proposal, withdrawal));
   if ((await findWrites()).length === 0) await estate.write({ by, mutations, events: [] });
   else await submit(mutations);
   // Handle the rest of a long list, and any request that was authenticated just before the write.
   while ((await findWrites()).length > 0) await submit([]);
 
-  function submit(first: readonly Bookkeeping[]) {
+  function submit(leadingMutations: readonly Bookkeeping[]) {
     return estate.submit(async () => {
-      const writes = (await findWrites()).slice(0, PER_WRITE);
+      const writes = (await findWrites()).slice(0, PROPOSALS_PER_WRITE);
       return {
         door: 'settings',
         actor: actorNamed(by),
-        mutations: [...first, ...writes.flatMap((one) => one.mutations)],
-        events: writes.flatMap((one) => one.events ?? []),
+        mutations: [...leadingMutations, ...writes.flatMap((write) => write.mutations)],
+        events: writes.flatMap((write) => write.events ?? []),
       };
     });
   }

@@ -24,7 +24,7 @@ import { viewChanges } from './proposal.ts';
 const MAX_PILLARS = 100;
 const MAX_ROW_CHARS = 8192;
 /** The suffix that a proposal adds to a path, for moves only in the form of 0.4.0. The rows from the history lack it. */
-const VERB = / \((?:unseal|move|rename|restore)\)$/u;
+const VERB_SUFFIX = / \((?:unseal|move|rename|restore)\)$/u;
 
 export function traceOf(
   mutations: readonly Mutation[],
@@ -33,7 +33,7 @@ export function traceOf(
 ): Trace {
   let chars = 0;
   return {
-    pids: mutations.flatMap((one) => writtenPidOf(one) ?? []).slice(0, MAX_PILLARS),
+    pids: mutations.flatMap((mutation) => writtenPidOf(mutation) ?? []).slice(0, MAX_PILLARS),
     rows: rows
       .filter(({ kind }) => kind !== 'pillar')
       .map((row) => encodeOrdered(zChangeRow, row))
@@ -54,31 +54,33 @@ export async function readWritten(
 ): Promise<ProposalView['written']> {
   const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
   if (trace === undefined || (state !== 'applied' && state !== 'overridden')) return undefined;
-  const mayRead = await selectOn(principal, 'estate:read');
-  const readsAll = principal.access.whole.has('estate:read');
-  const rows = readsAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
+  const canRead = await selectOn(principal, 'estate:read');
+  const canReadAll = principal.access.whole.has('estate:read');
+  const rows = canReadAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
   const past = createPastTargets(store, principal);
   for (const pid of trace.pids) {
-    const sides = await readSides(store, pid, writtenTick);
-    if (sides === undefined) continue;
-    const targets = await Promise.all(sides.map((side) => side && past.locateVersion(side)));
-    if (targets.every((side) => side === undefined || mayRead(side)))
-      rows.push(...describePillar(...sides, compatibility));
+    const versions = await readVersionsAround(store, pid, writtenTick);
+    if (versions === undefined) continue;
+    const targets = await Promise.all(versions.map((version) => version && past.locateVersion(version)));
+    if (targets.every((version) => version === undefined || canRead(version)))
+      rows.push(...describePillar(...versions, compatibility));
   }
   const changes = viewChanges(proposal);
-  const keyOf = ({ kind, scope, path }: (typeof changes)[number]) =>
-    `${kind}\0${scope}\0${path.replace(VERB, '')}`;
-  const paths = new Map(changes.map((one) => [keyOf(one), one.path]));
-  for (const row of rows) row.path = paths.get(keyOf(row)) ?? row.path;
+  const getChangeKey = ({ kind, scope, path }: (typeof changes)[number]) =>
+    `${kind}\0${scope}\0${path.replace(VERB_SUFFIX, '')}`;
+  const paths = new Map(changes.map((change) => [getChangeKey(change), change.path]));
+  for (const row of rows) row.path = paths.get(getChangeKey(row)) ?? row.path;
   // Still name the changes whose values are unavailable.
-  const found = new Set(rows.map(keyOf));
-  const named = changes.filter((one) => !found.has(keyOf(one))).map((one) => ({ ...one, secret: false }));
-  const shown = showRows([...rows, ...named]).changes;
-  const total = Math.max(changes.length + changesMore, rows.length + named.length);
-  const { secrets, secrets_more } = (readsAll && proposal.fileSecrets) || {};
+  const rowKeys = new Set(rows.map(getChangeKey));
+  const rowsWithoutValues = changes
+    .filter((change) => !rowKeys.has(getChangeKey(change)))
+    .map((change) => ({ ...change, secret: false }));
+  const shownChanges = showRows([...rows, ...rowsWithoutValues]).changes;
+  const total = Math.max(changes.length + changesMore, rows.length + rowsWithoutValues.length);
+  const { secrets, secrets_more } = (canReadAll && proposal.fileSecrets) || {};
   return {
-    changes: shown,
-    changes_more: total - shown.length,
+    changes: shownChanges,
+    changes_more: total - shownChanges.length,
     skipped: [...trace.skipped],
     secrets,
     secrets_more,
@@ -86,7 +88,7 @@ export async function readWritten(
 }
 
 /** Returns a pillar before and after a tick, or undefined if the history no longer has both values. */
-async function readSides(
+async function readVersionsAround(
   store: Estate['store'],
   pid: string,
   tick: number,

@@ -5,16 +5,16 @@ import { auditSearch, ColonnadeError, parseAuditCursor, startCall } from '@colon
 import { searchAudit } from './search.ts';
 
 test("a search that switches logs continues by position, not by the other log's offset", async () => {
-  const asked: unknown[] = [];
+  const requests: unknown[] = [];
   const request = async (endpoint: unknown, { after }: { after: string }) => {
     const { place, position } = parseAuditCursor(after);
-    asked.push([place, position]);
+    requests.push([place, position]);
     if (endpoint === auditSearch) throw new ColonnadeError('unavailable', 'nobody answers');
     return { items: [], unverified: 0 };
   };
   const bus = { request: request as Bus['request'] };
   await searchAudit(bus, { limit: 1, after: 'file.200~5.1.0~first' }, startCall(60_000));
-  assert.deepEqual(asked, [
+  assert.deepEqual(requests, [
     ['file.200', '5.1.0'],
     [undefined, '5.1.0'],
   ]);

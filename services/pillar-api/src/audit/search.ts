@@ -15,45 +15,58 @@ import {
 import type { z } from 'zod';
 
 type Requester = Pick<Bus, 'request'>;
-type Search = Omit<z.output<typeof auditSearch.request>, 'with_position' | 'with_reach' | 'with_missing'>;
-type Answer = z.output<typeof auditSearch.response>;
-type Page = Omit<Answer, 'position'>;
-type Answered = { answer: Answer; cursor: AuditCursor };
+type SearchQuery = Omit<
+  z.output<typeof auditSearch.request>,
+  'with_position' | 'with_reach' | 'with_missing'
+>;
+type SearchReply = z.output<typeof auditSearch.response>;
+type Page = Omit<SearchReply, 'position'>;
+type LogResult = { answer: SearchReply; cursor: AuditCursor };
 
 const ENDPOINTS = { first: auditSearch, copy: auditSearchCopy };
-const OTHER = { first: 'copy', copy: 'first' } as const;
-const EMPTY: Page = { items: [], unverified: 0 };
+const OTHER_LOG = { first: 'copy', copy: 'first' } as const;
+const EMPTY_PAGE: Page = { items: [], unverified: 0 };
 
 /**
  * Returns one page of the audit log from whichever of a cluster's two logs responds. When one log ends, the search
  * continues in the other, because the log on a replaced host lacks the earlier records.
  * @throws ColonnadeError any error of the `auditSearch` endpoint, or `unavailable`
  */
-export async function searchAudit(bus: Requester, { after, ...search }: Search, call: Call): Promise<Page> {
-  const asked = parseAuditCursor(after);
-  if (asked.isLastLog && asked.place === undefined) return beginOtherLog(bus, search, asked, call);
-  const { answer, cursor } = await askEitherLog(bus, search, asked, call);
-  const page = pageOf({ answer, cursor });
+export async function searchAudit(
+  bus: Requester,
+  { after, ...search }: SearchQuery,
+  call: Call,
+): Promise<Page> {
+  const startCursor = parseAuditCursor(after);
+  if (startCursor.isLastLog && startCursor.place === undefined)
+    return continueInOtherLog(bus, search, startCursor, call);
+  const { answer, cursor } = await queryEitherLog(bus, search, startCursor, call);
+  const page = toPage({ answer, cursor });
   if (page.next !== undefined || answer.position === undefined || cursor.isLastLog) return page;
 
-  const rest = { position: answer.position, log: OTHER[cursor.log], isLastLog: true };
-  const room = { ...search, limit: search.limit - page.items.length };
-  const more = await beginOtherLog(bus, room, rest, restartCall(failoverDelayMs(call), call)).catch(
+  const otherCursor = { position: answer.position, log: OTHER_LOG[cursor.log], isLastLog: true };
+  const remainingSearch = { ...search, limit: search.limit - page.items.length };
+  const otherPage = await continueInOtherLog(
+    bus,
+    remainingSearch,
+    otherCursor,
+    restartCall(getFailoverDelayMs(call), call),
+  ).catch(
     // The request for the next page will retry with a fresh time budget.
-    (): Page => ({ ...EMPTY, next: formatAuditCursor(rest) }),
+    (): Page => ({ ...EMPTY_PAGE, next: formatAuditCursor(otherCursor) }),
   );
-  const [oldest] = [page.oldest, more.oldest].filter((time) => time !== undefined).sort();
+  const [oldest] = [page.oldest, otherPage.oldest].filter((time) => time !== undefined).sort();
   return {
-    ...more,
-    items: [...page.items, ...more.items],
-    unverified: page.unverified + more.unverified,
+    ...otherPage,
+    items: [...page.items, ...otherPage.items],
+    unverified: page.unverified + otherPage.unverified,
     ...(oldest !== undefined && { oldest }),
     ...(page.complete_until !== undefined && { complete_until: page.complete_until }),
     ...(page.missing_files !== undefined && { missing_files: page.missing_files }),
   };
 }
 
-function pageOf({ answer: { position, next, ...page }, cursor }: Answered): Page {
+function toPage({ answer: { position, next, ...page }, cursor }: LogResult): Page {
   return next === undefined
     ? page
     : { ...page, next: formatAuditCursor({ ...cursor, place: next, position }) };
@@ -63,25 +76,25 @@ function pageOf({ answer: { position, next, ...page }, cursor }: Answered): Page
  * Queries the cursor's log, and also the other log if that one fails, is slow or is behind. The first response wins,
  * unless the other one reaches further.
  */
-async function askEitherLog(
+async function queryEitherLog(
   bus: Requester,
-  search: Search,
+  search: SearchQuery,
   cursor: AuditCursor,
   call: Call,
-): Promise<Answered> {
-  const preferred = askLog(bus, search, cursor, call);
+): Promise<LogResult> {
+  const preferred = queryLog(bus, search, cursor, call);
   const isTiedToLog = cursor.isLastLog || (cursor.place !== undefined && cursor.position === undefined);
   if (isTiedToLog) return preferred;
-  const { promise: isTime, resolve: askOther } = Promise.withResolvers<void>();
-  const timer = setTimeout(askOther, failoverDelayMs(call));
-  preferred.catch(() => askOther());
+  const { promise: failover, resolve: startFailover } = Promise.withResolvers<void>();
+  const timer = setTimeout(startFailover, getFailoverDelayMs(call));
+  preferred.catch(() => startFailover());
   // On identical hosts, files in both logs can have the same ID, so never send one log's `place` to the other.
-  const inOther = { ...cursor, place: undefined, log: OTHER[cursor.log] };
-  const other = isTime.then(() => askLog(bus, search, inOther, call));
+  const otherCursor = { ...cursor, place: undefined, log: OTHER_LOG[cursor.log] };
+  const other = failover.then(() => queryLog(bus, search, otherCursor, call));
   try {
     const first = await Promise.any([preferred, other]);
     if (first.answer.complete_until === undefined) return first;
-    askOther();
+    startFailover();
     return await chooseFresher(first, first.cursor.log === cursor.log ? other : preferred, call);
   } catch {
     // Both logs failed. A single host has no second log, so report the preferred log's error.
@@ -92,59 +105,75 @@ async function askEitherLog(
 }
 
 /** Returns the other log's answer if it arrives in time and reaches further than that of the log that is behind. */
-async function chooseFresher(behind: Answered, other: Promise<Answered>, call: Call): Promise<Answered> {
-  const tooLate = sleep(remainingMs(call) * 0.8, behind, { ref: false });
+async function chooseFresher(
+  staleResult: LogResult,
+  other: Promise<LogResult>,
+  call: Call,
+): Promise<LogResult> {
+  const timeout = sleep(remainingMs(call) * 0.8, staleResult, { ref: false });
   // If the other log fails, the answer that we have is still correct, because it says how far it reaches.
-  const second = await Promise.race([other.catch(() => behind), tooLate]);
-  const reachOf = ({ answer }: Answered) =>
+  const second = await Promise.race([other.catch(() => staleResult), timeout]);
+  const getCompleteUntilMs = ({ answer }: LogResult) =>
     answer.complete_until === undefined ? Number.POSITIVE_INFINITY : Date.parse(answer.complete_until);
-  return reachOf(second) > reachOf(behind) ? second : behind;
+  return getCompleteUntilMs(second) > getCompleteUntilMs(staleResult) ? second : staleResult;
 }
 
 /**
  * Returns the first page from the other log, or an empty page if its audit-sink is not running. NATS takes a few
  * seconds to notice an unresponsive host and drops requests to it until then, so retry on timeouts.
  */
-async function beginOtherLog(bus: Requester, search: Search, cursor: AuditCursor, call: Call): Promise<Page> {
+async function continueInOtherLog(
+  bus: Requester,
+  search: SearchQuery,
+  cursor: AuditCursor,
+  call: Call,
+): Promise<Page> {
   for (;;) {
     const limitMs = Math.min(LIMITS.auditSilenceMs, remainingMs(call));
     try {
-      return pageOf(await askLog(bus, search, cursor, restartCall(limitMs, call)));
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      const isAbsent = isNoResponders(thrown.cause) || isNotPermitted(thrown.cause);
+      return toPage(await queryLog(bus, search, cursor, restartCall(limitMs, call)));
+    } catch (error) {
+      if (!(error instanceof ColonnadeError)) throw error;
+      const isAbsent = isNoResponders(error.cause) || isNotPermitted(error.cause);
       // An audit-sink from an earlier release cannot resume from a position.
-      if (isAbsent || thrown.code === 'bad_request') return EMPTY;
-      if (!isTimeout(thrown.cause)) throw thrown;
+      if (isAbsent || error.code === 'bad_request') return EMPTY_PAGE;
+      if (!isTimeout(error.cause)) throw error;
     }
   }
 }
 
-async function askLog(bus: Requester, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
+async function queryLog(
+  bus: Requester,
+  search: SearchQuery,
+  cursor: AuditCursor,
+  call: Call,
+): Promise<LogResult> {
   const endpoint = ENDPOINTS[cursor.log];
-  const ask = (after: string, more?: { with_position: true; with_reach?: true; with_missing?: true }) =>
-    bus.request(endpoint, { ...search, ...(after && { after }), ...more }, call);
-  const askPage = (more = {}) => ask(formatAuditCursor(cursor), { with_position: true, ...more });
-  const orWith = (more: object) => (thrown: unknown) =>
-    isEarlierRelease(thrown) ? askPage(more) : Promise.reject(thrown);
+  const sendSearch = (
+    after: string,
+    flags?: { with_position: true; with_reach?: true; with_missing?: true },
+  ) => bus.request(endpoint, { ...search, ...(after && { after }), ...flags }, call);
+  const fetchPage = (flags = {}) => sendSearch(formatAuditCursor(cursor), { with_position: true, ...flags });
+  const retryWith = (flags: object) => (error: unknown) =>
+    isEarlierRelease(error) ? fetchPage(flags) : Promise.reject(error);
   const isFirstPage = cursor.place === undefined && cursor.position === undefined;
-  const asked = isFirstPage
-    ? askPage({ with_reach: true, with_missing: true })
-        .catch(orWith({ with_reach: true }))
-        .catch(orWith({}))
-    : askPage();
-  const answer = await asked.catch((thrown: unknown) => {
+  const pendingReply = isFirstPage
+    ? fetchPage({ with_reach: true, with_missing: true })
+        .catch(retryWith({ with_reach: true }))
+        .catch(retryWith({}))
+    : fetchPage();
+  const reply = await pendingReply.catch((error: unknown) => {
     // The earliest releases also reject `with_position`, and understand only `place`.
-    if (!isEarlierRelease(thrown) || (cursor.place === undefined && cursor.position !== undefined))
-      throw thrown;
-    return ask(cursor.place ?? '');
+    if (!isEarlierRelease(error) || (cursor.place === undefined && cursor.position !== undefined))
+      throw error;
+    return sendSearch(cursor.place ?? '');
   });
-  return { answer, cursor };
+  return { answer: reply, cursor };
 }
 
 /** An audit-sink from an earlier release rejects the fields that it doesn't know. */
-function isEarlierRelease(thrown: unknown): boolean {
-  return thrown instanceof ColonnadeError && thrown.code === 'bad_request';
+function isEarlierRelease(error: unknown): boolean {
+  return error instanceof ColonnadeError && error.code === 'bad_request';
 }
 
-const failoverDelayMs = (call: Call): number => Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);
+const getFailoverDelayMs = (call: Call): number => Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);

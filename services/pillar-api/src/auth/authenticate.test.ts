@@ -7,9 +7,9 @@ import { granter } from './authenticate.ts';
 test('a grant has the exact lifetime even if the clock ticks over to the next second during signing', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_999 });
   const { setExpirationTime } = SignJWT.prototype;
-  t.mock.method(SignJWT.prototype, 'setExpirationTime', function (this: SignJWT, when: number | string) {
+  t.mock.method(SignJWT.prototype, 'setExpirationTime', function (this: SignJWT, expiry: number | string) {
     t.mock.timers.tick(1);
-    return setExpirationTime.call(this, when);
+    return setExpirationTime.call(this, expiry);
   });
   const message = { token_id: 'abcdefgh' };
   const { grant } = await granter({ token: 'any', tokenId: 'abcdefgh', sub: 'ann' })(

@@ -81,7 +81,7 @@ export type Principal = {
 };
 
 /** A dummy hash to compare against when the ID is unknown, so that known and unknown IDs take the same time. */
-const NO_HASH = Buffer.alloc(32);
+const DUMMY_HASH = Buffer.alloc(32);
 
 /**
  * Authenticates a request. It reads the store every time, so deleting or revoking a token takes effect on the next
@@ -99,15 +99,15 @@ export async function authenticate(
   const renew = () => authenticate(authenticator, headers, Date.now());
   const token = tokenOf(headers);
   const workload = await workloads.authenticate(token, nowMs);
-  if (workload !== undefined) return { ...ofWorkload(store, workload), renew };
+  if (workload !== undefined) return { ...buildWorkloadPrincipal(store, workload), renew };
   if (oidc !== undefined && looksLikeJwt(token)) {
-    return { ...(await ofIssuer(store, oidc, token, nowMs)), renew };
+    return { ...(await authenticateBearerToken(store, oidc, token, nowMs)), renew };
   }
   if (looksLikeJwt(token)) {
-    const why = 'pillar-api has no OpenID Connect issuer: set OIDC_ISSUER, or use an API token';
-    throw new ColonnadeError('unauthorized', `the bearer token is a JWT, and ${why}`);
+    const reason = 'pillar-api has no OpenID Connect issuer: set OIDC_ISSUER, or use an API token';
+    throw new ColonnadeError('unauthorized', `the bearer token is a JWT, and ${reason}`);
   }
-  return { ...(await ofApiToken(authenticator, token, nowMs)), renew };
+  return { ...(await authenticateApiToken(authenticator, token, nowMs)), renew };
 }
 
 /**
@@ -119,30 +119,31 @@ export async function authenticateCookie(
   token: string,
   nowMs: number,
 ): Promise<Principal> {
-  const principal = await ofApiToken(authenticator, token, nowMs);
+  const principal = await authenticateApiToken(authenticator, token, nowMs);
   if (principal.signIn === undefined)
     throw new ColonnadeError('unauthorized', 'the cookie does not contain a sign-in token');
   return { ...principal, renew: () => authenticateCookie(authenticator, token, Date.now()) };
 }
 
-async function ofApiToken(
+async function authenticateApiToken(
   { store, noteUse, isBootstrapRetired }: Authenticator,
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
-  const refuse = () => new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
+  const createRefusal = () =>
+    new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
   const id = apiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
-  if (!matches(record, token) || record === undefined) throw refuse();
+  if (!matchesHash(record, token) || record === undefined) throw createRefusal();
   if (!isLive(record, nowMs)) {
     // `health` reports a use after the expiry. Sign-ins are meant to run out.
     if (!isSignIn(record) && !isEnded(record)) noteUse(record, nowMs);
-    throw refuse();
+    throw createRefusal();
   }
   // A sign-in obtained with an API token acts as that token, and expires with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
-  if (holder === undefined || !isLive(holder, nowMs)) throw refuse();
-  if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw refuse();
+  if (holder === undefined || !isLive(holder, nowMs)) throw createRefusal();
+  if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw createRefusal();
   noteUse(holder, nowMs);
   const { sub, identity, madeBy } = holder;
   const rights = rightsOf(holder, store);
@@ -161,7 +162,7 @@ async function ofApiToken(
   };
 }
 
-async function ofIssuer(
+async function authenticateBearerToken(
   store: AuthStore,
   oidc: Oidc,
   token: string,
@@ -179,19 +180,23 @@ async function ofIssuer(
     workload: undefined,
     ...rightsOf(identity, store),
     granted: async () => {
-      const how = 'ask an admin to create one with POST /tokens';
-      throw new ColonnadeError('forbidden', `this needs an API token of your own, not the issuer's: ${how}`, {
-        reason: 'needs_api_token',
-      });
+      const hint = 'ask an admin to create one with POST /tokens';
+      throw new ColonnadeError(
+        'forbidden',
+        `this needs an API token of your own, not the issuer's: ${hint}`,
+        {
+          reason: 'needs_api_token',
+        },
+      );
     },
   };
 }
 
 /** Builds the principal for a workload, which has no roles, can act only on its own data, and cannot sign grants. */
-function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Principal, 'renew'> {
-  const isFirst = workload.kind === 'enrolment';
-  const sub = isFirst ? 'enrolment' : workload.identity.sub;
-  const permissions = new Set(RIGHTS_OF[isFirst ? 'enrolment' : workload.identity.workload.kind]);
+function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential): Omit<Principal, 'renew'> {
+  const isEnrollment = workload.kind === 'enrolment';
+  const sub = isEnrollment ? 'enrolment' : workload.identity.sub;
+  const permissions = new Set(RIGHTS_OF[isEnrollment ? 'enrolment' : workload.identity.workload.kind]);
   return {
     sub,
     workload,
@@ -211,23 +216,23 @@ function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Princi
 
 /** Computes the permissions of these roles. Don't reuse the result across requests. */
 export function rightsOf(
-  held: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[]; inventoriesOf?: string },
+  heldRoles: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[]; inventoriesOf?: string },
   tree: Access['tree'],
 ): Pick<Principal, 'roles' | 'wholeRoles' | 'permissions' | 'access'> {
-  const { roles, scopedRoles: scoped, inventoriesOf } = held;
-  const granted = permissionsOf([...roles, ...scoped.map(({ role }) => role)]);
+  const { roles, scopedRoles: scoped, inventoriesOf } = heldRoles;
+  const rolePermissions = permissionsOf([...roles, ...scoped.map(({ role }) => role)]);
   return {
     wholeRoles: roles,
     roles: [...new Set([...roles, ...scoped.map(({ role }) => role)])],
-    permissions: inventoriesOf === undefined ? granted : new Set(['inventory:send']),
+    permissions: inventoriesOf === undefined ? rolePermissions : new Set(['inventory:send']),
     access: { whole: permissionsOf(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },
   };
 }
 
-function matches(record: ApiTokenRecord | undefined, token: string): boolean {
-  const given = createHash('sha256').update(token).digest();
-  const kept = record === undefined ? NO_HASH : Buffer.from(record.hash, 'hex');
-  return kept.length === given.length && timingSafeEqual(kept, given);
+function matchesHash(record: ApiTokenRecord | undefined, token: string): boolean {
+  const actualHash = createHash('sha256').update(token).digest();
+  const expectedHash = record === undefined ? DUMMY_HASH : Buffer.from(record.hash, 'hex');
+  return expectedHash.length === actualHash.length && timingSafeEqual(expectedHash, actualHash);
 }
 
 /** Adds a grant to a crypto-kms request. The grant is valid only for that exact request. */

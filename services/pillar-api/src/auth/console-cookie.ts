@@ -11,8 +11,8 @@ type Request = Pick<FastifyRequest, 'headers' | 'host' | 'method'>;
 
 export type ConsoleCookie = {
   token: string | undefined;
-  /** Returns the Set-Cookie value that stores a token for `lifeS` seconds. A lifetime of 0 removes the cookie. */
-  write(token: string, lifeS: number): string;
+  /** Returns the Set-Cookie value that stores a token for `lifetimeS` seconds. A lifetime of 0 removes the cookie. */
+  write(token: string, lifetimeS: number): string;
 };
 
 /**
@@ -22,12 +22,12 @@ export type ConsoleCookie = {
  * @throws ColonnadeError `unauthorized` if the request comes from another origin
  */
 export function consoleCookieOf(request: Request, publicUrl: string | undefined): ConsoleCookie | undefined {
-  const claimed = request.headers[CONSOLE_HEADER];
-  if (claimed === undefined) return undefined;
-  const page = URL.parse(String(claimed));
-  if (page === null || !comesFrom(page, request, publicUrl)) {
-    const why = "the console's cookie works only from the API's own origin";
-    throw new ColonnadeError('unauthorized', `${why}: a proxy must forward the Host header`);
+  const claimedOrigin = request.headers[CONSOLE_HEADER];
+  if (claimedOrigin === undefined) return undefined;
+  const page = URL.parse(String(claimedOrigin));
+  if (page === null || !isSameOrigin(page, request, publicUrl)) {
+    const reason = "the console's cookie works only from the API's own origin";
+    throw new ColonnadeError('unauthorized', `${reason}: a proxy must forward the Host header`);
   }
   const isSecure = page.protocol === 'https:';
   // Browsers share cookies across a host's ports, so the name includes the port. The `__Host-` prefix stops other hosts
@@ -37,13 +37,14 @@ export function consoleCookieOf(request: Request, publicUrl: string | undefined)
   const pairs = request.headers.cookie?.split(/;\s*/u) ?? [];
   return {
     token: pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1),
-    write: (token, lifeS) => `${name}=${token}; Max-Age=${lifeS}; ${attributes}`,
+    write: (token, lifetimeS) => `${name}=${token}; Max-Age=${lifetimeS}; ${attributes}`,
   };
 }
 
-function comesFrom(page: URL, { headers, host, method }: Request, publicUrl: string | undefined): boolean {
-  const isOwn = page.host === host || (publicUrl !== undefined && page.origin === new URL(publicUrl).origin);
+function isSameOrigin(page: URL, { headers, host, method }: Request, publicUrl: string | undefined): boolean {
+  const isOwnHost =
+    page.host === host || (publicUrl !== undefined && page.origin === new URL(publicUrl).origin);
   // Browsers omit Origin only on same-origin GET and HEAD requests.
   const origin = headers.origin ?? (method === 'GET' || method === 'HEAD' ? page.origin : undefined);
-  return isOwn && origin === page.origin;
+  return isOwnHost && origin === page.origin;
 }

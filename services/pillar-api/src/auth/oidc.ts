@@ -50,7 +50,7 @@ export type Oidc = {
   verify(token: string, nowMs: number): Promise<OidcIdentity>;
 };
 
-const WORDS: TokenWording = {
+const TOKEN_WORDING: TokenWording = {
   subject: 'the bearer token',
   maxAge: 'OIDC_MAX_TOKEN_AGE_S',
   fewerGroups:
@@ -66,7 +66,7 @@ export function looksLikeJwt(token: string): boolean {
  * Creates a verifier for the bearer tokens of one OpenID Connect issuer.
  * @throws ColonnadeError `misconfigured`
  */
-function createOidc(options: OidcOptions): Oidc {
+function createOidcVerifier(options: OidcOptions): Oidc {
   if (!isSafeUrl(options.issuer)) {
     throw new ColonnadeError('misconfigured', 'OIDC_ISSUER: must be https, or http on localhost');
   }
@@ -81,17 +81,23 @@ function createOidc(options: OidcOptions): Oidc {
   return {
     groupRoles: options.groupRoles,
     async verify(token, nowMs) {
-      const claims = await verifyIssuerToken(token, keys, { ...rules, currentDate: new Date(nowMs) }, WORDS);
+      const claims = await verifyIssuerToken(
+        token,
+        keys,
+        { ...rules, currentDate: new Date(nowMs) },
+        TOKEN_WORDING,
+      );
       // A workload can ask for the plain type JWT, so the header doesn't tell its token from a user's.
-      if (zWorkload.safeParse(claims.colonnade).success) throw refuseToken(WORDS, 'it belongs to a workload');
-      const sub = userNameIn(claims, options.subClaim, WORDS);
+      if (zWorkload.safeParse(claims.colonnade).success)
+        throw refuseToken(TOKEN_WORDING, 'it belongs to a workload');
+      const sub = userNameIn(claims, options.subClaim, TOKEN_WORDING);
       const subject = typeof claims.sub === 'string' && claims.sub !== '' ? claims.sub : sub;
       const name = options.nameClaim === undefined ? undefined : claims[options.nameClaim];
       return {
         sub,
         signInName: typeof name === 'string' ? userNameOf(name) : undefined,
         account: { kind: 'person', issuer: options.issuer, subject },
-        ...rolesOfClaims(options.groupRoles, claims, options.groupsClaim, WORDS),
+        ...rolesOfClaims(options.groupRoles, claims, options.groupsClaim, TOKEN_WORDING),
         jti: typeof claims.jti === 'string' ? claims.jti : undefined,
         issuedAtMs: (claims.iat ?? 0) * 1000,
       };
@@ -117,10 +123,10 @@ export function readOidc(config: OidcSettings, people: SignInSettings['people'])
   const { oidcIssuer: issuer, oidcAudience: audience, oidcRolesFile: rolesFile } = config;
   if (issuer === undefined && audience === undefined && rolesFile === undefined) return undefined;
   if (issuer === undefined || audience === undefined || rolesFile === undefined) {
-    const why = 'OIDC_ISSUER, OIDC_AUDIENCE and OIDC_ROLES_FILE must be set together or not at all';
-    throw new ColonnadeError('misconfigured', why);
+    const message = 'OIDC_ISSUER, OIDC_AUDIENCE and OIDC_ROLES_FILE must be set together or not at all';
+    throw new ColonnadeError('misconfigured', message);
   }
-  return createOidc({
+  return createOidcVerifier({
     issuer,
     audience,
     algorithms: config.oidcAlgorithms,

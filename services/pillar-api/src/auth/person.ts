@@ -71,8 +71,8 @@ export async function makersOf(
   principal: Principal,
 ): Promise<string> {
   const { tokens } = await personOf(store, principal);
-  const oldest = Math.min(...(await store.listProtections()).map(({ createdTick }) => createdTick));
-  const last = tokens.findIndex(({ tick }) => tick < oldest);
+  const oldestTick = Math.min(...(await store.listProtections()).map(({ createdTick }) => createdTick));
+  const last = tokens.findIndex(({ tick }) => tick < oldestTick);
   return JSON.stringify(last < 0 ? tokens : tokens.slice(0, last + 1));
 }
 
@@ -80,50 +80,58 @@ export function isFromIssuer({ tick }: Link): boolean {
   return tick === 0;
 }
 
-export function isSameIdentity(one: SignInIdentity | undefined, other: SignInIdentity | undefined): boolean {
-  return one !== undefined && one.issuer === other?.issuer && one.subject === other.subject;
+export function isSameIdentity(
+  first: SignInIdentity | undefined,
+  second: SignInIdentity | undefined,
+): boolean {
+  return first !== undefined && first.issuer === second?.issuer && first.subject === second.subject;
 }
 
 /** Returns the name on a credential and, for a person who signed in, the name that their bearer tokens have. */
-export function namesOf({ tokens: [own], identity }: Person): string[] {
-  return identity?.kind === 'person' ? [own.sub, userNameOf(identity.subject)] : [own.sub];
+export function namesOf({ tokens: [ownToken], identity }: Person): string[] {
+  return identity?.kind === 'person' ? [ownToken.sub, userNameOf(identity.subject)] : [ownToken.sub];
 }
 
 /**
  * Finds a person by user name, or by their subject at the issuer.
  * @param tokens all token records
- * @param seen credentials known from elsewhere, such as proposals, because expired sign-ins are not kept
+ * @param knownPeople credentials known from elsewhere, such as proposals, because expired sign-ins are not kept
  */
 export function tracePerson(
   user: string,
   tokens: readonly ApiTokenRecord[],
-  seen: readonly Person[] = [],
+  knownPeople: readonly Person[] = [],
 ): Traces {
   const names = new Set([userNameOf(user)]);
-  const credentials = tokens.filter((one) => !isRevocation(one) && one.parentId === undefined);
-  const accounts = [...credentials.map(holderOf), ...seen].flatMap(({ tokens: chain, identity }) =>
+  const credentials = tokens.filter((token) => !isRevocation(token) && token.parentId === undefined);
+  const accounts = [...credentials.map(holderOf), ...knownPeople].flatMap(({ tokens: chain, identity }) =>
     identity === undefined ? [] : [{ identity, name: chain.find(isFromIssuer)?.sub }],
   );
   const identities = accounts
     .filter(({ identity, name }) => identity.subject === user || (name !== undefined && names.has(name)))
     .map(({ identity }) => identity)
-    .filter((one, at, all) => all.findIndex((other) => isSameIdentity(one, other)) === at);
+    .filter(
+      (identity, index, candidates) =>
+        candidates.findIndex((other) => isSameIdentity(identity, other)) === index,
+    );
   const isTheirs = (identity: SignInIdentity | undefined) =>
-    identities.some((one) => isSameIdentity(one, identity));
+    identities.some((candidate) => isSameIdentity(candidate, identity));
   for (const { identity, name } of accounts) {
     if (identity.kind !== 'person' || !isTheirs(identity)) continue;
     names.add(userNameOf(identity.subject));
     if (name !== undefined) names.add(name);
   }
-  const owns = ({ tokens: [own], identity }: Person) => names.has(own.sub) || isTheirs(identity);
+  const owns = ({ tokens: [ownToken], identity }: Person) => names.has(ownToken.sub) || isTheirs(identity);
 
   const apiTokens = new Map<string, ApiTokenRecord>();
   // A stored chain may be cut short, so go from old to new and follow each token's creator as well.
-  for (const token of credentials.filter((one) => !isSignIn(one)).sort((a, b) => a.tick - b.tick)) {
+  for (const token of credentials
+    .filter((credential) => !isSignIn(credential))
+    .sort((a, b) => a.tick - b.tick)) {
     const holder = holderOf(token);
     if (owns(holder) || holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id)))
       apiTokens.set(token.id, token);
   }
-  const signIns = credentials.filter((one) => isSignIn(one) && owns(holderOf(one)));
+  const signIns = credentials.filter((token) => isSignIn(token) && owns(holderOf(token)));
   return { names, identities, signIns, apiTokens: [...apiTokens.values()], owns };
 }

@@ -8,18 +8,20 @@ import { zSignInBlock } from '@colonnade/contracts';
 import { createRelyingParty } from './relying-party.ts';
 
 test('sends the client secret in the body only if the issuer offers that, and names the method if refused', async () => {
-  let offered: string[] | undefined;
-  let sentIn = '';
+  let supportedMethods: string[] | undefined;
+  let secretLocation = '';
   await using server = createServer(async (request, response) => {
     response.setHeader('content-type', 'application/json');
     if (request.method === 'GET') {
       const endpoints = { jwks_uri: `${issuer}/keys`, token_endpoint: `${issuer}/token` };
-      response.end(JSON.stringify({ issuer, ...endpoints, token_endpoint_auth_methods_supported: offered }));
+      response.end(
+        JSON.stringify({ issuer, ...endpoints, token_endpoint_auth_methods_supported: supportedMethods }),
+      );
       return;
     }
     const isInBody = new URLSearchParams(await text(request)).get('client_secret') === 'secret';
     const isInHeader = request.headers.authorization === `Basic ${btoa('c:secret')}`;
-    sentIn = `${isInBody ? 'body' : ''}${isInHeader ? 'header' : ''}`;
+    secretLocation = `${isInBody ? 'body' : ''}${isInHeader ? 'header' : ''}`;
     response.writeHead(400).end(JSON.stringify({ error: 'invalid_client' }));
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -28,13 +30,13 @@ test('sends the client secret in the body only if the issuer offers that, and na
     people: { issuer, client_id: 'c', device: true, roles: [{ group: 'g', role: 'admin' }] },
   });
   assert.ok(people);
-  const cases: [typeof offered, string, string][] = [
+  const cases: [typeof supportedMethods, string, string][] = [
     [['client_secret_basic', 'client_secret_post'], 'body', 'client_secret_post'],
     [['client_secret_basic'], 'header', 'client_secret_basic'],
     [undefined, 'header', 'client_secret_basic'],
   ];
-  for (const [methods, place, method] of cases) {
-    offered = methods;
+  for (const [methods, location, method] of cases) {
+    supportedMethods = methods;
     const party = createRelyingParty(
       people,
       'https://pillars.example',
@@ -46,6 +48,6 @@ test('sends the client secret in the body only if the issuer offers that, and na
       code: 'misconfigured',
       message: new RegExp(`authenticate with ${method}$`, 'u'),
     });
-    assert.equal(sentIn, place);
+    assert.equal(secretLocation, location);
   }
 });

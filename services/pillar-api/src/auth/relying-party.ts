@@ -10,10 +10,10 @@ import {
 } from '@colonnade/identity';
 import * as client from 'openid-client';
 
-const DISCOVERY_KEPT_MS = 10 * 60_000;
+const DISCOVERY_TTL_MS = 10 * 60_000;
 const DEVICE_GRANT = 'urn:ietf:params:oauth:grant-type:device_code';
 /** The callback URL that `colonnade login` listens on. */
-const COMMAND_REDIRECT = /^http:\/\/127\.0\.0\.1:\d{1,5}\/callback$/u;
+const CLI_REDIRECT = /^http:\/\/127\.0\.0\.1:\d{1,5}\/callback$/u;
 
 export type RelyingParty = ReturnType<typeof createRelyingParty>;
 
@@ -28,11 +28,11 @@ export function createRelyingParty(
   people: PeopleSettings,
   url: string,
   secret: string | undefined,
-  logFailure: (why: string) => void,
+  logFailure: (reason: string) => void,
   isFailing: () => boolean,
 ) {
   const scope = people.scopes.join(' ');
-  let known: { issuer: client.Configuration; untilMs: number } | undefined;
+  let cached: { issuer: client.Configuration; untilMs: number } | undefined;
   let discovery: Promise<client.Configuration> | undefined;
   /** Concurrent callers share one request, so that they don't add to the load of a struggling issuer. */
   const discoverOnce = () => {
@@ -41,24 +41,24 @@ export function createRelyingParty(
     });
     return discovery;
   };
-  const ask = async <T>(
+  const callIssuer = async <T>(
     request: (issuer: client.Configuration) => Promise<T> | T,
     recheck = false,
   ): Promise<T> => {
     try {
-      if (recheck || known === undefined || known.untilMs < performance.now())
-        known = { issuer: await discoverOnce(), untilMs: performance.now() + DISCOVERY_KEPT_MS };
-      return await request(known.issuer);
-    } catch (thrown) {
-      const error = explain(thrown, methodOf(known?.issuer.serverMetadata(), secret));
+      if (recheck || cached === undefined || cached.untilMs < performance.now())
+        cached = { issuer: await discoverOnce(), untilMs: performance.now() + DISCOVERY_TTL_MS };
+      return await request(cached.issuer);
+    } catch (cause) {
+      const error = toSignInError(cause, chooseAuthMethod(cached?.issuer.serverMetadata(), secret));
       logFailure(error.message);
       throw error;
     }
   };
   const checkRedirect = (uri: string, field: string) => {
-    if (uri === `${url}/console/` || COMMAND_REDIRECT.test(uri)) return;
-    const why = `a sign-in can redirect only to ${url}/console/ or http://127.0.0.1:PORT/callback`;
-    throw new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+    if (uri === `${url}/console/` || CLI_REDIRECT.test(uri)) return;
+    const reason = `a sign-in can redirect only to ${url}/console/ or http://127.0.0.1:PORT/callback`;
+    throw new ColonnadeError('unprocessable', `${field}: ${reason}`, { field });
   };
   const requireDevice = () => {
     if (!people.device) throw notSetUp('the device flow');
@@ -67,9 +67,9 @@ export function createRelyingParty(
     /** The challenge doubles as the nonce, which binds the ID token to the client that holds the verifier. */
     async authorizationUrl(redirect_uri: string, state: string, challenge: string): Promise<string> {
       checkRedirect(redirect_uri, 'redirect_uri');
-      const parameters = { redirect_uri, state, scope, nonce: challenge, ...pkceOf(challenge) };
+      const parameters = { redirect_uri, state, scope, nonce: challenge, ...buildPkceParams(challenge) };
       // Building the URL needs no request, so without the recheck the browser would be sent to an issuer that is down.
-      return await ask((issuer) => client.buildAuthorizationUrl(issuer, parameters).href, isFailing());
+      return await callIssuer((issuer) => client.buildAuthorizationUrl(issuer, parameters).href, isFailing());
     },
     /** @returns the issuer's tokens. The ID token's signature has not been verified yet */
     async finishBrowser(callbackUrl: string, verifier: string): Promise<SignInProof> {
@@ -80,15 +80,15 @@ export function createRelyingParty(
         // Only the client knows the state, and it has already checked it.
         expectedState: client.skipStateCheck,
       };
-      return proofOf(
-        await ask((issuer) => client.authorizationCodeGrant(issuer, new URL(callbackUrl), checks)),
+      return toSignInProof(
+        await callIssuer((issuer) => client.authorizationCodeGrant(issuer, new URL(callbackUrl), checks)),
       );
     },
     /** RFC 8628 does not use PKCE, but Keycloak can require it and other issuers ignore it. */
     async startDevice(challenge: string): Promise<client.DeviceAuthorizationResponse> {
       requireDevice();
-      return await ask((issuer) =>
-        client.initiateDeviceAuthorization(issuer, { scope, ...pkceOf(challenge) }),
+      return await callIssuer((issuer) =>
+        client.initiateDeviceAuthorization(issuer, { scope, ...buildPkceParams(challenge) }),
       );
     },
     /**
@@ -97,38 +97,38 @@ export function createRelyingParty(
      */
     async finishDevice(device_code: string, code_verifier: string): Promise<SignInProof | SignInPending> {
       requireDevice();
-      return await ask((issuer) =>
+      return await callIssuer((issuer) =>
         client
           .genericGrantRequest(issuer, DEVICE_GRANT, { device_code, code_verifier })
-          .then(proofOf, asPending),
+          .then(toSignInProof, toPendingStatus),
       );
     },
   };
 }
 
-function pkceOf(code_challenge: string) {
+function buildPkceParams(code_challenge: string) {
   return { code_challenge, code_challenge_method: 'S256' };
 }
 
 async function discover({ issuer, client_id }: PeopleSettings, secret: string | undefined) {
   const metadata = await readDiscovery(issuer).catch((cause: Error) => {
-    const why = `pillar-api cannot read the OpenID configuration of ${issuer}`;
-    throw new ColonnadeError('unavailable', `${why}: ${cause.message}`, { cause });
+    const reason = `pillar-api cannot read the OpenID configuration of ${issuer}`;
+    throw new ColonnadeError('unavailable', `${reason}: ${cause.message}`, { cause });
   });
-  const found = new client.Configuration(
+  const configuration = new client.Configuration(
     metadata as client.ServerMetadata,
     client_id,
     undefined,
-    authenticationOf(secret),
+    createClientAuth(secret),
   );
-  found.timeout = ISSUER_TIMEOUT_MS / 1000;
+  configuration.timeout = ISSUER_TIMEOUT_MS / 1000;
   // The settings allow http only for localhost.
-  if (issuer.startsWith('http:')) client.allowInsecureRequests(found);
-  return found;
+  if (issuer.startsWith('http:')) client.allowInsecureRequests(configuration);
+  return configuration;
 }
 
 /** Prefers to send the client secret in the body, because issuers disagree on how to escape it in a header. */
-function methodOf(
+function chooseAuthMethod(
   server: Pick<client.ServerMetadata, 'token_endpoint_auth_methods_supported'> | undefined,
   secret: string | undefined,
 ): string {
@@ -137,15 +137,15 @@ function methodOf(
   return takesPost ? 'client_secret_post' : 'client_secret_basic';
 }
 
-function authenticationOf(secret: string | undefined): client.ClientAuth {
+function createClientAuth(secret: string | undefined): client.ClientAuth {
   if (secret === undefined) return client.None();
   return (server, ...request) => {
-    const takesPost = methodOf(server, secret) === 'client_secret_post';
+    const takesPost = chooseAuthMethod(server, secret) === 'client_secret_post';
     return (takesPost ? client.ClientSecretPost : client.ClientSecretBasic)(secret)(server, ...request);
   };
 }
 
-function proofOf({ id_token, access_token }: client.TokenEndpointResponse): SignInProof {
+function toSignInProof({ id_token, access_token }: client.TokenEndpointResponse): SignInProof {
   if (id_token !== undefined) return { token: id_token, accessToken: access_token };
   throw new ColonnadeError(
     'misconfigured',
@@ -153,44 +153,47 @@ function proofOf({ id_token, access_token }: client.TokenEndpointResponse): Sign
   );
 }
 
-function asPending(thrown: unknown): SignInPending {
-  const code = errorCodeOf(thrown);
+function toPendingStatus(error: unknown): SignInPending {
+  const code = getErrorCode(error);
   if (code === 'authorization_pending' || code === 'slow_down') return { pending: code };
-  throw thrown;
+  throw error;
 }
 
-function errorCodeOf(thrown: unknown): string | undefined {
-  if (thrown instanceof client.WWWAuthenticateChallengeError) return 'invalid_client';
+function getErrorCode(error: unknown): string | undefined {
+  if (error instanceof client.WWWAuthenticateChallengeError) return 'invalid_client';
   const isRefusal =
-    thrown instanceof client.ResponseBodyError || thrown instanceof client.AuthorizationResponseError;
+    error instanceof client.ResponseBodyError || error instanceof client.AuthorizationResponseError;
   if (!isRefusal) return undefined;
-  return /^[a-z_]{1,64}$/u.test(thrown.error) ? thrown.error : 'invalid_request';
+  return /^[a-z_]{1,64}$/u.test(error.error) ? error.error : 'invalid_request';
 }
 
 /**
  * Quotes the issuer's own explanation of a refusal. Anyone can forge one in a callback URL, but a client that checks
  * the state never forwards someone else's URL, so only the forger and the log see it.
  */
-function explanationOf(thrown: unknown): string {
+function quoteErrorDescription(error: unknown): string {
   const { error_description: text } =
-    thrown instanceof client.WWWAuthenticateChallengeError
-      ? (thrown.cause[0]?.parameters ?? {})
-      : (thrown as { error_description?: unknown });
+    error instanceof client.WWWAuthenticateChallengeError
+      ? (error.cause[0]?.parameters ?? {})
+      : (error as { error_description?: unknown });
   return typeof text === 'string' && text !== '' ? `. The issuer says: ${quoteIssuer(text)}` : '';
 }
 
-function explainRefusal(thrown: unknown, code: string, method: string): ColonnadeError {
-  const said = explanationOf(thrown);
+function explainRefusal(error: unknown, code: string, method: string): ColonnadeError {
+  const explanation = quoteErrorDescription(error);
   const blamesClient = code.endsWith('_client');
-  if (blamesClient && !(thrown instanceof client.AuthorizationResponseError)) {
-    const how = `check client_id, OIDC_CLIENT_SECRET_FILE, and that the client may use this flow and authenticate with ${method}`;
-    return new ColonnadeError('misconfigured', `the issuer refused pillar-api (${code}): ${how}${said}`);
+  if (blamesClient && !(error instanceof client.AuthorizationResponseError)) {
+    const hint = `check client_id, OIDC_CLIENT_SECRET_FILE, and that the client may use this flow and authenticate with ${method}`;
+    return new ColonnadeError(
+      'misconfigured',
+      `the issuer refused pillar-api (${code}): ${hint}${explanation}`,
+    );
   }
   // Entra ID reports an unknown scope as invalid_client.
   const isSetup = blamesClient || code === 'invalid_scope';
-  const retry = said === '' ? ': sign in again' : '';
-  const how = isSetup ? ': check "scopes" in sign_in, and what the client may request' : retry;
-  return new ColonnadeError('unauthorized', `the issuer refused the sign-in (${code})${how}${said}`);
+  const retry = explanation === '' ? ': sign in again' : '';
+  const hint = isSetup ? ': check "scopes" in sign_in, and what the client may request' : retry;
+  return new ColonnadeError('unauthorized', `the issuer refused the sign-in (${code})${hint}${explanation}`);
 }
 
 /** The library's error codes for a response that does not belong to this sign-in. */
@@ -200,13 +203,13 @@ const MISMATCH_CODES = [
   'OAUTH_JWT_TIMESTAMP_CHECK_FAILED',
 ];
 
-function explain(cause: unknown, method: string): ColonnadeError {
+function toSignInError(cause: unknown, method: string): ColonnadeError {
   if (cause instanceof ColonnadeError) return cause;
-  const code = errorCodeOf(cause);
+  const code = getErrorCode(cause);
   if (code !== undefined) return explainRefusal(cause, code, method);
   if (cause instanceof client.ClientError && MISMATCH_CODES.includes(cause.code ?? '')) {
-    const why = cause.cause instanceof Error ? cause.cause.message : cause.message;
-    return new ColonnadeError('unauthorized', `the issuer's response is invalid: ${why}`);
+    const reason = cause.cause instanceof Error ? cause.cause.message : cause.message;
+    return new ColonnadeError('unauthorized', `the issuer's response is invalid: ${reason}`);
   }
   return new ColonnadeError('unavailable', 'the issuer is not responding or does not support this flow', {
     cause,

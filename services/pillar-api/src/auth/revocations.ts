@@ -14,13 +14,13 @@ export type Revoked = { sub: string } | { jti: string };
 
 /** Builds a revocation record. It expires once every token that it covers is too old to be accepted anyway. */
 export function revocationRecord(
-  what: Revoked,
+  target: Revoked,
   nowMs: number,
   maxAgeS: number,
 ): Omit<ApiTokenRecord, 'tick'> {
-  const [kind, text] = 'sub' in what ? (['sub', what.sub] as const) : (['jti', what.jti] as const);
+  const [kind, text] = 'sub' in target ? (['sub', target.sub] as const) : (['jti', target.jti] as const);
   return {
-    id: revocationId(kind, text),
+    id: toRevocationId(kind, text),
     hash: '',
     sub: text,
     roles: [],
@@ -48,13 +48,13 @@ export async function isRevoked(
   { sub, signInName, jti, issuedAtMs }: Pick<OidcIdentity, 'sub' | 'signInName' | 'jti' | 'issuedAtMs'>,
 ): Promise<boolean> {
   for (const name of new Set([sub, signInName ?? sub])) {
-    const ofUser = await store.getToken(revocationId('sub', name));
+    const userRevocation = await store.getToken(toRevocationId('sub', name));
     // `iat` is in whole seconds, so a token issued in the same second as the revocation counts as revoked.
-    if (ofUser !== undefined && issuedAtMs <= ofUser.createdAtMs) return true;
+    if (userRevocation !== undefined && issuedAtMs <= userRevocation.createdAtMs) return true;
   }
-  return jti !== undefined && (await store.getToken(revocationId('jti', jti))) !== undefined;
+  return jti !== undefined && (await store.getToken(toRevocationId('jti', jti))) !== undefined;
 }
 
-function revocationId(kind: 'sub' | 'jti', text: string): string {
+function toRevocationId(kind: 'sub' | 'jti', text: string): string {
   return `${PREFIX}${kind}.${createHash('sha256').update(text).digest('hex').slice(0, 40)}`;
 }

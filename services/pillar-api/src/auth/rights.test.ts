@@ -23,19 +23,19 @@ const TREE: readonly CollectionRecord[] = [
 const tree = {
   listCollections: async () => TREE,
   async getBranch(id: string) {
-    const self = TREE.find((one) => one.id === id);
+    const self = TREE.find((collection) => collection.id === id);
     if (self === undefined) return [];
-    const above: readonly CollectionRecord[] =
+    const ancestors: readonly CollectionRecord[] =
       self.parentId === undefined ? [] : await this.getBranch(self.parentId);
-    return [...above, self];
+    return [...ancestors, self];
   },
 };
 
-function caller(...scopedRoles: readonly ScopedRole[]) {
+function buildCaller(...scopedRoles: readonly ScopedRole[]) {
   return rightsOf({ roles: [], scopedRoles }, tree);
 }
 
-const pillar = (tgtType: ScopeTarget['tgtType'], tgtId: string, name: string): ScopeTarget => ({
+const buildTarget = (tgtType: ScopeTarget['tgtType'], tgtId: string, name: string): ScopeTarget => ({
   tgtType,
   tgtId,
   name,
@@ -43,15 +43,20 @@ const pillar = (tgtType: ScopeTarget['tgtType'], tgtId: string, name: string): S
 
 test('a scope that names a collection covers its descendants, but not its ancestors or siblings', () => {
   const scope = { role: 'viewer', collections: ['b'] } as const satisfies ScopedRole;
-  const at = (id: string, branch: readonly string[]) =>
-    isInScope({ ...scope, collections: ['b'] }, 'estate:read', pillar('collection', id, 'x'), branch);
+  const isInScopeAt = (id: string, branch: readonly string[]) =>
+    isInScope({ ...scope, collections: ['b'] }, 'estate:read', buildTarget('collection', id, 'x'), branch);
   assert.deepEqual(
-    [at('a', ['a']), at('b', ['a', 'b']), at('c', ['a', 'b', 'c']), at('z', ['z'])],
+    [
+      isInScopeAt('a', ['a']),
+      isInScopeAt('b', ['a', 'b']),
+      isInScopeAt('c', ['a', 'b', 'c']),
+      isInScopeAt('z', ['z']),
+    ],
     [false, true, true, false],
   );
   for (const type of ['root', 'minion', 'task', 'task_tpl'] as const) {
     assert.equal(
-      isInScope({ ...scope, collections: ['b'] }, 'estate:read', pillar(type, 'b', 'x'), []),
+      isInScope({ ...scope, collections: ['b'] }, 'estate:read', buildTarget(type, 'b', 'x'), []),
       false,
     );
   }
@@ -59,20 +64,20 @@ test('a scope that names a collection covers its descendants, but not its ancest
 
 test('a role with name prefixes can read but not write targets that have no name', () => {
   const scope: ScopedRole = { role: 'editor', name_prefixes: ['app_', 'web'] };
-  const ask = (permission: 'estate:read' | 'minion:write', target: ScopeTarget) =>
+  const isAllowed = (permission: 'estate:read' | 'minion:write', target: ScopeTarget) =>
     isInScope(scope, permission, target, []);
-  assert.equal(ask('estate:read', pillar('root', 'root', 'app_x')), true);
-  assert.equal(ask('estate:read', pillar('root', 'root', 'App_x')), false);
-  assert.equal(ask('estate:read', { tgtType: 'minion', tgtId: 'm' }), true);
-  assert.equal(ask('minion:write', { tgtType: 'minion', tgtId: 'm' }), false);
+  assert.equal(isAllowed('estate:read', buildTarget('root', 'root', 'app_x')), true);
+  assert.equal(isAllowed('estate:read', buildTarget('root', 'root', 'App_x')), false);
+  assert.equal(isAllowed('estate:read', { tgtType: 'minion', tgtId: 'm' }), true);
+  assert.equal(isAllowed('minion:write', { tgtType: 'minion', tgtId: 'm' }), false);
 });
 
-const zAnyTarget = fc.record({
+const anyTarget = fc.record({
   tgtType: fc.constantFrom(...TGT_TYPES),
   tgtId: fc.constantFrom('a', 'b', 'c', 'z', 'new'),
   name: fc.constantFrom('app_x', 'web', 'other'),
 });
-const zAnyRole = fc.record(
+const anyRole = fc.record(
   {
     role: fc.constantFrom('viewer' as const, 'editor' as const, 'secret-reader' as const),
     tgt_types: fc.subarray([...TGT_TYPES], { minLength: 1 }),
@@ -84,23 +89,23 @@ const zAnyRole = fc.record(
 
 test('checking one target agrees with filtering a list, and adding a role never removes access', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(zAnyRole, { maxLength: 3 }), zAnyTarget, async (roles, target) => {
+    fc.asyncProperty(fc.array(anyRole, { maxLength: 3 }), anyTarget, async (roles, target) => {
       for (const permission of ['estate:read', 'pillar:write', 'secret:reveal', 'token:write'] as const) {
-        const one = caller(...(roles as ScopedRole[]));
-        const may = await requireOn(one, permission, target).then(
+        const caller = buildCaller(...(roles as ScopedRole[]));
+        const isAllowed = await requireOn(caller, permission, target).then(
           () => true,
-          (thrown) => {
-            assert.equal((thrown as ColonnadeError).code, 'forbidden');
+          (error) => {
+            assert.equal((error as ColonnadeError).code, 'forbidden');
             return false;
           },
         );
-        assert.equal((await selectOn(one, permission))(target), may);
-        const more = caller(...(roles as ScopedRole[]), { role: 'viewer', tgt_types: ['root'] });
-        if (may) await requireOn(more, permission, target);
-        const some = roles.some((role) =>
+        assert.equal((await selectOn(caller, permission))(target), isAllowed);
+        const widerCaller = buildCaller(...(roles as ScopedRole[]), { role: 'viewer', tgt_types: ['root'] });
+        if (isAllowed) await requireOn(widerCaller, permission, target);
+        const hasPermission = roles.some((role) =>
           rightsOf({ roles: [role.role], scopedRoles: [] }, tree).permissions.has(permission),
         );
-        if (!some) assert.equal(may, false);
+        if (!hasPermission) assert.equal(isAllowed, false);
       }
     }),
     { numRuns: 500 },
@@ -108,14 +113,14 @@ test('checking one target agrees with filtering a list, and adding a role never 
 });
 
 test('a role for the whole estate never reads the collection tree', async () => {
-  const broken = {
+  const brokenTree = {
     getBranch: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
     listCollections: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
   };
-  const whole = rightsOf(
+  const estateEditor = rightsOf(
     { roles: ['editor'], scopedRoles: [{ role: 'viewer', collections: ['a'] }] },
-    broken,
+    brokenTree,
   );
-  await requireOn(whole, 'pillar:write', pillar('collection', 'z', 'x'));
-  assert.equal((await selectOn(whole, 'estate:read'))(pillar('collection', 'z', 'x')), true);
+  await requireOn(estateEditor, 'pillar:write', buildTarget('collection', 'z', 'x'));
+  assert.equal((await selectOn(estateEditor, 'estate:read'))(buildTarget('collection', 'z', 'x')), true);
 });

@@ -11,20 +11,26 @@ import {
 import type { EstateStore } from '@colonnade/estate-store';
 
 /** Lists the roles that have a permission, for use in error messages. */
-function rolesWith(wanted: Permission): string {
-  const roles = Object.entries(ROLE_PERMISSIONS).filter(([, all]) => all.includes(wanted));
+function formatRolesWith(permission: Permission): string {
+  const roles = Object.entries(ROLE_PERMISSIONS).filter(([, permissions]) =>
+    permissions.includes(permission),
+  );
   return roles.map(([role]) => role).join(', ');
 }
 
 /** @throws ColonnadeError `forbidden` naming the permission and the roles that have it */
-export function requirePermission(held: ReadonlySet<Permission>, wanted: Permission, hint?: string): void {
-  if (held.has(wanted)) return;
-  const who = rolesWith(wanted);
-  const how = who === '' ? 'no role has it; use the identity token of a workload' : `roles: ${who}`;
-  const details = { permission: wanted, place: 'estate' };
+export function requirePermission(
+  permissions: ReadonlySet<Permission>,
+  permission: Permission,
+  hint?: string,
+): void {
+  if (permissions.has(permission)) return;
+  const roles = formatRolesWith(permission);
+  const advice = roles === '' ? 'no role has it; use the identity token of a workload' : `roles: ${roles}`;
+  const details = { permission, place: 'estate' };
   throw new ColonnadeError(
     'forbidden',
-    `this needs the permission ${wanted} (${how})${hint ? `: ${hint}` : ''}`,
+    `this needs the permission ${permission} (${advice})${hint ? `: ${hint}` : ''}`,
     {
       reason: 'needs_right',
       details,
@@ -38,7 +44,7 @@ export function requirePermission(held: ReadonlySet<Permission>, wanted: Permiss
  */
 
 /**
- * A request's permissions, and a count of the checks that its handler has made. See `requireChecked` in http/route.ts.
+ * A request's permissions, and a count of the checks that its handler has made. See `assertScopeChecked` in http/route.ts.
  */
 export type Access = {
   /** The permissions that apply to the whole estate. */
@@ -71,15 +77,15 @@ export async function requireOn(
 ): Promise<void> {
   access.checks.count += 1;
   if (access.whole.has(permission)) return;
-  const roles = scopedRolesWith(access, permission);
+  const roles = listScopedRolesWith(access, permission);
   if (roles.length > 0) {
     const branch =
       target.branch ??
-      idsOf(target, needsBranch(roles, target) ? await access.tree.getBranch(target.tgtId) : []);
+      listBranchIds(target, needsBranch(roles, target) ? await access.tree.getBranch(target.tgtId) : []);
     if (roles.some((role) => isInScope(role, permission, target, branch))) return;
   }
-  const why = `this needs the permission ${permission} here (roles: ${rolesWith(permission)})`;
-  throw new ColonnadeError('forbidden', hint === undefined ? why : `${why}; ${hint}`, {
+  const message = `this needs the permission ${permission} here (roles: ${formatRolesWith(permission)})`;
+  throw new ColonnadeError('forbidden', hint === undefined ? message : `${message}; ${hint}`, {
     reason: 'needs_right',
     details: { permission, place: 'target' },
   });
@@ -90,9 +96,9 @@ export async function findDenial(check: () => Promise<void>): Promise<ColonnadeE
   try {
     await check();
     return undefined;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError && thrown.code === 'forbidden') return thrown;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError && error.code === 'forbidden') return error;
+    throw error;
   }
 }
 
@@ -124,7 +130,7 @@ export function holdsEverywhere(
   name?: string,
 ): boolean {
   if (access.whole.has(permission)) return true;
-  return scopedRolesWith(access, permission).some(
+  return listScopedRolesWith(access, permission).some(
     ({ tgt_types, collections, name_prefixes }) =>
       tgt_types === undefined &&
       collections === undefined &&
@@ -142,18 +148,18 @@ export async function selectOn(
 ): Promise<(target: LocatedTarget) => boolean> {
   access.checks.count += 1;
   if (access.whole.has(permission)) return () => true;
-  const roles = scopedRolesWith(access, permission);
+  const roles = listScopedRolesWith(access, permission);
   if (roles.length === 0) return () => false;
-  const branchOf = roles.some(({ collections }) => collections !== undefined)
+  const getBranch = roles.some(({ collections }) => collections !== undefined)
     ? await readTree(access.tree)
     : () => [];
   return (target) => {
-    const branch = target.tgtType === 'collection' ? (target.branch ?? branchOf(target.tgtId)) : [];
+    const branch = target.tgtType === 'collection' ? (target.branch ?? getBranch(target.tgtId)) : [];
     return roles.some((role) => isInScope(role, permission, target, branch));
   };
 }
 
-function scopedRolesWith({ scoped }: Access, permission: Permission): readonly ScopedRole[] {
+function listScopedRolesWith({ scoped }: Access, permission: Permission): readonly ScopedRole[] {
   return scoped.filter(({ role }) => permissionsOf([role]).has(permission));
 }
 
@@ -162,7 +168,10 @@ function needsBranch(roles: readonly ScopedRole[], { tgtType }: ScopeTarget): bo
 }
 
 /** Returns the collection IDs to match against a scope. A scope can name a collection that does not exist yet. */
-function idsOf({ tgtType, tgtId }: ScopeTarget, branch: readonly { id: string }[]): readonly string[] {
+function listBranchIds(
+  { tgtType, tgtId }: ScopeTarget,
+  branch: readonly { id: string }[],
+): readonly string[] {
   if (tgtType !== 'collection') return [];
   return branch.length === 0 ? [tgtId] : branch.map(({ id }) => id);
 }
@@ -171,9 +180,9 @@ async function readTree(store: Tree): Promise<(id: string) => readonly string[]>
   const parents = new Map((await store.listCollections()).map(({ id, parentId }) => [id, parentId]));
   return (id) => {
     const branch: string[] = [];
-    for (let at: string | undefined = id; at !== undefined && branch.length <= parents.size; ) {
-      branch.push(at);
-      at = parents.get(at);
+    for (let currentId: string | undefined = id; currentId !== undefined && branch.length <= parents.size; ) {
+      branch.push(currentId);
+      currentId = parents.get(currentId);
     }
     return branch;
   };

@@ -3,11 +3,11 @@ import type { GroupRole, RoleLine, SignInSettings } from '@colonnade/contracts';
 /** Lists the roles that the settings give out, each with the words that name who gets it. */
 export function listSignInRoles(
   settings: SignInSettings | undefined,
-  ofBearers: readonly GroupRole[] = [],
+  bearerRoles: readonly GroupRole[] = [],
 ): (RoleLine & { holder: string })[] {
-  const ofGroups = [...(settings?.people?.roles ?? []), ...ofBearers];
+  const groupRoles = [...(settings?.people?.roles ?? []), ...bearerRoles];
   return [
-    ...ofGroups.map((line) => ({ ...line, holder: `group ${line.group}` })),
+    ...groupRoles.map((line) => ({ ...line, holder: `group ${line.group}` })),
     ...(settings?.ci ?? []).flatMap(({ name, roles }) =>
       roles.map((line) => ({ ...line, holder: `CI rule ${name}` })),
     ),

@@ -27,15 +27,15 @@ export function readSignInSetup(
     signInFile: string | undefined;
     oidcClientSecretFile: string | undefined;
   },
-  logFailure: (why: string) => void,
+  logFailure: (reason: string) => void,
 ): SignInSetup {
   const settings = readSignInSettings(config.signInFile);
   const file = config.oidcClientSecretFile;
   const secret = file === undefined ? undefined : readPrivateText(file, 'OIDC_CLIENT_SECRET_FILE');
-  const issuerFaults: IssuerFaults = new Map();
-  const isFailing = () => issuerFaults.get(settings?.people?.issuer ?? '') !== undefined;
+  const issuerFailures: IssuerFaults = new Map();
+  const isFailing = () => issuerFailures.get(settings?.people?.issuer ?? '') !== undefined;
   return {
-    issuerFaults,
+    issuerFaults: issuerFailures,
     signInSettings: settings,
     checkSignIn: createSignInCheck(settings),
     relyingParty:

@@ -56,7 +56,7 @@ export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
       if (ENROLMENT_TOKEN.test(token) || HOST_KEY.test(token)) return { kind: 'enrolment', token };
       if (!looksLikeWorkloadToken(token)) return undefined;
       const identity = await verify(token);
-      if (!(await isAlive(store, identity, nowMs)))
+      if (!(await isWorkloadActive(store, identity, nowMs)))
         throw new ColonnadeError(
           'unauthorized',
           'the identity is refused: its workload is unknown, has ended or was revoked',
@@ -66,7 +66,7 @@ export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
   };
 }
 
-async function isAlive(
+async function isWorkloadActive(
   store: StateStore,
   { workload, sid }: WorkloadIdentity,
   nowMs: number,
@@ -104,14 +104,14 @@ export function tokenOf(headers: {
   authorization?: string | undefined;
   'x-colonnade-token'?: string | string[] | undefined;
 }): string {
-  const { authorization, 'x-colonnade-token': own } = headers;
-  if (authorization === undefined && own === undefined)
+  const { authorization, 'x-colonnade-token': tokenHeader } = headers;
+  if (authorization === undefined && tokenHeader === undefined)
     throw new ColonnadeError('unauthorized', 'send Authorization: Bearer <token>, or X-Colonnade-Token');
   const bearer =
     authorization === undefined ? undefined : (/^Bearer +([!-~]+)$/iu.exec(authorization)?.[1] ?? '');
-  if (own === undefined) return bearer ?? '';
-  const given = typeof own === 'string' && /^[!-~]+$/u.test(own) ? own : '';
-  if (bearer === undefined || bearer === given) return given;
+  if (tokenHeader === undefined) return bearer ?? '';
+  const headerToken = typeof tokenHeader === 'string' && /^[!-~]+$/u.test(tokenHeader) ? tokenHeader : '';
+  if (bearer === undefined || bearer === headerToken) return headerToken;
   throw new ColonnadeError(
     'unauthorized',
     'Authorization and X-Colonnade-Token differ: send only one of them',

@@ -24,47 +24,51 @@ export function createImportEvents(importId: string): {
   drafts(): OutboxDraft[];
 } {
   const scopes = new Set<string>();
-  const others: OutboxDraft[] = [];
+  const recordEvents: OutboxDraft[] = [];
   const pillars = { created: 0n, updated: 0n, deleted: 0n };
   return {
-    add(record, event = eventOf(record)) {
-      if (event !== undefined) others.push(event);
+    add(record, event = toEvent(record)) {
+      if (event !== undefined) recordEvents.push(event);
       if (record.kind !== 'pillar') return;
-      pillars[verbOf(record)] += 1n;
+      pillars[getChangeVerb(record)] += 1n;
       for (const side of [record.before, record.after]) if (side !== undefined) scopes.add(side.pillarenv);
     },
     drafts() {
-      const all = [...scopes];
+      const allScopes = [...scopes];
       const { deleted, ...written } = pillars;
-      const parts = Math.ceil(all.length / SCOPES_PER_EVENT);
-      const told = Array.from({ length: parts }, (_, part) => {
-        const some = all.slice(part * SCOPES_PER_EVENT, (part + 1) * SCOPES_PER_EVENT);
+      const partCount = Math.ceil(allScopes.length / SCOPES_PER_EVENT);
+      const importEvents = Array.from({ length: partCount }, (_, part) => {
+        const partScopes = allScopes.slice(part * SCOPES_PER_EVENT, (part + 1) * SCOPES_PER_EVENT);
         return estateEvent('estate.imported', '/import', {
           import_id: importId,
           part: BigInt(part + 1),
-          parts: BigInt(parts),
-          scopes: some,
+          parts: BigInt(partCount),
+          scopes: partScopes,
           pillars: deleted === 0n ? written : { ...pillars },
         });
       });
-      return [...others, ...told];
+      return [...recordEvents, ...importEvents];
     },
   };
 }
 
-function eventOf(record: RecordChange): OutboxDraft | undefined {
+function toEvent(record: RecordChange): OutboxDraft | undefined {
   const { kind, before, after } = record;
   const verb = before === undefined ? 'registered' : 'updated';
   if (kind === 'collection')
-    return collectionEvent(`collection.${verbOf(record)}`, (after ?? before) as CollectionRecord, before);
+    return collectionEvent(
+      `collection.${getChangeVerb(record)}`,
+      (after ?? before) as CollectionRecord,
+      before,
+    );
   if (after === undefined) return undefined;
   if (kind === 'master') return masterEvent(`master.${verb}`, after);
   if (kind === 'minion') return minionEvent(`minion.${verb}`, after);
-  if (kind === 'template') return templateEvent(`template.${verbOf(record)}`, after as TemplateRecord);
+  if (kind === 'template') return templateEvent(`template.${getChangeVerb(record)}`, after as TemplateRecord);
   if (kind === 'task') return taskEvent(before ? 'task.state_changed' : 'task.created', after as TaskRecord);
   return undefined;
 }
 
-function verbOf({ before, after }: RecordChange): 'created' | 'updated' | 'deleted' {
+function getChangeVerb({ before, after }: RecordChange): 'created' | 'updated' | 'deleted' {
   return after === undefined ? 'deleted' : before === undefined ? 'created' : 'updated';
 }

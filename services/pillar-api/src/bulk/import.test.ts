@@ -16,7 +16,7 @@ test('an import holds on to the values that it replaces only if a check needs th
   await using sqlite = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   // With reviews, an import keeps every pillar for the schema check.
   const store = { ...sqlite, hasReviews: async () => true };
-  const given = {
+  const estateDeps = {
     store,
     references: createReferenceCache(store),
     newCall: () => startCall(60_000),
@@ -24,7 +24,7 @@ test('an import holds on to the values that it replaces only if a check needs th
     createGate: () => (attempt: { commit(clearance: object): unknown }) => attempt.commit({}),
     onWritten() {},
   };
-  const estate = createEstate(given as unknown as Parameters<typeof createEstate>[0]);
+  const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
   const actor = actorNamed('ann');
   const options = { users: 'deep' };
   const stored: Record<string, Value> = { motd: 'a long text', [MERGE_OPTIONS]: options };
@@ -36,17 +36,17 @@ test('an import holds on to the values that it replaces only if a check needs th
   );
   await estate.submit({ door: 'pillar', actor, mutations });
 
-  let kept: readonly PillarChange[] = [];
+  let previewedChanges: readonly PillarChange[] = [];
   const preview = async (change: Change) => {
     const outcome = await estate.preview(change);
-    kept = outcome.pillars;
+    previewedChanges = outcome.pillars;
     return outcome;
   };
   const lines = Object.keys(stored).map((name) =>
     Buffer.from(`${JSON.stringify({ kind: 'pillar', tgt_type: 'root', name, value: {} })}\n`),
   );
-  const parts = { ...given, estate: { ...estate, preview } };
-  const { counts } = await importEstate(parts as unknown as Parameters<typeof importEstate>[0], {
+  const deps = { ...estateDeps, estate: { ...estate, preview } };
+  const { counts } = await importEstate(deps as unknown as Parameters<typeof importEstate>[0], {
     stream: Readable.from(lines),
     format: 'json',
     principal: { sub: 'ann', ...rightsOf({ roles: ['admin'], scopedRoles: [] }, store) } as Principal,
@@ -58,5 +58,8 @@ test('an import holds on to the values that it replaces only if a check needs th
     confirm: undefined,
   });
   assert.equal(counts.pillars?.updated, 2);
-  assert.equal(JSON.stringify(kept.map(({ before }) => before?.value)), JSON.stringify([null, options]));
+  assert.equal(
+    JSON.stringify(previewedChanges.map(({ before }) => before?.value)),
+    JSON.stringify([null, options]),
+  );
 });

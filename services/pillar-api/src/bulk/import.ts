@@ -45,7 +45,7 @@ export type ImportAsk = {
   signal: AbortSignal;
 };
 
-type Parts = {
+type Deps = {
   estate: Estate;
   kms: Kms;
   schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
@@ -62,13 +62,13 @@ type Parts = {
  * changed the same records; `too_large` at the first record beyond `maxMib`, even in a dry run
  */
 export async function importEstate(
-  { estate, kms, schemas, subscriptions, newCall, maxMib }: Parts,
-  ask: ImportAsk,
+  { estate, kms, schemas, subscriptions, newCall, maxMib }: Deps,
+  options: ImportAsk,
 ): Promise<ImportReport> {
   const { store } = estate;
-  const { principal, actor, dryRun, showsEffects, signal } = ask;
-  const { clock: compared } = await readChanges(store);
-  const reporting = createReporting(ask.replaceSecrets);
+  const { principal, actor, dryRun, showsEffects, signal } = options;
+  const { clock: comparedClock } = await readChanges(store);
+  const reporter = createReporting(options.replaceSecrets);
   const staging = createStaging({ estate, kms, newCall }, principal);
   // Pillars use the most memory, and only previews and schema checks need all of them. Schemas exist only if reviews
   // are enabled.
@@ -80,58 +80,62 @@ export async function importEstate(
   const records: RecordChange[] = [];
   const mergeWarnings = createMergeWarnings(showsEffects);
   try {
-    await forEachBatch(plan(estate, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
-      for (const { line, planned } of steps) reporting.add(line, planned);
-      for (const { line, planned } of steps) {
-        if (planned.change === undefined) continue;
-        const mutation = planned.seal === undefined ? planned.change : withFinalValue(planned.change, null);
-        const record = withoutEarlierContent(recordOf({ change: mutation, stored: planned.stored }));
-        if (!mayHaveEffects(record)) continue;
-        if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
-        if (!isKept(record)) continue;
-        mutations.push(mutation);
-        records.push(record);
-      }
-      reporting.warn(await findTypeChanges(kms, steps, newCall()));
-      if (!dryRun) await staging.add(steps);
-      // Yield so that a closed connection is noticed.
-      await setImmediate();
-      signal.throwIfAborted();
-    });
-    const compareOnly = () => reporting.report({ dry_run: true, clock: compared.tick });
-    if (reporting.refused > 0) return compareOnly();
+    await forEachBatch(
+      planRecords(estate, { schemas, subscriptions }, options, reporter),
+      maxMib,
+      async (steps) => {
+        for (const { line, planned } of steps) reporter.add(line, planned);
+        for (const { line, planned } of steps) {
+          if (planned.change === undefined) continue;
+          const mutation = planned.seal === undefined ? planned.change : withFinalValue(planned.change, null);
+          const record = withoutEarlierContent(recordOf({ change: mutation, stored: planned.stored }));
+          if (!canHaveEffects(record)) continue;
+          if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
+          if (!isKept(record)) continue;
+          mutations.push(mutation);
+          records.push(record);
+        }
+        reporter.warn(await findTypeChanges(kms, steps, newCall()));
+        if (!dryRun) await staging.add(steps);
+        // Yield so that a closed connection is noticed.
+        await setImmediate();
+        signal.throwIfAborted();
+      },
+    );
+    const buildDryRunReport = () => reporter.report({ dry_run: true, clock: comparedClock.tick });
+    if (reporter.refused > 0) return buildDryRunReport();
     const bulk = { records, audited: [] };
     const change = { door: 'import', actor, mutations, bulk, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
-    for (const fault of outcome.faults) if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
-    reporting.warn(await mergeWarnings.find(estate, change, outcome));
+    for (const problem of outcome.faults) if (problem.isRefused) rejectImport(problem, dryRun, reporter);
+    reporter.warn(await mergeWarnings.find(estate, change, outcome));
     if (dryRun)
       return {
-        ...compareOnly(),
+        ...buildDryRunReport(),
         ...(showsEffects && {
           effects: outcome.effects,
           outcome: viewOutcome(outcome.effects, { coverageOf: outcome.coverageOf }),
         }),
       };
-    checkConfirmed(ask.confirm, reporting);
-    return reporting.report({
+    checkConfirmed(options.confirm, reporter);
+    return reporter.report({
       dry_run: false,
-      clock: (await staging.submit(change, outcome)) ?? compared.tick,
+      clock: (await staging.submit(change, outcome)) ?? comparedClock.tick,
     });
-  } catch (thrown) {
+  } catch (error) {
     if (!dryRun) await staging.drop();
-    throw thrown;
+    throw error;
   }
 }
 
 /** Rejects the whole import. A schema violation can involve several records, so a dry run reports it at line 1. */
-function refuseWhole({ detail, error: cause }: Fault, dryRun: boolean, reporting: Reporting): void {
+function rejectImport({ detail, error: cause }: Fault, dryRun: boolean, reporter: Reporting): void {
   if (!dryRun) throw new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
-  reporting.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
+  reporter.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
 }
 
 /** Whether a record can change what a minion receives outside a task. */
-function mayHaveEffects(record: RecordChange): boolean {
+function canHaveEffects(record: RecordChange): boolean {
   if (record.kind === 'pillar') return receivedSides([record]).length > 0;
   return record.kind !== 'task' && record.kind !== 'template' && record.kind !== 'service';
 }
@@ -149,42 +153,55 @@ function withoutEarlierContent(record: RecordChange): RecordChange {
 }
 
 /** Plans each record in turn. A rejected record aborts a real import, while a dry run reports it and continues. */
-async function* plan(
+async function* planRecords(
   { store, checkRecord }: Estate,
-  checks: Pick<Parts, 'schemas' | 'subscriptions'>,
+  checks: Pick<Deps, 'schemas' | 'subscriptions'>,
   { stream, format, principal, actor, dryRun, replaceSecrets }: ImportAsk,
   { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
 ): AsyncGenerator<Step> {
   const lookup = createLookup(store);
-  const ruling = rulingOf(await store.listCollections());
+  const rules = rulingOf(await store.listCollections());
   const seen = new Set<string>();
-  const whole = createTruncationCheck();
-  const settle = (line: number, thrown: unknown) => {
-    if (!(thrown instanceof ColonnadeError) || thrown.retryable || thrown.code === 'internal') throw thrown;
-    if (!dryRun) throw atLine(line, thrown);
-    refuse(line, thrown);
+  const truncationCheck = createTruncationCheck();
+  const handleError = (line: number, error: unknown) => {
+    if (!(error instanceof ColonnadeError) || error.retryable || error.code === 'internal') throw error;
+    if (!dryRun) throw atLine(line, error);
+    refuse(line, error);
   };
   let line = 1;
   async function* readAll() {
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
-      const records = group.flatMap((read) => ('record' in read ? [read.record] : []));
-      const ahead = await readAhead(store, lookup, records, principal.sub);
-      const asked = { door: 'import', actor, principal, findPillar: ahead.findPillar } as const;
+      const records = group.flatMap((entry) => ('record' in entry ? [entry.record] : []));
+      const prefetched = await readAhead(store, lookup, records, principal.sub);
+      const checkContext = { door: 'import', actor, principal, findPillar: prefetched.findPillar } as const;
       const check = async (record: RecordChange) =>
-        warn((await checkRecord(asked, record)).map(({ detail }) => ({ line, detail, isOfSecret: false })));
-      const planning = { principal, store: { ...store, ...ahead }, lookup, check, ...checks, replaceSecrets };
-      for (const read of group) yield { read, planning };
+        warn(
+          (await checkRecord(checkContext, record)).map(({ detail }) => ({
+            line,
+            detail,
+            isOfSecret: false,
+          })),
+        );
+      const planning = {
+        principal,
+        store: { ...store, ...prefetched },
+        lookup,
+        check,
+        ...checks,
+        replaceSecrets,
+      };
+      for (const entry of group) yield { read: entry, planning };
     }
   }
-  for await (const { read, planning } of readAll()) {
-    ({ line } = read);
+  for await (const { read: entry, planning } of readAll()) {
+    ({ line } = entry);
     try {
-      const record = 'fault' in read ? read.fault : read.record;
+      const record = 'fault' in entry ? entry.fault : entry.record;
       if (!(record instanceof ColonnadeError) && record.kind === 'estate') {
-        whole.mark(record);
+        truncationCheck.mark(record);
         continue;
       }
-      whole.count();
+      truncationCheck.count();
       if (record instanceof ColonnadeError) throw record;
       if (record.kind === 'schema' && !(await store.hasReviews()))
         throw new ColonnadeError('conflict', 'a schema needs reviews; run "colonnade review enable" first');
@@ -195,19 +212,19 @@ async function* plan(
       seen.add(identity);
       const { change } = planned;
       if (change?.kind === 'minion.put')
-        change.byRule = withJoined(ruling, { ...change.record, facts: undefined }, change.byRule);
+        change.byRule = withJoined(rules, { ...change.record, facts: undefined }, change.byRule);
       if (change !== undefined) lookup.note(change);
       warn((planned.warnings ?? []).map((detail) => ({ line, detail, isOfSecret: false })));
-      if ('record' in read) warn(warningsOf(line, record, read));
+      if ('record' in entry) warn(warningsOf(line, record, entry));
       yield { line, planned };
-    } catch (thrown) {
-      settle(line, thrown);
+    } catch (error) {
+      handleError(line, error);
     }
   }
   try {
-    whole.end();
-  } catch (thrown) {
-    settle(line, thrown);
+    truncationCheck.end();
+  } catch (error) {
+    handleError(line, error);
   }
 }
 

@@ -12,8 +12,8 @@ import {
 import type { Warning } from './warnings.ts';
 
 /** Comparing all minions is slow, so an import with more changes gets these warnings only along with its effects. */
-const MOST_CHANGES = 100;
-const LONGEST_MS = 5000;
+const MAX_CHANGES = 100;
+const COMPARE_TIMEOUT_MS = 5000;
 
 /** Collects the changes of a dry run, to warn about pillars that lose or that hide a mapping. */
 export function createMergeWarnings(showsEffects: boolean) {
@@ -22,8 +22,9 @@ export function createMergeWarnings(showsEffects: boolean) {
   const records: RecordChange[] = [];
 
   async function compare(estate: Estate, change: Change): Promise<Outcome | undefined> {
-    if (mutations.length > MOST_CHANGES || !ofKind(records, 'pillar').some(isSuspect)) return undefined;
-    const timeout = AbortSignal.timeout(LONGEST_MS);
+    if (mutations.length > MAX_CHANGES || !ofKind(records, 'pillar').some(canCauseMergeWarning))
+      return undefined;
+    const timeout = AbortSignal.timeout(COMPARE_TIMEOUT_MS);
     const signal = AbortSignal.any([timeout, ...(change.signal ? [change.signal] : [])]);
     try {
       return await estate.preview({
@@ -33,25 +34,27 @@ export function createMergeWarnings(showsEffects: boolean) {
         showsEffects: true,
         signal,
       });
-    } catch (thrown) {
+    } catch (error) {
       // The caller didn't request this comparison, so it must not fail the dry run.
-      if (timeout.aborted || thrown instanceof ColonnadeError) return undefined;
-      throw thrown;
+      if (timeout.aborted || error instanceof ColonnadeError) return undefined;
+      throw error;
     }
   }
 
   return {
     add(line: number, key: string, mutation: ImportChange, record: RecordChange): void {
-      if (!showsEffects && mutations.length > MOST_CHANGES) return;
+      if (!showsEffects && mutations.length > MAX_CHANGES) return;
       lines.set(key, line);
       mutations.push(mutation);
       records.push(record);
     },
     /** Returns the outcome's warnings too, each at the line of its pillar. */
     async find(estate: Estate, change: Change, outcome: Outcome): Promise<Warning[]> {
-      const compared = showsEffects ? undefined : await compare(estate, change);
-      const all = [...outcome.warnings, ...(compared?.warnings ?? [])];
-      const distinct = new Map(all.map((one) => [`${one.pillarenv} ${one.name} ${one.detail}`, one]));
+      const comparison = showsEffects ? undefined : await compare(estate, change);
+      const warnings = [...outcome.warnings, ...(comparison?.warnings ?? [])];
+      const distinct = new Map(
+        warnings.map((warning) => [`${warning.pillarenv} ${warning.name} ${warning.detail}`, warning]),
+      );
       return [...distinct.values()].map(({ pillarenv, name, detail }) => ({
         line: lines.get(`${pillarenv} ${name}`) ?? 1,
         detail,
@@ -61,7 +64,7 @@ export function createMergeWarnings(showsEffects: boolean) {
   };
 }
 
-function isSuspect({ before, after }: PillarChange): boolean {
+function canCauseMergeWarning({ before, after }: PillarChange): boolean {
   if (before === undefined && after?.tgtType === 'collection') return true;
   // This includes outlines, which are stored as mappings.
   return isMapping(after?.value ?? null);

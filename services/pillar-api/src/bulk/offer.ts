@@ -18,8 +18,8 @@ export function createOffer(importId: string) {
   let bytes = 0;
   let more = 0;
   return {
-    addQuiet(some: readonly ImportChange[]): void {
-      mutations.push(...some.filter(({ kind }) => kind !== 'scope.requireSharedUnchanged'));
+    addQuiet(changes: readonly ImportChange[]): void {
+      mutations.push(...changes.filter(({ kind }) => kind !== 'scope.requireSharedUnchanged'));
     },
     add({ change, event }: Planned, record: RecordChange, audited: Changed, size: number): void {
       bytes += size - LIMITS.importChangeBytes;

@@ -12,10 +12,10 @@ import { isUnchanged, type Of, type Planned, type Planning, shown, unknownMaster
 
 export async function planCollection(
   { principal, lookup }: Planning,
-  asked: Of<'collection'>,
+  input: Of<'collection'>,
 ): Promise<Planned> {
-  const { id, name } = asked;
-  const parentId = asked.parent_id ?? undefined;
+  const { id, name } = input;
+  const parentId = input.parent_id ?? undefined;
   const parent = parentId === undefined ? undefined : await lookup.getCollection(parentId);
   if (parentId !== undefined && parent === undefined) {
     throw refuse(
@@ -23,104 +23,105 @@ export async function planCollection(
       'no such collection; it must be in the estate, or come before this record in the file',
     );
   }
-  const found = await lookup.getCollection(id);
-  const owner = asked.owner ?? parent?.owner ?? found?.owner ?? principal.sub;
+  const existing = await lookup.getCollection(id);
+  const owner = input.owner ?? parent?.owner ?? existing?.owner ?? principal.sub;
   if (parent !== undefined && owner !== parent.owner)
     throw refuse('owner', 'a child collection must have the same owner as its parent');
-  if (found !== undefined && found.owner !== owner) throw refuse('owner', 'cannot be changed by an import');
+  if (existing !== undefined && existing.owner !== owner)
+    throw refuse('owner', 'cannot be changed by an import');
   const record = wholeRecord('collection.put', { id, name, parentId, owner });
-  const rule = asked.rule === undefined ? (found?.rule ?? null) : ruleText(asked.rule);
-  const isRuled = rule !== (found?.rule ?? null);
+  const rule = input.rule === undefined ? (existing?.rule ?? null) : ruleText(input.rule);
+  const hasRuleChanged = rule !== (existing?.rule ?? null);
   const planned = {
     kind: 'collection',
     key: id,
-    stored: found,
-    ...(found === undefined ? {} : { before: collectionOf(found, found.rule ?? null) }),
-    after: collectionOf(record, rule),
+    stored: existing,
+    ...(existing === undefined ? {} : { before: toCollectionValue(existing, existing.rule ?? null) }),
+    after: toCollectionValue(record, rule),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
-  return { ...planned, change: isRuled ? { ...put, rule } : put };
+  const put = { kind: 'collection.put', expect: existing?.tick ?? 'absent', record } as const;
+  return { ...planned, change: hasRuleChanged ? { ...put, rule } : put };
 }
 
 type Collection = { name: string; parentId: string | undefined; owner: string };
 
 /** The rule bypasses `fromPlain`, which would turn 1.0 into 1. */
-function collectionOf({ name, parentId, owner }: Collection, rule: string | null): Value {
-  const ruled = rule === null ? {} : { rule: parseValue(rule) };
-  return Object.assign(fromPlain({ name, parent_id: parentId ?? null, owner }) as ValueObject, ruled);
+function toCollectionValue({ name, parentId, owner }: Collection, rule: string | null): Value {
+  const ruleField = rule === null ? {} : { rule: parseValue(rule) };
+  return Object.assign(fromPlain({ name, parent_id: parentId ?? null, owner }) as ValueObject, ruleField);
 }
 
-export async function planMaster({ lookup }: Planning, asked: Of<'master'>): Promise<Planned> {
-  const { id } = asked;
-  const found = await lookup.getMaster(id);
-  const envs = asked.envs ?? found?.envs ?? [];
-  const onUnknownMinion = asked.on_unknown_minion ?? found?.onUnknownMinion ?? 'register';
+export async function planMaster({ lookup }: Planning, input: Of<'master'>): Promise<Planned> {
+  const { id } = input;
+  const existing = await lookup.getMaster(id);
+  const envs = input.envs ?? existing?.envs ?? [];
+  const onUnknownMinion = input.on_unknown_minion ?? existing?.onUnknownMinion ?? 'register';
   const record = wholeRecord('master.put', {
     id,
     envs,
     onUnknownMinion,
-    ...serveField(asked.serve ?? found?.serve),
-    tokenIds: found?.tokenIds ?? [],
+    ...serveField(input.serve ?? existing?.serve),
+    tokenIds: existing?.tokenIds ?? [],
   });
-  const view = (of: Pick<typeof record, 'envs' | 'onUnknownMinion' | 'serve'>) => ({
-    envs: [...of.envs],
-    on_unknown_minion: of.onUnknownMinion,
-    ...serveField(of.serve),
+  const toView = (master: Pick<typeof record, 'envs' | 'onUnknownMinion' | 'serve'>) => ({
+    envs: [...master.envs],
+    on_unknown_minion: master.onUnknownMinion,
+    ...serveField(master.serve),
   });
   const planned = {
     kind: 'master',
     key: id,
-    stored: found,
-    ...shown(found && view(found), view(record)),
+    stored: existing,
+    ...shown(existing && toView(existing), toView(record)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  return { ...planned, change: { kind: 'master.put', expect: found?.tick ?? 'absent', record } };
+  return { ...planned, change: { kind: 'master.put', expect: existing?.tick ?? 'absent', record } };
 }
 
-export async function planMinion({ principal, lookup }: Planning, asked: Of<'minion'>): Promise<Planned> {
-  const { master, id } = asked;
+export async function planMinion({ principal, lookup }: Planning, input: Of<'minion'>): Promise<Planned> {
+  const { master, id } = input;
   if ((await lookup.getMaster(master)) === undefined) {
     throw unknownMaster();
   }
-  const found = await lookup.getMinion(master, id);
+  const existing = await lookup.getMinion(master, id);
   // Rule-based memberships cannot be imported.
-  const named = found && { collections: namedCollections(found) };
-  const collections = asked.collections ?? named?.collections ?? [];
+  const explicit = existing && { collections: namedCollections(existing) };
+  const collections = input.collections ?? explicit?.collections ?? [];
   for (const [index, collection] of collections.entries()) {
     if ((await lookup.getCollection(collection)) !== undefined) continue;
     throw refuse(`collections.${index}`, 'no such collection');
   }
-  const registeredBy = found?.registeredBy ?? principal.sub;
+  const registeredBy = existing?.registeredBy ?? principal.sub;
   const record = wholeRecord('minion.put', { master, id, collections, registeredBy });
-  const view = (of: { collections: readonly string[] }) => ({ collections: [...of.collections] });
+  const toView = (minion: { collections: readonly string[] }) => ({ collections: [...minion.collections] });
   const planned = {
     kind: 'minion',
-    stored: found,
+    stored: existing,
     key: `${master}/${id}`,
-    ...shown(named && view(named), view(record)),
+    ...shown(explicit && toView(explicit), toView(record)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   return {
     ...planned,
-    change: { kind: 'minion.put', expect: found?.tick ?? 'absent', record, byRule: found?.byRule },
+    change: { kind: 'minion.put', expect: existing?.tick ?? 'absent', record, byRule: existing?.byRule },
   };
 }
 
 /** @throws ColonnadeError unknown_master */
-export async function planInventory({ lookup }: Planning, asked: Of<'inventory'>): Promise<Planned> {
-  const { master, minion_id: id, facts: told } = asked;
+export async function planInventory({ lookup }: Planning, input: Of<'inventory'>): Promise<Planned> {
+  const { master, minion_id: id, facts: sentFacts } = input;
   if ((await lookup.getMaster(master)) === undefined) throw unknownMaster();
-  const found = await lookup.getInventory(master, id);
-  const facts = encodeTree(zInventoryFacts, told);
-  const values = found === undefined ? { after: facts } : { before: found.facts, after: facts };
-  const planned = { kind: 'inventory', key: `${master}/${id}`, stored: found, ...values } as const;
+  const existing = await lookup.getInventory(master, id);
+  const facts = encodeTree(zInventoryFacts, sentFacts);
+  const values = existing === undefined ? { after: facts } : { before: existing.facts, after: facts };
+  const planned = { kind: 'inventory', key: `${master}/${id}`, stored: existing, ...values } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   const state = (await lookup.getMinion(master, id)) === undefined ? 'pending' : 'accepted';
   return {
     ...planned,
-    change: { kind: 'inventory.put', expect: found?.tick ?? 'absent', record: { master, id, facts } },
-    event: inventoryEvent('minion.inventory-received', { master, id, facts: told, state }),
+    change: { kind: 'inventory.put', expect: existing?.tick ?? 'absent', record: { master, id, facts } },
+    event: inventoryEvent('minion.inventory-received', { master, id, facts: sentFacts, state }),
   };
 }
 
@@ -133,22 +134,24 @@ export async function planService(
   { principal, lookup, schemas, subscriptions }: Planning,
   { id, types, subscription }: Of<'service'>,
 ): Promise<Planned> {
-  const found = await lookup.getService(id);
-  const subscriber = found && subscriberOf(found);
-  const after = shownService(valueOfTypes(types), subscription ?? subscriber?.wants);
-  const before = found === undefined ? {} : { before: shownService(found.types, subscriber?.wants) };
-  const planned = { kind: 'service', key: id, stored: found, ...before, after } as const;
+  const existing = await lookup.getService(id);
+  const subscriber = existing && subscriberOf(existing);
+  const after = toServiceValue(valueOfTypes(types), subscription ?? subscriber?.wants);
+  const before = existing === undefined ? {} : { before: toServiceValue(existing.types, subscriber?.wants) };
+  const planned = { kind: 'service', key: id, stored: existing, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   // Check early, because planning a subscription uses other services.
   requirePermission(principal.access.whole, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);
-  const { tick: _, ...kept } = found ?? { tick: 0, enrolmentIds: [] };
-  const receiving = subscription && { subscription: await subscriptions.plan(subscription, subscriber) };
-  const record = { ...kept, ...receiving, id, types: valueOfTypes(types) };
-  return { ...planned, change: { kind: 'service.put', expect: found?.tick ?? 'absent', record } };
+  const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [] };
+  const subscriptionField = subscription && {
+    subscription: await subscriptions.plan(subscription, subscriber),
+  };
+  const record = { ...existingFields, ...subscriptionField, id, types: valueOfTypes(types) };
+  return { ...planned, change: { kind: 'service.put', expect: existing?.tick ?? 'absent', record } };
 }
 
 /** Schemas bypass `fromPlain`, which would turn 1.0 into 1. */
-function shownService(types: Value, subscription: object | undefined): Value {
+function toServiceValue(types: Value, subscription: object | undefined): Value {
   return Object.assign(fromPlain(subscription ? { subscription } : {}) as ValueObject, { types });
 }

@@ -39,9 +39,9 @@ export type Content = { value: Value; isSecret: boolean; details: Partial<Planne
 const NOT_SEALED = { [ENC_MARKER]: null };
 
 /** Whether to plan a record as an outline. This includes a plain value that replaces an outline. */
-export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefined): boolean {
-  if (asked.outline !== undefined || asked.hidden === true) return true;
-  return found !== undefined && hasOutline(found.value) && !asked.is_secret;
+export function needsOutline(input: Of<'pillar'>, existing: PillarRecord | undefined): boolean {
+  if (input.outline !== undefined || input.hidden === true) return true;
+  return existing !== undefined && hasOutline(existing.value) && !input.is_secret;
 }
 
 /**
@@ -51,39 +51,41 @@ export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefine
  */
 export async function planOutlineRecord(
   { replaceSecrets, store }: Planning,
-  asked: Of<'pillar'>,
+  input: Of<'pillar'>,
   context: PillarContext,
-  found: PillarRecord | undefined,
+  existing: PillarRecord | undefined,
 ): Promise<Content> {
-  const { sent, enc } = readRecord(asked);
-  if (found !== undefined && isWholeSecret(found))
+  const { sent, enc } = readRecord(input);
+  if (existing !== undefined && isWholeSecret(existing))
     throw refuse(
       'outline',
       'the stored pillar is encrypted as a whole; an import cannot change that, so unseal it first',
     );
-  const before = found && readOutline(found.value);
-  const hidden = asked.hidden ?? before?.hidden ?? false;
-  const generated = enc !== undefined && isGeneratedName(asked.name) && context.tgtType === 'minion';
-  if (!generated && asked.name.startsWith(GENERATED_PREFIX)) throw reservedName();
+  const before = existing && readOutline(existing.value);
+  const hidden = input.hidden ?? before?.hidden ?? false;
+  const generated = enc !== undefined && isGeneratedName(input.name) && context.tgtType === 'minion';
+  if (!generated && input.name.startsWith(GENERATED_PREFIX)) throw reservedName();
 
   const exported = enc === undefined ? undefined : joinOutline(enc, { value: sent, hidden, generated });
-  const asExported = { ...context, pid: found?.pid, value: exported ?? null };
-  const outlived = await findOutlived(store, asExported, found ? [found] : []);
+  const exportedPillar = { ...context, pid: existing?.pid, value: exported ?? null };
+  const outlived = await findOutlived(store, exportedPillar, existing ? [existing] : []);
   if (generated && outlived.length > 0) {
-    const warning = `${asked.name} is not imported, because its minion was deleted after this value was generated`;
+    const warning = `${input.name} is not imported, because its minion was deleted after this value was generated`;
     return { value: null, isSecret: true, details: { warnings: [warning] } };
   }
-  const warned = outlived.length > 0 && { warnings: outlived.map((one) => warnOfOutlived(asked.name, one)) };
+  const warningsField = outlived.length > 0 && {
+    warnings: outlived.map((outlivedValue) => warnOfOutlived(input.name, outlivedValue)),
+  };
 
   const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : forgetValues(sent, outlived));
   const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
-  const kept = new Set(secretsIn(plan.outline).map(({ id }) => id));
-  const lost = secretsIn(before?.value ?? null).find(({ id }) => !kept.has(id));
-  if (lost !== undefined && !replaceSecrets) {
-    const why = `outline: it replaces or removes the stored secret ${showPath(lost.path, asked.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
-    throw new ColonnadeError('secret_immutable', why, { field: 'outline' });
+  const keptIds = new Set(listSecretIds(plan.outline).map(({ id }) => id));
+  const lostSecret = listSecretIds(before?.value ?? null).find(({ id }) => !keptIds.has(id));
+  if (lostSecret !== undefined && !replaceSecrets) {
+    const message = `outline: it replaces or removes the stored secret ${showPath(lostSecret.path, input.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
+    throw new ColonnadeError('secret_immutable', message, { field: 'outline' });
   }
-  if (wasPlain(newlySecret(plan, before?.value ?? null), found))
+  if (wasPlain(findNewlySecretFields(plan, before?.value ?? null), existing))
     throw refuse(
       'outline',
       'a new secret field is already stored in plain text; an import cannot purge that, so seal the field first',
@@ -95,12 +97,12 @@ export async function planOutlineRecord(
     return {
       value: plain,
       isSecret: false,
-      details: { after: plain, ...(found?.isSecret === false && { before: found.value }) },
+      details: { after: plain, ...(existing?.isSecret === false && { before: existing.value }) },
     };
   }
   requireOutlinePlace(context);
   const outline = { value: plan.outline, hidden, generated };
-  const stored = exported ?? (before && found?.value);
+  const stored = exported ?? (before && existing?.value);
   const details = {
     outline: [
       hidden,
@@ -109,16 +111,18 @@ export async function planOutlineRecord(
     holds: `an outline with ${quantity(ids.size, 'secret field')}`,
     fields: { context, stored, plan, hidden },
     ...(enc !== undefined && { verify: context }),
-    ...warned,
+    ...warningsField,
   };
   return { value: joinOutline(stored ?? NOT_SEALED, outline), isSecret: true, details };
 }
 
 /** Returns the IDs of an outline's secret fields, and the names under which minions store its generated values. */
-function secretsIn(outline: Value): { id: string; path: readonly Step[] }[] {
+function listSecretIds(outline: Value): { id: string; path: readonly Step[] }[] {
   return markersIn(outline).flatMap(({ tag, marker, path }) => {
-    const own = tag === '!generate' ? generatedNameOf(marker) : undefined;
-    return (own === undefined ? sealedIn(marker).map(({ id }) => id) : [own]).map((id) => ({ id, path }));
+    const generatedName = tag === '!generate' ? generatedNameOf(marker) : undefined;
+    return (generatedName === undefined ? sealedIn(marker).map(({ id }) => id) : [generatedName]).map(
+      (id) => ({ id, path }),
+    );
   });
 }
 
@@ -126,10 +130,10 @@ function secretsIn(outline: Value): { id: string; path: readonly Step[] }[] {
  * Returns the fields that become secret. It skips a field that was already secret if its new value is also readable
  * elsewhere in the outline, since a purge could not hide that value.
  */
-function newlySecret({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
-  const wasSealed = new Set(sealedIn(before).map(({ path }) => writePath(path)));
-  const replacing = sealedIn(outline).filter(({ path }) => wasSealed.has(writePath(path)));
-  const ids = new Set(replacing.map(({ id }) => id));
+function findNewlySecretFields({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
+  const sealedPaths = new Set(sealedIn(before).map(({ path }) => writePath(path)));
+  const replacements = sealedIn(outline).filter(({ path }) => sealedPaths.has(writePath(path)));
+  const ids = new Set(replacements.map(({ id }) => id));
   const staysPlain = readableIn(outline);
   return set.filter((field) => !(ids.has(field.id) && staysPlain(field)));
 }

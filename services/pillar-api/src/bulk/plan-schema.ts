@@ -6,16 +6,16 @@ import type { Of, Planned, Planning } from './planned.ts';
 /** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) */
 export async function planSchema(
   { principal, lookup, schemas }: Planning,
-  asked: Of<'schema'>,
+  input: Of<'schema'>,
 ): Promise<Planned> {
-  const { collection_id: collectionId, name } = asked;
-  const record = draftSchema({ collectionId, name }, asked);
-  const found = await lookup.getSchema(record.id);
-  const [before, after] = [found && schemaForm(found), schemaForm(record)];
+  const { collection_id: collectionId, name } = input;
+  const record = draftSchema({ collectionId, name }, input);
+  const existing = await lookup.getSchema(record.id);
+  const [before, after] = [existing && schemaForm(existing), schemaForm(record)];
   const planned = {
     kind: 'schema',
     key: record.id,
-    stored: found,
+    stored: existing,
     ...(before === undefined ? {} : { before }),
     after,
   } as const;
@@ -27,5 +27,5 @@ export async function planSchema(
     former: record.document,
     cases: [],
   });
-  return { ...planned, change: { kind: 'schema.put', expect: found?.tick ?? 'absent', record } };
+  return { ...planned, change: { kind: 'schema.put', expect: existing?.tick ?? 'absent', record } };
 }

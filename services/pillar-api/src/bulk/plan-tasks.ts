@@ -7,21 +7,24 @@ import { isUnchanged, type Of, type Planned, type Planning, shown } from './plan
 /** @throws ColonnadeError unprocessable (invalid JSON Schema) */
 export async function planTemplate(
   { principal, lookup, schemas }: Planning,
-  asked: Of<'template'>,
+  input: Of<'template'>,
 ): Promise<Planned> {
-  const { id, name, schema } = asked;
-  const found = await lookup.getTemplate(id);
-  const view = (of: Pick<typeof asked, 'name' | 'schema'>) => ({ name: of.name, schema: of.schema });
+  const { id, name, schema } = input;
+  const existing = await lookup.getTemplate(id);
+  const toView = (template: Pick<typeof input, 'name' | 'schema'>) => ({
+    name: template.name,
+    schema: template.schema,
+  });
   const planned = {
     kind: 'template',
     key: id,
-    stored: found,
-    ...shown(found && view(found), view(asked)),
+    stored: existing,
+    ...shown(existing && toView(existing), toView(input)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   await schemas.check(principal.rateKey, schema);
   const record = { id, name, schema };
-  return { ...planned, change: { kind: 'template.put', expect: found?.tick ?? 'absent', record } };
+  return { ...planned, change: { kind: 'template.put', expect: existing?.tick ?? 'absent', record } };
 }
 
 /**
@@ -29,17 +32,17 @@ export async function planTemplate(
  * forward.
  * @throws ColonnadeError unprocessable | conflict (invalid state transition)
  */
-export async function planTask({ lookup }: Planning, asked: Of<'task'>): Promise<Planned> {
-  const found = await lookup.getTask(asked.id);
-  const copy = copyOf(asked, found);
+export async function planTask({ lookup }: Planning, input: Of<'task'>): Promise<Planned> {
+  const existing = await lookup.getTask(input.id);
+  const copy = toTaskCopy(input, existing);
   const planned = {
     kind: 'task',
-    key: asked.id,
-    stored: found,
-    ...shown(found && viewOf(found), viewOf(copy)),
+    key: input.id,
+    stored: existing,
+    ...shown(existing && toTaskView(existing), toTaskView(copy)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  if (found === undefined) {
+  if (existing === undefined) {
     const isLive = !isEndState(copy.state);
     if (isLive && (await lookup.getTemplate(copy.templateId)) === undefined) {
       throw refuse(
@@ -49,60 +52,60 @@ export async function planTask({ lookup }: Planning, asked: Of<'task'>): Promise
     }
     return { ...planned, change: { kind: 'task.copy', record: copy } };
   }
-  if (found.delivery !== copy.delivery)
+  if (existing.delivery !== copy.delivery)
     throw refuse('delivery', 'this field of a task cannot be changed by an import');
-  const { state: _before, ended_at: _ended, ...before } = viewOf(found);
+  const { state: _before, ended_at: _ended, ...before } = toTaskView(existing);
   for (const [field, value] of Object.entries(before)) {
-    const now = viewOf(copy)[field as keyof typeof before];
-    if (JSON.stringify(now) !== JSON.stringify(value))
+    const newValue = toTaskView(copy)[field as keyof typeof before];
+    if (JSON.stringify(newValue) !== JSON.stringify(value))
       throw refuse(field, 'this field of a task cannot be changed by an import');
   }
-  if (found.state === copy.state)
+  if (existing.state === copy.state)
     throw refuse('ended_at', 'this field of a task cannot be changed by an import');
-  checkNextState(found.state, copy.state);
+  checkNextState(existing.state, copy.state);
   const { id, state } = copy;
-  return { ...planned, change: { kind: 'task.setState', id, expectTick: found.tick, state } };
+  return { ...planned, change: { kind: 'task.setState', id, expectTick: existing.tick, state } };
 }
 
-function copyOf(asked: Of<'task'>, found: TaskRecord | undefined): TaskCopy {
-  const { id, tpl_id: templateId, state, minions = [], collections = [] } = asked;
+function toTaskCopy(input: Of<'task'>, existing: TaskRecord | undefined): TaskCopy {
+  const { id, tpl_id: templateId, state, minions = [], collections = [] } = input;
   if (minions.length + collections.length === 0)
     throw refuse('minions', 'a task needs a minion or a collection');
-  const targets = minions.map((one) => ({ master: one.master, id: one.minion_id }));
-  checkOnce(
+  const targets = minions.map((minion) => ({ master: minion.master, id: minion.minion_id }));
+  assertNoDuplicates(
     'minions',
-    targets.map((one) => `${one.master}/${one.id}`),
+    targets.map((minion) => `${minion.master}/${minion.id}`),
   );
-  checkOnce('collections', collections);
-  const ended = readTime(asked.ended_at);
-  const isOver = isEndState(state);
-  if (ended !== undefined && !isOver) throw refuse('ended_at', `a task that is ${state} has not ended`);
+  assertNoDuplicates('collections', collections);
+  const endedMs = parseTime(input.ended_at);
+  const hasEnded = isEndState(state);
+  if (endedMs !== undefined && !hasEnded) throw refuse('ended_at', `a task that is ${state} has not ended`);
   return {
     id,
     templateId,
     state,
     minions: targets,
     collections,
-    ...storeDelivery(asked.delivery),
-    expiresAtMs: readTime(asked.expires_at),
-    endedAtMs: isOver ? (ended ?? found?.endedAtMs ?? Date.now()) : undefined,
+    ...storeDelivery(input.delivery),
+    expiresAtMs: parseTime(input.expires_at),
+    endedAtMs: hasEnded ? (endedMs ?? existing?.endedAtMs ?? Date.now()) : undefined,
   };
 }
 
-function checkOnce(field: string, all: readonly string[]): void {
-  if (new Set(all).size !== all.length) throw refuse(field, 'the list contains a duplicate entry');
+function assertNoDuplicates(field: string, entries: readonly string[]): void {
+  if (new Set(entries).size !== entries.length) throw refuse(field, 'the list contains a duplicate entry');
 }
 
-function readTime(text: string | null | undefined): number | undefined {
+function parseTime(text: string | null | undefined): number | undefined {
   return text === null || text === undefined ? undefined : Date.parse(text);
 }
 
 /** Returns the task in the import file's format. */
-function viewOf(task: TaskCopy) {
+function toTaskView(task: TaskCopy) {
   return {
     tpl_id: task.templateId,
     state: task.state,
-    minions: task.minions.map((one) => ({ master: one.master, minion_id: one.id })),
+    minions: task.minions.map((minion) => ({ master: minion.master, minion_id: minion.id })),
     collections: [...task.collections],
     ...viewIdentityBlock(task),
     expires_at: task.expiresAtMs === undefined ? null : viewTime(task.expiresAtMs),

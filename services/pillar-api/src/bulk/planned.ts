@@ -102,7 +102,7 @@ export type Lookup = Store & {
   note(change: ImportChange): void;
   /** Fetches the minions that are not cached yet, in a single query. */
   readMinions(
-    some: readonly { master: string; id: string }[],
+    minionRefs: readonly { master: string; id: string }[],
     pick: EstateStore['pickMinions'],
   ): Promise<void>;
 };
@@ -110,7 +110,7 @@ export type Lookup = Store & {
 /** The tick of a record that is planned but not stored yet. */
 export const PLANNED = -1;
 
-const WRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: PLANNED };
+const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: PLANNED };
 
 export function createLookup(store: Store): Lookup {
   const masters = new Map<string, MasterRecord | undefined>();
@@ -119,17 +119,17 @@ export function createLookup(store: Store): Lookup {
   const templates = new Map<string, TemplateRecord | undefined>();
   const tasks = new Map<string, TaskRecord | undefined>();
   return {
-    getMaster: (id) => cached(masters, id, () => store.getMaster(id)),
-    getMinion: (master, id) => cached(minions, `${master}/${id}`, () => store.getMinion(master, id)),
-    getCollection: (id) => cached(collections, id, () => store.getCollection(id)),
-    getTask: (id) => cached(tasks, id, () => store.getTask(id)),
-    getTemplate: (id) => cached(templates, id, () => store.getTemplate(id)),
+    getMaster: (id) => readCached(masters, id, () => store.getMaster(id)),
+    getMinion: (master, id) => readCached(minions, `${master}/${id}`, () => store.getMinion(master, id)),
+    getCollection: (id) => readCached(collections, id, () => store.getCollection(id)),
+    getTask: (id) => readCached(tasks, id, () => store.getTask(id)),
+    getTemplate: (id) => readCached(templates, id, () => store.getTemplate(id)),
     // No record depends on these, so they come straight from the store.
     getInventory: (master, id) => store.getInventory(master, id),
     getService: (id) => store.getService(id),
     getSchema: (id) => store.getSchema(id),
-    async readMinions(some, pick) {
-      const keys = new Set(some.map(({ master, id }) => `${master}/${id}`)).difference(minions);
+    async readMinions(minionRefs, pick) {
+      const keys = new Set(minionRefs.map(({ master, id }) => `${master}/${id}`)).difference(minions);
       for (const [key, minion] of await pick([...keys])) minions.set(key, minion);
     },
     note(change) {
@@ -142,15 +142,16 @@ export function createLookup(store: Store): Lookup {
         collections.set(change.record.id, { ...change.record, tick: PLANNED });
       // Schemas are large, and no later record needs them.
       if (change.kind === 'template.put')
-        templates.set(change.record.id, { ...change.record, schema: true, ...WRITTEN });
-      if (change.kind === 'task.copy') tasks.set(change.record.id, { ...change.record, ...WRITTEN });
+        templates.set(change.record.id, { ...change.record, schema: true, ...PLACEHOLDER_METADATA });
+      if (change.kind === 'task.copy')
+        tasks.set(change.record.id, { ...change.record, ...PLACEHOLDER_METADATA });
     },
   };
 }
 
-async function cached<T>(known: Map<string, T>, key: string, read: () => Promise<T>): Promise<T> {
-  if (known.has(key)) return known.get(key) as T;
-  const found = await read();
-  known.set(key, found);
-  return found;
+async function readCached<T>(cache: Map<string, T>, key: string, read: () => Promise<T>): Promise<T> {
+  if (cache.has(key)) return cache.get(key) as T;
+  const value = await read();
+  cache.set(key, value);
+  return value;
 }

@@ -28,30 +28,30 @@ test('prefetched records need no further query, and other records are still foun
     createPillar(rootTarget, 'port'),
   ];
   await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
-  const singles = [t.mock.method(store, 'findPillar'), t.mock.method(store, 'getMinion')];
-  const picks = t.mock.method(store, 'pickPillars');
-  const places = [
+  const singleReads = [t.mock.method(store, 'findPillar'), t.mock.method(store, 'getMinion')];
+  const batchReads = t.mock.method(store, 'pickPillars');
+  const targets = [
     ...IDS.map((minion_id) => ({ tgt_type: 'minion', master: 'm1', minion_id })),
     { tgt_type: 'root' },
     { tgt_type: 'collection', collection_id: 'missing' },
   ];
-  const records = places.map((place) =>
-    zBulkRecord.parse({ kind: 'pillar', ...place, name: 'port', value: 'x' }),
+  const records = targets.map((target) =>
+    zBulkRecord.parse({ kind: 'pillar', ...target, name: 'port', value: 'x' }),
   );
   const lookup = createLookup(store);
 
-  const ahead = await readAhead(store, lookup, records, 'ann');
-  const pidOf = async ({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string) =>
-    (await ahead.findPillar(tgtType, tgtId, name, pillarenv))?.pid;
-  assert.equal(await pidOf(minionTarget('web-1', 'm1'), 'port'), 'web-1-port');
-  assert.equal(await pidOf(minionTarget('web-2', 'm1'), 'port'), undefined);
-  assert.equal(await pidOf(rootTarget, 'port'), 'root-port');
+  const prefetched = await readAhead(store, lookup, records, 'ann');
+  const findPid = async ({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string) =>
+    (await prefetched.findPillar(tgtType, tgtId, name, pillarenv))?.pid;
+  assert.equal(await findPid(minionTarget('web-1', 'm1'), 'port'), 'web-1-port');
+  assert.equal(await findPid(minionTarget('web-2', 'm1'), 'port'), undefined);
+  assert.equal(await findPid(rootTarget, 'port'), 'root-port');
   assert.equal((await lookup.getMinion('m1', 'web-3'))?.id, 'web-3');
   assert.deepEqual(
-    [...singles, picks].map(({ mock }) => mock.callCount()),
+    [...singleReads, batchReads].map(({ mock }) => mock.callCount()),
     [0, 0, 1],
   );
-  assert.equal(await pidOf(minionTarget('web-1', 'm1'), 'unnamed'), 'web-1-unnamed');
+  assert.equal(await findPid(minionTarget('web-1', 'm1'), 'unnamed'), 'web-1-unnamed');
 });
 
 test('remembers a minion that was planned in an earlier group', async () => {

@@ -18,23 +18,26 @@ export async function readAhead(
   records: readonly BulkRecord[],
   user: string,
 ): Promise<Pick<EstateStore, 'findPillar'>> {
-  const minions = records.flatMap((record) => minionOf(record) ?? []);
+  const minions = records.flatMap((record) => getRecordMinion(record) ?? []);
   await lookup.readMinions(minions, (keys) => store.pickMinions(keys));
-  const wanted = new Map<string, Set<string>>();
-  for (const record of records.filter((one) => one.kind === 'pillar')) {
-    const scope = await scopeOf(lookup, record, user);
-    if (scope !== undefined) wanted.set(scope, (wanted.get(scope) ?? new Set<string>()).add(record.name));
+  const namesByScope = new Map<string, Set<string>>();
+  for (const record of records.filter((candidate) => candidate.kind === 'pillar')) {
+    const scope = await findScope(lookup, record, user);
+    if (scope !== undefined)
+      namesByScope.set(scope, (namesByScope.get(scope) ?? new Set<string>()).add(record.name));
   }
-  const found = new Map((await pickWanted(store, wanted)).map((pillar) => [placeOf(pillar), pillar]));
+  const pillarsByKey = new Map(
+    (await readPillars(store, namesByScope)).map((pillar) => [getPillarKey(pillar), pillar]),
+  );
   return {
     findPillar: async (tgtType, tgtId, name, pillarenv) =>
-      wanted.get(pillarenv)?.has(name)
-        ? found.get(placeOf({ tgtType, tgtId, name, pillarenv }))
+      namesByScope.get(pillarenv)?.has(name)
+        ? pillarsByKey.get(getPillarKey({ tgtType, tgtId, name, pillarenv }))
         : await store.findPillar(tgtType, tgtId, name, pillarenv),
   };
 }
 
-function minionOf(record: BulkRecord): { master: string; id: string } | undefined {
+function getRecordMinion(record: BulkRecord): { master: string; id: string } | undefined {
   if (record.kind === 'minion') return record;
   if (record.kind === 'inventory') return { master: record.master, id: record.minion_id };
   if (record.kind !== 'pillar' || record.tgt_type !== 'minion') return undefined;
@@ -46,29 +49,29 @@ function minionOf(record: BulkRecord): { master: string; id: string } | undefine
  * Returns a pillar record's scope, or undefined if its target is invalid or has not been created yet. The planner tells
  * those cases apart later.
  */
-async function scopeOf(lookup: Lookup, record: Of<'pillar'>, user: string): Promise<string | undefined> {
-  const minion = minionOf(record);
+async function findScope(lookup: Lookup, record: Of<'pillar'>, user: string): Promise<string | undefined> {
+  const minion = getRecordMinion(record);
   if (minion !== undefined) return minionEnv(minion.id, minion.master);
   try {
     return (await resolveTarget(lookup, record, record.user ?? user)).pillarenv;
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError && !thrown.retryable) return undefined;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError && !error.retryable) return undefined;
+    throw error;
   }
 }
 
 /** Scopes that need the same names share a query, so only the requested pillars are read. */
-async function pickWanted(
+async function readPillars(
   store: Store,
-  wanted: ReadonlyMap<string, ReadonlySet<string>>,
+  namesByScope: ReadonlyMap<string, ReadonlySet<string>>,
 ): Promise<PillarRecord[]> {
-  const found: PillarRecord[] = [];
-  const namesOf = (scope: string) => JSON.stringify([...(wanted.get(scope) ?? [])]);
-  for (const [names, pillarenv] of Map.groupBy(wanted.keys(), namesOf))
-    found.push(...(await store.pickPillars({ pillarenv, name: JSON.parse(names) })));
-  return found;
+  const pillars: PillarRecord[] = [];
+  const serializeNames = (scope: string) => JSON.stringify([...(namesByScope.get(scope) ?? [])]);
+  for (const [names, pillarenv] of Map.groupBy(namesByScope.keys(), serializeNames))
+    pillars.push(...(await store.pickPillars({ pillarenv, name: JSON.parse(names) })));
+  return pillars;
 }
 
-function placeOf(place: Pick<PillarRecord, 'tgtType' | 'tgtId' | 'name' | 'pillarenv'>): string {
-  return JSON.stringify([place.tgtType, place.tgtId, place.name, place.pillarenv]);
+function getPillarKey(pillar: Pick<PillarRecord, 'tgtType' | 'tgtId' | 'name' | 'pillarenv'>): string {
+  return JSON.stringify([pillar.tgtType, pillar.tgtId, pillar.name, pillar.pillarenv]);
 }

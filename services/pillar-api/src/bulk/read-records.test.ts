@@ -8,24 +8,24 @@ import { createTruncationCheck, readRecordGroups } from './read-records.ts';
  * In `file`, `b` begins an export, `o` begins a version 1 export, a digit is an end marker with that record count, and
  * `.` is a record.
  */
-function read(file: string): string {
-  const whole = createTruncationCheck();
+function checkFile(file: string): string {
+  const truncationCheck = createTruncationCheck();
   try {
-    for (const one of file) {
-      if (one === '.') whole.count();
-      else if (one === 'b') whole.mark({ kind: 'estate', version: 2, clock: 7 });
-      else if (one === 'o') whole.mark({ kind: 'estate', version: 1, clock: 7 });
-      else whole.mark({ kind: 'estate', version: 2, records: Number(one) });
+    for (const symbol of file) {
+      if (symbol === '.') truncationCheck.count();
+      else if (symbol === 'b') truncationCheck.mark({ kind: 'estate', version: 2, clock: 7 });
+      else if (symbol === 'o') truncationCheck.mark({ kind: 'estate', version: 1, clock: 7 });
+      else truncationCheck.mark({ kind: 'estate', version: 2, records: Number(symbol) });
     }
-    whole.end();
+    truncationCheck.end();
     return 'whole';
-  } catch (thrown) {
-    return (thrown as Error).message.split(';')[0] ?? '';
+  } catch (error) {
+    return (error as Error).message.split(';')[0] ?? '';
   }
 }
 
 describe('detecting truncated exports', () => {
-  const begins = 'an export begins before the previous export has ended';
+  const overlapMessage = 'an export begins before the previous export has ended';
   const cases: readonly (readonly [file: string, result: string])[] = [
     ['', 'whole'],
     ['...', 'whole'],
@@ -44,30 +44,31 @@ describe('detecting truncated exports', () => {
     ['b..2.', 'it comes after the end of the export'],
     ['..2', 'it ends an export that has no beginning'],
     ['b..22', 'it ends an export that has no beginning'],
-    ['b.b.1', begins],
-    ['b.o.1', begins],
+    ['b.b.1', overlapMessage],
+    ['b.o.1', overlapMessage],
   ];
-  for (const [file, result] of cases) test(`"${file}": ${result}`, () => assert.equal(read(file), result));
+  for (const [file, result] of cases)
+    test(`"${file}": ${result}`, () => assert.equal(checkFile(file), result));
 });
 
 describe('groups of records', () => {
-  const groupsOf = (format: BulkFormat, ...chunks: Uint8Array[]) =>
+  const readGroups = (format: BulkFormat, ...chunks: Uint8Array[]) =>
     readRecordGroups(ReadableStream.from(chunks), format, z.unknown());
-  const sizesOf = (format: BulkFormat, text: string) =>
-    Array.fromAsync(groupsOf(format, Buffer.from(text)), ({ length }) => length);
+  const readGroupSizes = (format: BulkFormat, text: string) =>
+    Array.fromAsync(readGroups(format, Buffer.from(text)), ({ length }) => length);
 
   test('groups are smaller when records are long or may expand through aliases', async () => {
     const rows = LIMITS.importStageRows;
-    assert.deepEqual(await sizesOf('json', '"&*"\n'.repeat(rows + 1)), [rows, 1]);
+    assert.deepEqual(await readGroupSizes('json', '"&*"\n'.repeat(rows + 1)), [rows, 1]);
     assert.deepEqual(
-      await sizesOf('json', `"${'x'.repeat(LIMITS.importRecordBytes / 2)}"\n`.repeat(3)),
+      await readGroupSizes('json', `"${'x'.repeat(LIMITS.importRecordBytes / 2)}"\n`.repeat(3)),
       [2, 1],
     );
-    assert.deepEqual(await sizesOf('yaml', '---\na: &a [x]\nb: *a\n'.repeat(3)), [1, 1, 1]);
+    assert.deepEqual(await readGroupSizes('yaml', '---\na: &a [x]\nb: *a\n'.repeat(3)), [1, 1, 1]);
   });
 
   test('yields the readable records before failing on the rest', async () => {
-    const groups = groupsOf('json', Buffer.from('"a"\n\n"b"\n'), Buffer.from([0xff]));
+    const groups = readGroups('json', Buffer.from('"a"\n\n"b"\n'), Buffer.from([0xff]));
     const { value } = await groups.next();
     assert.deepEqual(
       value.map(({ line }: { line: number }) => line),

@@ -35,7 +35,7 @@ export type ReadRecord<R = BulkRecord> = { line: number } & (
 );
 
 /** Yield after this many milliseconds of reading so that other requests are not starved. */
-const TURN_MS = 10;
+const YIELD_INTERVAL_MS = 10;
 
 /**
  * Reads a stream of records: YAML documents separated by `---`, or one JSON value per line. A document may also be a
@@ -57,24 +57,27 @@ export async function* readRecordGroups<R>(
   schema: z.ZodType<R>,
 ): AsyncGenerator<ReadRecord<R>[]> {
   const group: ReadRecord<R>[] = [];
-  let turnStartMs = performance.now();
+  let lastYieldMs = performance.now();
   let count = 0;
   let chars = 0;
   try {
-    for await (const { text, line } of format === 'yaml' ? documentsOf(linesOf(stream)) : linesOf(stream)) {
+    for await (const { text, line } of format === 'yaml'
+      ? splitDocuments(splitLines(stream))
+      : splitLines(stream)) {
       if (text.trim() === '') continue;
-      chars += mayHaveAliases(text, format) ? LIMITS.importRecordBytes : text.length;
-      for (const read of readText(text, line, format, schema)) {
+      chars += mightHaveAliases(text, format) ? LIMITS.importRecordBytes : text.length;
+      for (const result of parseRecords(text, line, format, schema)) {
         count += 1;
-        if (count > LIMITS.importRecords) throw tooLarge(`it has more than ${LIMITS.importRecords} records`);
-        group.push(read);
+        if (count > LIMITS.importRecords)
+          throw createTooLargeError(`it has more than ${LIMITS.importRecords} records`);
+        group.push(result);
         if (group.length < LIMITS.importStageRows && chars < LIMITS.importRecordBytes) continue;
         yield group.splice(0);
         chars = 0;
       }
-      if (performance.now() - turnStartMs < TURN_MS) continue;
+      if (performance.now() - lastYieldMs < YIELD_INTERVAL_MS) continue;
       await setImmediate();
-      turnStartMs = performance.now();
+      lastYieldMs = performance.now();
     }
   } finally {
     // Yield the records read so far before any error propagates.
@@ -86,23 +89,23 @@ export async function* readRecordGroups<R>(
  * Whether a document may contain YAML aliases, which can make a short document use as much memory as the largest one
  * allowed.
  */
-function mayHaveAliases(text: string, format: BulkFormat): boolean {
+function mightHaveAliases(text: string, format: BulkFormat): boolean {
   return format === 'yaml' && text.includes('&') && text.includes('*');
 }
 
-type Piece = { text: string; line: number };
+type TextSegment = { text: string; line: number };
 
-async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Piece> {
+async function* splitLines(stream: AsyncIterable<Uint8Array>): AsyncGenerator<TextSegment> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let bytes = 0;
   let rest = '';
   let line = 1;
   for await (const chunk of stream) {
     bytes += chunk.byteLength;
-    if (bytes > LIMITS.importBytes) throw tooLarge(`it has more than ${LIMITS.importBytes} bytes`);
+    if (bytes > LIMITS.importBytes) throw createTooLargeError(`it has more than ${LIMITS.importBytes} bytes`);
     const lines = (rest + decode(decoder, line, chunk)).split('\n');
     rest = lines.pop() ?? '';
-    if (rest.length > LIMITS.importRecordBytes) throw recordTooLarge(line + lines.length);
+    if (rest.length > LIMITS.importRecordBytes) throw createRecordTooLargeError(line + lines.length);
     for (const text of lines) yield { text, line: line++ };
   }
   yield { text: rest + decode(decoder, line), line };
@@ -119,26 +122,26 @@ function decode(decoder: TextDecoder, line: number, chunk?: Uint8Array): string 
 }
 
 /** Splits YAML into documents at each line that starts with `---`, which YAML allows only as a separator. */
-async function* documentsOf(lines: AsyncIterable<Piece>): AsyncGenerator<Piece> {
+async function* splitDocuments(lines: AsyncIterable<TextSegment>): AsyncGenerator<TextSegment> {
   let document: string[] = [];
   let chars = 0;
-  let first = 1;
+  let firstLine = 1;
   for await (const { text, line } of lines) {
     if (/^---(?:\s|$)/u.test(text) && document.length > 0) {
       // Keep the final newline, which may be part of a block scalar.
-      yield { text: `${document.join('\n')}\n`, line: first };
+      yield { text: `${document.join('\n')}\n`, line: firstLine };
       document = [];
       chars = 0;
     }
-    if (document.length === 0) first = line;
+    if (document.length === 0) firstLine = line;
     document.push(text);
     chars += text.length + 1;
-    if (chars > LIMITS.importRecordBytes) throw recordTooLarge(first);
+    if (chars > LIMITS.importRecordBytes) throw createRecordTooLargeError(firstLine);
   }
-  yield { text: document.join('\n'), line: first };
+  yield { text: document.join('\n'), line: firstLine };
 }
 
-function* readText<R>(
+function* parseRecords<R>(
   text: string,
   line: number,
   format: BulkFormat,
@@ -148,13 +151,13 @@ function* readText<R>(
   try {
     const limits = { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.importRecordBytes };
     typed = readTyped(text, format === 'yaml' ? asOutlineYaml : asJson, limits);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    const why = thrown.message.replace(/ \(line \d+, column \d+\)$/u, '');
-    const place = `line ${line + (thrown.line ?? 1) - 1}, column ${thrown.column ?? 1}`;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    const reason = error.message.replace(/ \(line \d+, column \d+\)$/u, '');
+    const position = `line ${line + (error.line ?? 1) - 1}, column ${error.column ?? 1}`;
     yield {
       line,
-      fault: new ColonnadeError('bad_request', `invalid ${format.toUpperCase()} at ${place}: ${why}`),
+      fault: new ColonnadeError('bad_request', `invalid ${format.toUpperCase()} at ${position}: ${reason}`),
     };
     return;
   }
@@ -163,21 +166,25 @@ function* readText<R>(
   if (tree === null && format === 'yaml') return;
   const isList = Array.isArray(tree);
   // Respellings in JSON have no path, so they all go to the first record on the line.
-  const byRecord = <T extends Omission | Respelling>(found: readonly T[]) =>
+  const groupByRecord = <T extends Omission | Respelling>(findings: readonly T[]) =>
     Map.groupBy(
-      found.map((one) => ({ ...one, line: line + one.line - 1 })),
+      findings.map((finding) => ({ ...finding, line: line + finding.line - 1 })),
       ({ path }) => (isList ? (path?.[0] ?? 0) : 0),
     );
-  const fieldOf = ({ path }: Omission | Respelling) => path?.[isList ? 1 : 0];
-  const respelled = byRecord(typed.respellings.filter((one) => fieldOf(one) !== 'is_secret'));
-  const omitted = byRecord(
-    typed.omissions?.filter((one) => fieldOf(one) === 'value' || fieldOf(one) === 'outline') ?? [],
+  const getField = ({ path }: Omission | Respelling) => path?.[isList ? 1 : 0];
+  const respelled = groupByRecord(
+    typed.respellings.filter((respelling) => getField(respelling) !== 'is_secret'),
   );
-  for (const [index, one] of (isList ? tree : [tree]).entries()) {
-    const read = decodeRecord(one, line, format, schema);
-    yield 'fault' in read
-      ? read
-      : { ...read, respellings: respelled.get(index) ?? [], omissions: omitted.get(index) ?? [] };
+  const omitted = groupByRecord(
+    typed.omissions?.filter(
+      (omission) => getField(omission) === 'value' || getField(omission) === 'outline',
+    ) ?? [],
+  );
+  for (const [index, recordTree] of (isList ? tree : [tree]).entries()) {
+    const result = decodeRecord(recordTree, line, format, schema);
+    yield 'fault' in result
+      ? result
+      : { ...result, respellings: respelled.get(index) ?? [], omissions: omitted.get(index) ?? [] };
   }
 }
 
@@ -188,12 +195,12 @@ function* readText<R>(
 function fromYaml(record: Value): Value {
   if (!isMapping(record)) return record;
   return objectOf(
-    entriesOf(record).map(([field, written]) => {
-      const value = field === 'outline' ? written : plainOf(written);
+    entriesOf(record).map(([field, rawValue]) => {
+      const value = field === 'outline' ? rawValue : plainOf(rawValue);
       if (value !== undefined) return [field, value];
-      const why = 'contains a tag, a numeric key or an integer outside the signed 64-bit range';
-      const how = field === 'value' ? ': quote it, or write `outline` in place of `value`' : ': quote it';
-      throw new ColonnadeError('unprocessable', `${showPath([field])}: ${why}${how}`);
+      const reason = 'contains a tag, a numeric key or an integer outside the signed 64-bit range';
+      const hint = field === 'value' ? ': quote it, or write `outline` in place of `value`' : ': quote it';
+      throw new ColonnadeError('unprocessable', `${showPath([field])}: ${reason}${hint}`);
     }),
   );
 }
@@ -201,25 +208,25 @@ function fromYaml(record: Value): Value {
 function decodeRecord<R>(tree: Value, line: number, format: BulkFormat, schema: z.ZodType<R>): ReadRecord<R> {
   try {
     return { line, record: decodeTree(schema, format === 'yaml' ? fromYaml(tree) : tree) };
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    const { message, field } = thrown;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    const { message, field } = error;
     return {
       line,
-      fault: new ColonnadeError('unprocessable', message, { field, cause: thrown }),
+      fault: new ColonnadeError('unprocessable', message, { field, cause: error }),
     };
   }
 }
 
-function recordTooLarge(line: number): ColonnadeError {
-  return tooLarge(`the record in line ${line} has more than ${LIMITS.importRecordBytes} bytes`);
+function createRecordTooLargeError(line: number): ColonnadeError {
+  return createTooLargeError(`the record in line ${line} has more than ${LIMITS.importRecordBytes} bytes`);
 }
 
-function tooLarge(why: string): ColonnadeError {
-  return new ColonnadeError('too_large', `the import is too large: ${why}`);
+function createTooLargeError(reason: string): ColonnadeError {
+  return new ColonnadeError('too_large', `the import is too large: ${reason}`);
 }
 
-type Mark = Extract<BulkRecord, { kind: 'estate' }>;
+type ExportMarker = Extract<BulkRecord, { kind: 'estate' }>;
 
 /** Starting with this version, an export ends with its record count. */
 export const MARKED_VERSION = 2;
@@ -235,7 +242,7 @@ export type TruncationCheck = {
    * Handles a marker, which is a record of kind `estate`.
    * @throws ColonnadeError `unprocessable`
    */
-  mark(record: Mark): void;
+  mark(record: ExportMarker): void;
   /**
    * Call this at the end of the file.
    * @throws ColonnadeError `unprocessable`
@@ -252,28 +259,32 @@ export function createTruncationCheck(): TruncationCheck {
   let records = 0;
   return {
     count() {
-      if (state === 'closed') throw refuse('it comes after the end of the export');
+      if (state === 'closed') throw createTruncationError('it comes after the end of the export');
       records += 1;
     },
-    mark({ version, records: said }) {
+    mark({ version, records: declaredCount }) {
       if (version < MARKED_VERSION) {
-        if (state === 'open') throw refuse('an export begins before the previous export has ended');
+        if (state === 'open')
+          throw createTruncationError('an export begins before the previous export has ended');
         return;
       }
-      if (said === undefined) {
-        if (state === 'open') throw refuse('an export begins before the previous export has ended');
+      if (declaredCount === undefined) {
+        if (state === 'open')
+          throw createTruncationError('an export begins before the previous export has ended');
         state = 'open';
         records = 0;
         return;
       }
-      if (state !== 'open') throw refuse('it ends an export that has no beginning');
+      if (state !== 'open') throw createTruncationError('it ends an export that has no beginning');
       state = 'closed';
-      if (said === records) return;
-      throw refuse(`the export had ${quantity(said, 'record')}, but the file has ${records}`);
+      if (declaredCount === records) return;
+      throw createTruncationError(
+        `the export had ${quantity(declaredCount, 'record')}, but the file has ${records}`,
+      );
     },
     end() {
       if (state !== 'open') return;
-      throw refuse(
+      throw createTruncationError(
         `the export is truncated: the file ends after ${quantity(records, 'record')}, without an end marker`,
       );
     },
@@ -282,6 +293,6 @@ export function createTruncationCheck(): TruncationCheck {
 
 const REMEDY = 'export again, or remove the records of kind "estate" to import a partial file';
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${why}; ${REMEDY}`);
+function createTruncationError(reason: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', `${reason}; ${REMEDY}`);
 }

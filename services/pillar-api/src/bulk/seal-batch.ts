@@ -12,7 +12,7 @@ import type { Planned, Step } from './planned.ts';
 /** The maximum plaintext per KMS request, in bytes. Encryption adds a third, and each item's context adds more. */
 const BATCH_BYTES = LIMITS.kmsBatchBytes / 3;
 /** The maximum number of concurrent requests to verify or encrypt individual values. */
-const VERIFY_AT_ONCE = 16;
+const KMS_CONCURRENCY = 16;
 
 /**
  * Encrypts new secrets before they are staged, so that their plaintext never reaches the store. A value that arrived
@@ -25,22 +25,27 @@ export async function sealPlanned(
   steps: readonly Step[],
   newCall: () => Call,
 ): Promise<void> {
-  const all = steps.map(({ planned }) => planned);
-  for (const batch of batchesOf(all.filter(({ seal }) => seal !== undefined))) {
-    const items = batch.map(({ seal, change }) => ({ context: seal as never, value: plainValueOf(change) }));
+  const records = steps.map(({ planned }) => planned);
+  for (const batch of splitIntoBatches(records.filter(({ seal }) => seal !== undefined))) {
+    const items = batch.map(({ seal, change }) => ({
+      context: seal as never,
+      value: getChangeValue(change),
+    }));
     const sealed = await kms.sealAll(items, newCall());
-    for (const [index, one] of batch.entries()) setValue(one, sealed[index] as Value);
+    for (const [index, planned] of batch.entries()) setValue(planned, sealed[index] as Value);
   }
-  const given = steps.filter(({ planned }) => planned.verify !== undefined);
-  for (let start = 0; start < given.length; start += VERIFY_AT_ONCE) {
+  const stepsToVerify = steps.filter(({ planned }) => planned.verify !== undefined);
+  for (let start = 0; start < stepsToVerify.length; start += KMS_CONCURRENCY) {
     await Promise.all(
-      given.slice(start, start + VERIFY_AT_ONCE).map((one) => verify(kms, principal, one, newCall())),
+      stepsToVerify
+        .slice(start, start + KMS_CONCURRENCY)
+        .map((step) => verify(kms, principal, step, newCall())),
     );
   }
   const outlines = steps.filter(({ planned }) => planned.fields !== undefined);
-  for (let start = 0; start < outlines.length; start += VERIFY_AT_ONCE) {
+  for (let start = 0; start < outlines.length; start += KMS_CONCURRENCY) {
     await Promise.all(
-      outlines.slice(start, start + VERIFY_AT_ONCE).map((one) => sealOutline(kms, one, newCall())),
+      outlines.slice(start, start + KMS_CONCURRENCY).map((step) => sealOutline(kms, step, newCall())),
     );
   }
 }
@@ -59,8 +64,8 @@ async function sealOutline(kms: Kms, { line, planned }: Step, call: Call): Promi
     const value = joinOutline(enc, { value: outline, hidden, generated });
     checkStoredSize(value);
     setValue(planned, value);
-  } catch (thrown) {
-    throw atLine(line, thrown);
+  } catch (error) {
+    throw atLine(line, error);
   }
 }
 
@@ -68,29 +73,29 @@ async function verify(kms: Kms, principal: Principal, { line, planned }: Step, c
   const { verify: context, change } = planned;
   if (context === undefined) return;
   try {
-    await kms.verify(principal, context, plainValueOf(change), call);
-  } catch (thrown) {
-    throw atLine(line, asValueFault(thrown));
+    await kms.verify(principal, context, getChangeValue(change), call);
+  } catch (error) {
+    throw atLine(line, asValueFault(error));
   }
 }
 
-function* batchesOf(all: readonly Planned[]): Generator<Planned[]> {
+function* splitIntoBatches(records: readonly Planned[]): Generator<Planned[]> {
   let batch: Planned[] = [];
   let bytes = 0;
-  for (const one of all) {
-    const size = canonicalBytes(plainValueOf(one.change)).length;
+  for (const planned of records) {
+    const size = canonicalBytes(getChangeValue(planned.change)).length;
     if (batch.length > 0 && (bytes + size > BATCH_BYTES || batch.length === LIMITS.kmsBatchItems)) {
       yield batch;
       batch = [];
       bytes = 0;
     }
-    batch.push(one);
+    batch.push(planned);
     bytes += size;
   }
   if (batch.length > 0) yield batch;
 }
 
-function plainValueOf(change: Planned['change']): Value {
+function getChangeValue(change: Planned['change']): Value {
   return change === undefined ? null : newValueOf(change);
 }
 

@@ -16,34 +16,34 @@ const MIB = 1024 * 1024;
 /** Stage the buffered changes once they reach this many bytes. */
 const STAGE_BYTES = 2 * MIB;
 
-type Parts = { estate: Estate; kms: Kms; newCall: () => Call };
+type Deps = { estate: Estate; kms: Kms; newCall: () => Call };
 
 /** Stages planned records, with their events and audit records. */
-export function createStaging({ estate, kms, newCall }: Parts, principal: Principal) {
+export function createStaging({ estate, kms, newCall }: Deps, principal: Principal) {
   const stage = estate.openStage();
   const events = createImportEvents(stage.id);
   const audited: Changed[] = [];
-  const offer = createOffer(stage.id);
+  const collector = createOffer(stage.id);
   return {
     drop: stage.drop,
     /** Stages changes that have no event or audit record of their own. */
-    async addQuiet(some: readonly ImportChange[]): Promise<void> {
-      await stage.add(some);
-      offer.addQuiet(some);
+    async addQuiet(changes: readonly ImportChange[]): Promise<void> {
+      await stage.add(changes);
+      collector.addQuiet(changes);
     },
     /** Encrypts and stages one batch from `forEachBatch`. */
     async add(steps: readonly Step[]): Promise<void> {
-      const some = steps.filter(({ planned }) => planned.change !== undefined);
-      await sealPlanned(kms, principal, some, newCall);
-      const changed = some.map(({ planned }) => ({ planned, record: recordOf(planned) }));
+      const changedSteps = steps.filter(({ planned }) => planned.change !== undefined);
+      await sealPlanned(kms, principal, changedSteps, newCall);
+      const changed = changedSteps.map(({ planned }) => ({ planned, record: recordOf(planned) }));
       await stage.add(
         changed.map(({ planned }) => planned.change as ImportChange),
         changed.map(({ record }) => record),
       );
       for (const { planned, record } of changed) {
-        const entry = auditedChange(record);
+        const entry = toAuditedChange(record);
         events.add(record, planned.event);
-        offer.add(planned, record, entry, sizeOf(planned));
+        collector.add(planned, record, entry, estimateBytes(planned));
         audited.push(entry);
       }
     },
@@ -57,12 +57,12 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
       files?: Pick<Offered, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
     ): Promise<number | undefined> {
       if (stage.count() === 0) return undefined;
-      for (const record of previewed.ruled.records) audited.push(auditedChange(record));
+      for (const record of previewed.ruled.records) audited.push(toAuditedChange(record));
       const bulk = {
         ...change.bulk,
         stage,
         audited,
-        offer: () => ({ ...offer.read(change.door), ...files }),
+        offer: () => ({ ...collector.read(change.door), ...files }),
       };
       return (await estate.submit({ ...change, events: events.drafts(), bulk, previewed })).clock.tick;
     },
@@ -70,7 +70,7 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
 }
 
 /** An apply has always audited a restore as an update. */
-function auditedChange(record: RecordChange): Changed {
+function toAuditedChange(record: RecordChange): Changed {
   const isRestored = record.kind === 'pillar' && record.isRestored;
   // Clone the strings, because a substring would keep the whole record and its value in memory.
   return structuredClone({ ...(auditOf(record) as Changed), ...(isRestored && { verb: 'update' }) });
@@ -83,40 +83,40 @@ function auditedChange(record: RecordChange): Changed {
 export async function forEachBatch(
   steps: AsyncIterable<Step> | Iterable<Step>,
   maxMib: number | undefined,
-  take: (steps: Step[]) => Promise<void>,
+  onBatch: (steps: Step[]) => Promise<void>,
 ): Promise<void> {
   let batch: Step[] = [];
   let bytes = 0;
   let total = 0;
   for await (const step of steps) {
-    const size = sizeOf(step.planned);
+    const size = estimateBytes(step.planned);
     total += size;
-    if (maxMib !== undefined && total > maxMib * MIB) throw tooLarge(step.line, maxMib);
+    if (maxMib !== undefined && total > maxMib * MIB) throw createTooLargeError(step.line, maxMib);
     batch.push(step);
     bytes += size;
     if (batch.length < LIMITS.importStageRows && bytes < STAGE_BYTES) continue;
-    await take(batch);
+    await onBatch(batch);
     batch = [];
     bytes = 0;
   }
-  if (batch.length > 0) await take(batch);
+  if (batch.length > 0) await onBatch(batch);
 }
 
 /** Estimates how many bytes a record adds to the transaction. */
-function sizeOf(planned: Planned): number {
+function estimateBytes(planned: Planned): number {
   if (planned.change === undefined) return 0;
-  return LIMITS.importChangeBytes + canonicalBytes(contentOf(recordOf(planned))).length;
+  return LIMITS.importChangeBytes + canonicalBytes(getLargeContent(recordOf(planned))).length;
 }
 
 /** The part of a record that can be large. */
-function contentOf({ kind, after }: RecordChange): Value {
+function getLargeContent({ kind, after }: RecordChange): Value {
   if (after === undefined) return null;
   if (kind === 'schema') return after.document;
   return kind === 'inventory' ? after.facts : kind === 'pillar' ? after.value : null;
 }
 
-function tooLarge(line: number, maxMib: number): ColonnadeError {
-  const why = `the import is too large for one MongoDB transaction: its changes exceed ${maxMib} MiB at line ${line}`;
+function createTooLargeError(line: number, maxMib: number): ColonnadeError {
+  const reason = `the import is too large for one MongoDB transaction: its changes exceed ${maxMib} MiB at line ${line}`;
   const fix = "split the file before that line, or raise MongoDB's cache and MONGODB_IMPORT_MAX_MIB";
-  return new ColonnadeError('too_large', `${why}. Nothing was imported: ${fix}`);
+  return new ColonnadeError('too_large', `${reason}. Nothing was imported: ${fix}`);
 }

@@ -32,37 +32,42 @@ export function warningsOf(
   record: BulkRecord,
   { respellings = [], omissions = [] }: Findings,
 ): Warning[] {
-  const isOfSecret = record.kind === 'pillar' && record.is_secret === true;
-  const respelled = respellings.map((one) => ({
-    line: one.line,
-    detail: describeRespelling(one, isOfSecret || 'perhaps'),
-    isOfSecret,
+  const isAboutSecret = record.kind === 'pillar' && record.is_secret === true;
+  const respellingWarnings = respellings.map((respelling) => ({
+    line: respelling.line,
+    detail: describeRespelling(respelling, isAboutSecret || 'perhaps'),
+    isOfSecret: isAboutSecret,
   }));
-  const ofRule = record.kind === 'collection' && record.rule ? warnAboutRule(record.rule) : [];
+  const ruleWarnings = record.kind === 'collection' && record.rule ? warnAboutRule(record.rule) : [];
   if (record.kind !== 'pillar')
-    return [...ofRule.map((detail) => ({ line, detail, isOfSecret })), ...respelled];
-  const isEmpty = isOfSecret && (record.value === null || record.value === '');
+    return [
+      ...ruleWarnings.map((detail) => ({ line, detail, isOfSecret: isAboutSecret })),
+      ...respellingWarnings,
+    ];
+  const isEmpty = isAboutSecret && (record.value === null || record.value === '');
   const isInSecret = ({ path = [] }: Omission) => {
-    if (record.outline === undefined) return isOfSecret;
+    if (record.outline === undefined) return isAboutSecret;
     const field = path
       .slice(path.indexOf('outline') + 1)
-      .reduce<Value | undefined>((at, step) => (at as ValueObject | null)?.[step], record.outline);
+      .reduce<Value | undefined>((node, step) => (node as ValueObject | null)?.[step], record.outline);
     return tagOf(field) === '!secret';
   };
-  const doubts = [
+  const details = [
     warnAboutName(record.name),
     isEmpty ? 'the secret is empty' : undefined,
-    doubtQuotedTag(record.outline),
+    warnAboutQuotedTag(record.outline),
     ...warnAboutMergeOptions({ name: record.name, value: record.value ?? record.outline ?? null }),
   ];
   return [
-    ...doubts.flatMap((detail) => (detail === undefined ? [] : [{ line, detail, isOfSecret }])),
-    ...omissions.filter(isInSecret).map((one) => ({
-      line: one.line,
-      detail: describeOmission(one),
+    ...details.flatMap((detail) =>
+      detail === undefined ? [] : [{ line, detail, isOfSecret: isAboutSecret }],
+    ),
+    ...omissions.filter(isInSecret).map((omission) => ({
+      line: omission.line,
+      detail: describeOmission(omission),
       isOfSecret: true,
     })),
-    ...respelled,
+    ...respellingWarnings,
   ];
 }
 
@@ -70,7 +75,7 @@ export function warningsOf(
  * Warns about a quoted `!secret`, because a record written as JSON but sent as YAML would store its secrets in plain
  * text.
  */
-function doubtQuotedTag(outline: Value = null): string | undefined {
+function warnAboutQuotedTag(outline: Value = null): string | undefined {
   if (!canonicalText(outline).includes('{"!!secret":')) return undefined;
   return 'a quoted "!secret" is an ordinary key in YAML, so its value is not encrypted; write the tag !secret, or send JSON';
 }
@@ -86,12 +91,12 @@ export async function findTypeChanges(
   );
   const before = await findTypes(kms, replaced, call);
   return replaced.flatMap(({ line, newType }, i) => {
-    const old = before[i];
-    if (old === undefined || old === newType) return [];
+    const oldType = before[i];
+    if (oldType === undefined || oldType === newType) return [];
     return [
       {
         line,
-        detail: `the secret will change from ${nameType(old)} to ${nameType(newType)}`,
+        detail: `the secret will change from ${nameType(oldType)} to ${nameType(newType)}`,
         isOfSecret: true,
       },
     ];

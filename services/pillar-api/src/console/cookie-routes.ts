@@ -12,8 +12,8 @@ const PATH = '/console/cookie';
  * Registers the routes that manage the console's sign-in cookie, which the console's script cannot read or change
  * itself.
  */
-export function serveCookie(app: FastifyInstance, parts: SignInParts, publicUrl: string | undefined): void {
-  const cookieOf = (request: FastifyRequest): ConsoleCookie => {
+export function serveCookie(app: FastifyInstance, deps: SignInParts, publicUrl: string | undefined): void {
+  const requireCookie = (request: FastifyRequest): ConsoleCookie => {
     const cookie = consoleCookieOf(request, publicUrl);
     if (cookie !== undefined) return cookie;
     throw new ColonnadeError(
@@ -21,28 +21,30 @@ export function serveCookie(app: FastifyInstance, parts: SignInParts, publicUrl:
       'this path is only for the console and requires the Colonnade-Console header',
     );
   };
-  const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
-  const signedIn = { config: { permission: 'self:read', scope: 'none', audit: { floor: true } } } as const;
+  const anonymousRoute = { config: { permission: 'anonymous', scope: 'none' } } as const;
+  const signedInRoute = {
+    config: { permission: 'self:read', scope: 'none', audit: { floor: true } },
+  } as const;
 
   // If the console called /whoami instead, every visit by a signed-out user would be recorded as a denial.
-  app.get(PATH, open, async (request) => ({ present: cookieOf(request).token !== undefined }));
-  app.post(PATH, signedIn, async (request, reply) => {
-    const cookie = cookieOf(request);
+  app.get(PATH, anonymousRoute, async (request) => ({ present: requireCookie(request).token !== undefined }));
+  app.post(PATH, signedInRoute, async (request, reply) => {
+    const cookie = requireCookie(request);
     const { principal, call } = callerOf(request);
     const { token, record } =
       principal.signIn === undefined
-        ? await tradeToken(parts, principal, call)
+        ? await tradeToken(deps, principal, call)
         : { token: tokenOf(request.headers), record: principal.signIn };
     return reply
       .code(204)
-      .header('set-cookie', cookie.write(token, secondsLeft(record)))
+      .header('set-cookie', cookie.write(token, getRemainingSeconds(record)))
       .send();
   });
-  app.delete(PATH, open, (request, reply) =>
-    reply.code(204).header('set-cookie', cookieOf(request).write('', 0)).send(),
+  app.delete(PATH, anonymousRoute, (request, reply) =>
+    reply.code(204).header('set-cookie', requireCookie(request).write('', 0)).send(),
   );
 }
 
-function secondsLeft({ expiresAtMs = 0 }: TokenDraft): number {
+function getRemainingSeconds({ expiresAtMs = 0 }: TokenDraft): number {
   return Math.ceil((expiresAtMs - Date.now()) / 1000);
 }

@@ -19,22 +19,28 @@ const HEADERS = {
  * first request.
  */
 export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): void {
-  const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
+  const anonymousRoute = { config: { permission: 'anonymous', scope: 'none' } } as const;
   const build = shareRun(prepareFiles);
   let files: Awaited<ReturnType<typeof build>> | undefined;
-  app.get('/console', open, (_request, reply) => reply.redirect('console/'));
-  app.get<{ Params: { name: string } }>('/console/:name', open, async ({ params, headers }, reply) => {
-    files ??= await build();
-    const file = files.get(params.name || 'index.html');
-    if (file === undefined) throw new ColonnadeError('not_found', 'there is no such path');
-    reply.headers({ ...HEADERS, etag: file.etag, 'content-type': file.mediaType });
-    if (headers['if-none-match'] === file.etag) return reply.code(304).send();
-    if (!/\bgzip\s*(?:,|$)/u.test(String(headers['accept-encoding']))) return file.bytes;
-    return reply.header('content-encoding', 'gzip').send(file.gzipped);
-  });
+  app.get('/console', anonymousRoute, (_request, reply) => reply.redirect('console/'));
+  app.get<{ Params: { name: string } }>(
+    '/console/:name',
+    anonymousRoute,
+    async ({ params, headers }, reply) => {
+      files ??= await build();
+      const file = files.get(params.name || 'index.html');
+      if (file === undefined) throw new ColonnadeError('not_found', 'there is no such path');
+      reply.headers({ ...HEADERS, etag: file.etag, 'content-type': file.mediaType });
+      if (headers['if-none-match'] === file.etag) return reply.code(304).send();
+      if (!/\bgzip\s*(?:,|$)/u.test(String(headers['accept-encoding']))) return file.bytes;
+      return reply.header('content-encoding', 'gzip').send(file.gzipped);
+    },
+  );
   if (signInFiles.consoleCodeFile === undefined) return;
-  const recorded = { config: { ...open.config, audit: { floor: true } } };
-  app.post('/console/sign-in', recorded, async (request) => ({ token: redeemCode(signInFiles, request) }));
+  const auditedRoute = { config: { ...anonymousRoute.config, audit: { floor: true } } };
+  app.post('/console/sign-in', auditedRoute, async (request) => ({
+    token: redeemCode(signInFiles, request),
+  }));
 }
 
 async function prepareFiles() {

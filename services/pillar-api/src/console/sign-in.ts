@@ -20,7 +20,7 @@ export function redeemCode(
   { headers, socket }: FastifyRequest,
 ): string {
   const isLocal = LOOPBACK.has(socket.remoteAddress) && !PROXY_HEADERS.some((name) => name in headers);
-  if (!isLocal || !file || !bootstrapTokenFile || !holdsCode(file, headers.authorization ?? ''))
+  if (!isLocal || !file || !bootstrapTokenFile || !isValidCode(file, headers.authorization ?? ''))
     throw new ColonnadeError(
       'unauthorized',
       'the code can be used only once, within an hour, and only from this host',
@@ -29,7 +29,7 @@ export function redeemCode(
   return readPrivateText(bootstrapTokenFile, 'BOOTSTRAP_TOKEN_FILE');
 }
 
-function holdsCode(file: string, authorization: string): boolean {
+function isValidCode(file: string, authorization: string): boolean {
   const writtenMs = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (Date.now() - writtenMs > LIMITS.consoleCodeMs) return false;
   const expected = `Bearer ${readPrivateText(file, 'CONSOLE_CODE_FILE')}`;

@@ -66,20 +66,20 @@ export type Outcome = {
   trials: readonly Trial[];
   more: boolean;
 };
-type ByName = ReadonlyMap<string, Outcome>;
+type OutcomesByName = ReadonlyMap<string, Outcome>;
 
 /** Minions whose scopes hold the same layers, in one environment. */
-type Group = {
+type MinionGroup = {
   env: string | undefined;
   scopes: Both<readonly Scope[]>;
   /** Keyed by pillar name. */
   schemas: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
   /** The outcomes that its minions share, and the names in its scopes that depend on each minion's grains instead. */
-  compared?: { outcomes: ByName; ofGrains: readonly string[] };
+  compared?: { outcomes: OutcomesByName; ofGrains: readonly string[] };
 };
 /** The groups that one minion belongs to, starting with the group for `auto`. */
-export type Groups = readonly Group[];
+export type Groups = readonly MinionGroup[];
 
 export function createComparer({
   sides,
@@ -92,30 +92,36 @@ export function createComparer({
 }: Question) {
   const merge = createMerger(convert);
   const byMemberships = new Map<string, Groups>();
-  const byScopes = new Map<string, Group>();
-  const byGrains = new Map<string, boolean>();
+  const byScopes = new Map<string, MinionGroup>();
+  const usesGrainsByName = new Map<string, boolean>();
   const usesGrains = (name: string) => {
-    if (!byGrains.has(name))
-      byGrains.set(name, names.has(name) && follow(graphs, 'targets', [name]).has(GRAINS));
-    return byGrains.get(name);
+    if (!usesGrainsByName.has(name))
+      usesGrainsByName.set(name, names.has(name) && follow(graphs, 'targets', [name]).has(GRAINS));
+    return usesGrainsByName.get(name);
   };
   const hasLayers = (scope: string) =>
     sides.some(({ scopes, schemas }) => scopes.has(scope) || schemas.has(scope));
 
-  function groupOf(collections: Both<readonly string[]>, env: string | undefined, master?: string): Group {
+  function getGroup(
+    collections: Both<readonly string[]>,
+    env: string | undefined,
+    master?: string,
+  ): MinionGroup {
     const [before, after] = both(sides, ({ tree, envs }, i) => {
       const minion = { master: '', id: '', collections: collections[i].filter((id) => tree.get(id)) };
-      const listed = master === undefined ? undefined : (envs.get(master) ?? []);
-      const asked = env === undefined ? AUTO_ENV : `${AUTO_ENV},${env}`;
-      return resolveScopes(asked, minion, tree, listed).scopes.filter(hasLayers);
+      const masterEnvs = master === undefined ? undefined : (envs.get(master) ?? []);
+      const requestedEnv = env === undefined ? AUTO_ENV : `${AUTO_ENV},${env}`;
+      return resolveScopes(requestedEnv, minion, tree, masterEnvs).scopes.filter(hasLayers);
     });
     const key = JSON.stringify([env, before, after]);
     const group = byScopes.get(key) ?? {
       env,
-      scopes: both([before, after], (all, i) => all.flatMap((scope) => sides[i].scopes.get(scope) ?? [])),
-      schemas: both([before, after], (all, i) =>
+      scopes: both([before, after], (scopeNames, i) =>
+        scopeNames.flatMap((scope) => sides[i].scopes.get(scope) ?? []),
+      ),
+      schemas: both([before, after], (scopeNames, i) =>
         Map.groupBy(
-          all.flatMap((scope) => sides[i].schemas.get(scope) ?? []),
+          scopeNames.flatMap((scope) => sides[i].schemas.get(scope) ?? []),
           ({ name }) => name,
         ),
       ),
@@ -127,55 +133,56 @@ export function createComparer({
 
   /** Whether a collection's branch adds a layer, before and after. Most add none to the names of a small change. */
   const addsLayers = both(sides, ({ tree }) => {
-    const known = new Map<string, boolean>();
+    const cache = new Map<string, boolean>();
     return (id: string) => {
-      if (!known.has(id)) {
+      if (!cache.has(id)) {
         const minion = { master: '', id: '', collections: tree.get(id) ? [id] : [] };
         const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
-        known.set(
+        cache.set(
           id,
           scopes.some((scope) => scope !== BASE_ENV && hasLayers(scope)),
         );
       }
-      return known.get(id);
+      return cache.get(id);
     };
   });
 
   /** @param master undefined for a new minion, which asks only for `auto` */
-  function groupsOf(memberships: Both<readonly string[]>, master?: string): Groups {
+  function getGroups(memberships: Both<readonly string[]>, master?: string): Groups {
     const collections = both(memberships, (ids, i) => ids.filter(addsLayers[i]));
     const key = `${master ?? ''} ${collections[0].join()};${collections[1].join()}`;
     let groups = byMemberships.get(key);
     if (groups === undefined) {
       const envs = new Set(sides.flatMap((side) => side.envs.get(master ?? '') ?? []).filter(hasLayers));
-      groups = [undefined, ...envs].map((env) => groupOf(collections, env, master));
+      groups = [undefined, ...envs].map((env) => getGroup(collections, env, master));
       byMemberships.set(key, groups);
     }
     return groups;
   }
 
   function compareNames(
-    { env, scopes, schemas }: Group,
-    some: Iterable<string>,
+    { env, scopes, schemas }: MinionGroup,
+    candidateNames: Iterable<string>,
     grains?: Both<ValueObject>,
-    evenHidden = false,
-  ): ByName {
-    const start = () => both(scopes, (side, i) => merge(side, grains?.[i]));
-    let mergings = start();
+    includeHidden = false,
+  ): OutcomesByName {
+    const startMerges = () => both(scopes, (side, i) => merge(side, grains?.[i]));
+    let merges = startMerges();
     const outcomes = new Map<string, Outcome>();
-    for (const name of some) {
+    for (const name of candidateNames) {
       if (!names.has(name)) continue;
       // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
       // errors in other names are still found.
-      if (mergings.some((one) => one.hasGivenUp())) mergings = start();
-      const refers = graphs.some(({ targets }) => targets.has(name));
-      const held = both(schemas, (byName) => (evenHidden ? undefined : byName.get(name)) ?? []);
-      if (!refers && onlyBroken && held[1].length === 0) continue;
-      const hasNewSchema = held[1].some((schema) => !held[0].includes(schema));
-      if (!refers && !hasNewSchema && isSame(mergings[0].find(name), mergings[1].find(name))) continue;
-      const outcome = compareName(name, mergings, held, {
-        onlyBroken: onlyBroken || evenHidden,
-        evenHidden,
+      if (merges.some((pillarMerge) => pillarMerge.hasGivenUp())) merges = startMerges();
+      const hasReferences = graphs.some(({ targets }) => targets.has(name));
+      const nameSchemas = both(schemas, (byName) => (includeHidden ? undefined : byName.get(name)) ?? []);
+      if (!hasReferences && onlyBroken && nameSchemas[1].length === 0) continue;
+      const hasNewSchema = nameSchemas[1].some((schema) => !nameSchemas[0].includes(schema));
+      if (!hasReferences && !hasNewSchema && hasSameLayers(merges[0].find(name), merges[1].find(name)))
+        continue;
+      const outcome = compareName(name, merges, nameSchemas, {
+        onlyBroken: onlyBroken || includeHidden,
+        evenHidden: includeHidden,
         isExact,
       });
       if (outcome.rows.length + outcome.broken.length + outcome.trials.length > 0 || outcome.more)
@@ -184,51 +191,51 @@ export function createComparer({
     return outcomes;
   }
 
-  function compareShared(group: Group): NonNullable<Group['compared']> {
-    const all = [...namesIn(group)];
-    const shared = group.isTouched ? all.filter((name) => !usesGrains(name)) : [];
-    return { outcomes: compareNames(group, shared), ofGrains: all.filter(usesGrains) };
+  function compareShared(group: MinionGroup): NonNullable<MinionGroup['compared']> {
+    const groupNames = [...collectNames(group)];
+    const shared = group.isTouched ? groupNames.filter((name) => !usesGrains(name)) : [];
+    return { outcomes: compareNames(group, shared), ofGrains: groupNames.filter(usesGrains) };
   }
 
   /** Merges a name separately for this minion only if it depends on the minion's own pillars or grains. */
   function compareInGroup(
-    group: Group,
-    own: Both<Scope> | undefined,
+    group: MinionGroup,
+    ownScope: Both<Scope> | undefined,
     grains: Both<ValueObject> | undefined,
   ): Outcome[] {
     group.compared ??= compareShared(group);
     const { outcomes } = group.compared;
-    const ofGrains = grains !== undefined || group.isTouched ? group.compared.ofGrains : [];
-    if (own === undefined && ofGrains.length === 0) return [...outcomes.values()];
-    const ownNames = namesOf(own?.flatMap((side) => [...side.values()]) ?? []);
-    if (ownNames.includes(EVERY_NAME)) for (const name of namesIn(group)) ownNames.push(name);
-    const again = follow(graphs, 'referrers', ownNames);
-    for (const name of ofGrains) again.add(name);
-    const alone = {
+    const grainDependentNames = grains !== undefined || group.isTouched ? group.compared.ofGrains : [];
+    if (ownScope === undefined && grainDependentNames.length === 0) return [...outcomes.values()];
+    const ownNames = namesOf(ownScope?.flatMap((side) => [...side.values()]) ?? []);
+    if (ownNames.includes(EVERY_NAME)) for (const name of collectNames(group)) ownNames.push(name);
+    const namesToRemerge = follow(graphs, 'referrers', ownNames);
+    for (const name of grainDependentNames) namesToRemerge.add(name);
+    const soloGroup = {
       ...group,
-      scopes: both(group.scopes, (shared, i) => (own ? [...shared, own[i]] : shared)),
+      scopes: both(group.scopes, (shared, i) => (ownScope ? [...shared, ownScope[i]] : shared)),
     };
-    const shared = [...outcomes].flatMap(([name, outcome]) => (again.has(name) ? [] : outcome));
-    return [...shared, ...compareNames(alone, again, grains).values()];
+    const shared = [...outcomes].flatMap(([name, outcome]) => (namesToRemerge.has(name) ? [] : outcome));
+    return [...shared, ...compareNames(soloGroup, namesToRemerge, grains).values()];
   }
 
   return {
-    groupsOf,
+    groupsOf: getGroups,
     /** Whether `compare` needs the grains of each minion. */
     needsGrains: follow(graphs, 'targets', names).has(GRAINS),
     /**
      * Returns the changes for one minion. For other environments, it lists only the changes that `auto` doesn't have.
      */
-    compare(groups: Groups, own?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
-      const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own, grains));
+    compare(groups: Groups, ownScope?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
+      const [auto = [], ...others] = groups.map((group) => compareInGroup(group, ownScope, grains));
       if (others.length === 0) return auto;
-      const keysOf = (some: readonly Outcome[]) =>
-        new Set(some.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
+      const collectKeys = (outcomes: readonly Outcome[]) =>
+        new Set(outcomes.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
       // A row that `auto` withholds doesn't stand for one that another environment delivers.
-      const [all, delivered] = [keysOf(auto), keysOf(auto.filter(({ fails }) => !fails))];
-      const added = others.flat().map((one) => {
-        const isNew = ({ key }: { key: string }) => !(one.fails ? all : delivered).has(key);
-        return { ...one, rows: one.rows.filter(isNew), broken: one.broken.filter(isNew) };
+      const [allKeys, deliveredKeys] = [collectKeys(auto), collectKeys(auto.filter(({ fails }) => !fails))];
+      const added = others.flat().map((outcome) => {
+        const isNew = ({ key }: { key: string }) => !(outcome.fails ? allKeys : deliveredKeys).has(key);
+        return { ...outcome, rows: outcome.rows.filter(isNew), broken: outcome.broken.filter(isNew) };
       });
       return [...auto, ...added];
     },
@@ -237,48 +244,61 @@ export function createComparer({
      * receive these values.
      */
     findRunaways(collections: readonly string[], env?: string): Outcome[] {
-      const group = groupOf([collections, collections], env);
-      const outcomes = [...compareNames(group, namesIn(group), undefined, true).values()];
-      return outcomes.map((one) => ({ ...one, broken: one.broken.filter(({ isRunaway }) => isRunaway) }));
+      const group = getGroup([collections, collections], env);
+      const outcomes = [...compareNames(group, collectNames(group), undefined, true).values()];
+      return outcomes.map((outcome) => ({
+        ...outcome,
+        broken: outcome.broken.filter(({ isRunaway }) => isRunaway),
+      }));
     },
   };
 }
 
 function compareName(
   name: string,
-  mergings: Both<Merging>,
+  merges: Both<Merging>,
   schemas: Both<readonly SchemaDraft[]>,
-  { onlyBroken, evenHidden, isExact }: Record<'onlyBroken' | 'evenHidden' | 'isExact', boolean>,
+  {
+    onlyBroken,
+    evenHidden: includeHidden,
+    isExact,
+  }: Record<'onlyBroken' | 'evenHidden' | 'isExact', boolean>,
 ): Omit<Outcome, 'env'> {
-  const [before, after] = both(mergings, (merging) => merging.resolve(name, evenHidden));
-  const known = new Set(before.faults.map(({ path }) => showPath(path, name)));
+  const [before, after] = both(merges, (merge) => merge.resolve(name, includeHidden));
+  const alreadyBroken = new Set(before.faults.map(({ path }) => showPath(path, name)));
   // If the earlier merge hit the error limit, we can't tell which errors are new, and it already fails anyway.
-  const broken = (mergings[0].hasGivenUp() ? [] : after.faults).flatMap((fault) => {
-    const path = showPath(fault.path, name);
-    const { reason } = fault;
-    return known.has(path) ? [] : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(fault) };
+  const broken = (merges[0].hasGivenUp() ? [] : after.faults).flatMap((problem) => {
+    const path = showPath(problem.path, name);
+    const { reason } = problem;
+    return alreadyBroken.has(path)
+      ? []
+      : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(problem) };
   });
-  const fails = after.faults.length > 0 || mergings[1].hasGivenUp();
+  const fails = after.faults.length > 0 || merges[1].hasGivenUp();
   // A value with a broken reference was never delivered or validated, so all of its schema violations count as new.
-  const former = before.faults.length > 0 ? [] : schemas[0];
-  const trials = (fails ? [] : schemas[1]).map(
+  const previousSchemas = before.faults.length > 0 ? [] : schemas[0];
+  const schemaChecks = (fails ? [] : schemas[1]).map(
     (schema): Trial => ({
-      schemas: [former.find(({ id }) => id === schema.id), schema],
+      schemas: [previousSchemas.find(({ id }) => id === schema.id), schema],
       values: [before.value, after.value],
-      hasMarkers: mergings.some((one) => one.find(name)?.layers.some(({ isSecret }) => isSecret)),
+      hasMarkers: merges.some((merge) => merge.find(name)?.layers.some(({ isSecret }) => isSecret)),
     }),
   );
-  const found = { name, fails, broken, trials };
+  const result = { name, fails, broken, trials: schemaChecks };
   // Stored approvals cover a failing name only by its broken references.
-  if (onlyBroken || (fails && isExact)) return { ...found, rows: [], more: false };
-  if (!fails) return { ...found, ...diffName(name, before.value, after.value, isExact) };
+  if (onlyBroken || (fails && isExact)) return { ...result, rows: [], more: false };
+  if (!fails) return { ...result, ...diffName(name, before.value, after.value, isExact) };
   // Show a failing name too, because the minion gets it without another review once the missing grain arrives.
-  const { rows, more } = diffName(name, ...both(mergings, (one) => one.suppose(name)));
+  const { rows, more } = diffName(name, ...both(merges, (merge) => merge.suppose(name)));
   const paths = new Set(broken.map(({ path }) => path));
-  return { ...found, rows: rows.filter(({ shown }) => shown.after !== null || !paths.has(shown.path)), more };
+  return {
+    ...result,
+    rows: rows.filter(({ shown }) => shown.after !== null || !paths.has(shown.path)),
+    more,
+  };
 }
 
-function isSame(before: LayeredKey | undefined, after: LayeredKey | undefined): boolean {
+function hasSameLayers(before: LayeredKey | undefined, after: LayeredKey | undefined): boolean {
   if (before === undefined || after === undefined) return before === after;
   return (
     before.strategy === after.strategy &&
@@ -287,10 +307,10 @@ function isSame(before: LayeredKey | undefined, after: LayeredKey | undefined): 
   );
 }
 
-function namesIn({ scopes, schemas }: Group): Set<string> {
+function collectNames({ scopes, schemas }: MinionGroup): Set<string> {
   return new Set([...scopes.flat(), schemas[1]].flatMap((scope) => [...scope.keys()]));
 }
 
-export function both<T, U>([before, after]: Both<T>, map: (one: T, side: 0 | 1) => U): Both<U> {
+export function both<T, U>([before, after]: Both<T>, map: (item: T, side: 0 | 1) => U): Both<U> {
   return [map(before, 0), map(after, 1)];
 }

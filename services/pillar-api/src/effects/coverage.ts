@@ -16,17 +16,17 @@ export type CoverageOf = (row: Row) => Coverage;
 type Group = { collections: ReadonlySet<string>; size: number };
 type Counts = ReadonlyMap<Group, number>;
 
-const COLLECTIONS_NAMED = 3;
+const MAX_LISTED_COLLECTIONS = 3;
 
 /** Counts minions by their memberships after a change. It must see those in `reach`, and those that the change writes. */
 export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: EstateChange, reach: Reach) {
   const { tree, withAllBelow } = change.fleets[1];
-  const written = change.minions[1];
+  const writtenMinions = change.minions[1];
   const seen = new Set<string>();
   const groups = new Map<string, Group>();
   const rows = new Map<Row, Map<Group, number>>();
 
-  function groupOf(memberships: readonly string[]): Group {
+  function getGroup(memberships: readonly string[]): Group {
     const key = memberships.join();
     const group = groups.get(key) ?? { collections: new Set(memberships.flatMap(tree.branch)), size: 0 };
     groups.set(key, group);
@@ -37,26 +37,26 @@ export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: 
   async function isAllSeen(id: string | undefined, count: number): Promise<boolean> {
     if (reach === 'all' || (id !== undefined && reach.has(id))) return true;
     const collections = id === undefined ? undefined : [...withAllBelow([id])];
-    const keys = await view.pickMinionKeys({ collections, limit: count + written.size + 1 });
-    return keys.every((key) => seen.has(key) || written.has(key));
+    const keys = await view.pickMinionKeys({ collections, limit: count + writtenMinions.size + 1 });
+    return keys.every((key) => seen.has(key) || writtenMinions.has(key));
   }
 
   return {
     addMinion(minion: Minion): void {
       if (reach !== 'all') seen.add(keyOf(minion));
-      groupOf(minion.collections).size += 1;
+      getGroup(minion.collections).size += 1;
     },
     /** Returns a function that counts one minion with these memberships toward a row. */
     counterFor(memberships: readonly string[]): (row: Row) => void {
-      const group = groupOf(memberships);
+      const group = getGroup(memberships);
       return (row) => {
         const counts = rows.get(row) ?? new Map<Group, number>();
         rows.set(row, counts.set(group, (counts.get(group) ?? 0) + 1));
       };
     },
     async result(): Promise<CoverageOf> {
-      const everyone = new Map([...groups.values()].map((group) => [group, group.size]));
-      const [total, sizes] = [sumOf(everyone), countByCollection(everyone)];
+      const groupSizes = new Map([...groups.values()].map((group) => [group, group.size]));
+      const [total, sizes] = [sumCounts(groupSizes), countByCollection(groupSizes)];
       const isEstate = await isAllSeen(undefined, total);
       for (const [id, size] of sizes)
         if (!isEstate && size > 1 && !(await isAllSeen(id, size))) sizes.delete(id);
@@ -64,7 +64,9 @@ export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: 
       return (row) => {
         const counts = byId.get(identifyRow(row));
         if (counts === undefined) return {};
-        return isEstate && sumOf(counts) === total ? { all: true } : chooseCollections(counts, sizes, tree);
+        return isEstate && sumCounts(counts) === total
+          ? { all: true }
+          : chooseCollections(counts, sizes, tree);
       };
     },
   };
@@ -76,18 +78,18 @@ function chooseCollections(
   sizes: ReadonlyMap<string, number>,
   tree: CollectionTree,
 ): Coverage {
-  const whole = [...countByCollection(counts)]
+  const fullyCovered = [...countByCollection(counts)]
     .flatMap(([id, count]) => (count > 1 && count === sizes.get(id) ? { id, count } : []))
     .sort((a, b) => b.count - a.count || tree.branch(b.id).length - tree.branch(a.id).length);
   const rest = new Map(counts);
-  const collections: typeof whole = [];
-  for (const one of whole) {
-    if (collections.length === COLLECTIONS_NAMED || rest.size === 0) break;
-    const members = [...rest.keys()].filter((group) => group.collections.has(one.id));
-    if (members.length > 0) collections.push(one);
+  const collections: typeof fullyCovered = [];
+  for (const collection of fullyCovered) {
+    if (collections.length === MAX_LISTED_COLLECTIONS || rest.size === 0) break;
+    const members = [...rest.keys()].filter((group) => group.collections.has(collection.id));
+    if (members.length > 0) collections.push(collection);
     for (const group of members) rest.delete(group);
   }
-  return collections.length === 0 ? {} : { collections, others: sumOf(rest) };
+  return collections.length === 0 ? {} : { collections, others: sumCounts(rest) };
 }
 
 function countByCollection(counts: Counts): Map<string, number> {
@@ -97,7 +99,7 @@ function countByCollection(counts: Counts): Map<string, number> {
   return sums;
 }
 
-function sumOf(counts: Counts): number {
+function sumCounts(counts: Counts): number {
   return [...counts.values()].reduce((sum, count) => sum + count, 0);
 }
 
@@ -107,7 +109,7 @@ export function identifyRow({ env, path, secret, before, after }: Row): string {
     env ?? '',
     path,
     secret ?? '',
-    ...[before, after].map((one) => (one === undefined ? [] : [one])),
+    ...[before, after].map((value) => (value === undefined ? [] : [value])),
   ]);
 }
 

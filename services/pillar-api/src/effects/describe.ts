@@ -1,19 +1,19 @@
 import { type Effects, type Misfit, quantity } from '@colonnade/contracts';
 import { MINIONS_NAMED } from './tally.ts';
 
-const PATHS_NAMED = 10;
-const MISFITS_NAMED = 5;
-const SAMPLES = 3;
+const MAX_LISTED_PATHS = 10;
+const MAX_LISTED_VIOLATIONS = 5;
+const MAX_SAMPLES = 3;
 
 /** Describes one schema violation, with the number of affected minions and a few examples. */
 export function describeMisfit({ path, reason, scope, env, count, minions, new_minion }: Misfit): string {
-  const samples = [...minions.slice(0, SAMPLES), ...(count > SAMPLES ? ['…'] : [])].join(', ');
-  const who = [
+  const samples = [...minions.slice(0, MAX_SAMPLES), ...(count > MAX_SAMPLES ? ['…'] : [])].join(', ');
+  const affected = [
     ...(count > 0 ? [`${quantity(count, 'minion')} (${samples})`] : []),
     ...(new_minion ? ['new minions'] : []),
   ];
-  const where = env === undefined ? '' : ` in the environment ${env}`;
-  return `${path} ${reason}, by the schema in ${scope}, for ${who.join(' and ')}${where}`;
+  const envSuffix = env === undefined ? '' : ` in the environment ${env}`;
+  return `${path} ${reason}, by the schema in ${scope}, for ${affected.join(' and ')}${envSuffix}`;
 }
 
 /**
@@ -22,39 +22,47 @@ export function describeMisfit({ path, reason, scope, env, count, minions, new_m
  */
 export type OwnNames = readonly string[] | undefined;
 
-const isOwn = (path: string, own: readonly string[]) =>
-  own.some((name) => path === name || path.startsWith(`${name}:`));
-const ELSEWHERE = 'A caller who can read the whole estate is told more';
+const isVisible = (path: string, visibleNames: readonly string[]) =>
+  visibleNames.some((name) => path === name || path.startsWith(`${name}:`));
+const FULL_ACCESS_HINT = 'A caller who can read the whole estate is told more';
 
 /** Describes the first few schema violations on one line. */
-export function describeMisfits(misfits: readonly Misfit[], own: OwnNames = undefined): string {
-  if (own !== undefined) {
-    const parts = misfits.map(({ path, reason }) =>
-      isOwn(path, own) ? `${path} ${reason}` : 'another pillar',
+export function describeMisfits(violations: readonly Misfit[], visibleNames: OwnNames = undefined): string {
+  if (visibleNames !== undefined) {
+    const descriptions = violations.map(({ path, reason }) =>
+      isVisible(path, visibleNames) ? `${path} ${reason}` : 'another pillar',
     );
-    return `this breaks a schema: ${[...new Set(parts)].slice(0, MISFITS_NAMED).join('; ')}. ${ELSEWHERE}`;
+    return `this breaks a schema: ${[...new Set(descriptions)].slice(0, MAX_LISTED_VIOLATIONS).join('; ')}. ${FULL_ACCESS_HINT}`;
   }
-  const more = misfits.length > MISFITS_NAMED ? [`and ${misfits.length - MISFITS_NAMED} more`] : [];
-  return `this breaks a schema: ${[...misfits.slice(0, MISFITS_NAMED).map(describeMisfit), ...more].join('; ')}`;
+  const overflow =
+    violations.length > MAX_LISTED_VIOLATIONS
+      ? [`and ${violations.length - MAX_LISTED_VIOLATIONS} more`]
+      : [];
+  return `this breaks a schema: ${[...violations.slice(0, MAX_LISTED_VIOLATIONS).map(describeMisfit), ...overflow].join('; ')}`;
 }
 
 /** Names the first ten broken paths, and the first ten minions, in one line. */
-export function describeBroken(broken: Effects['broken'], own: OwnNames = undefined): string {
-  if (own !== undefined) {
+export function describeBroken(broken: Effects['broken'], visibleNames: OwnNames = undefined): string {
+  if (visibleNames !== undefined) {
     // The reason is left out, because it describes the keys and types of the reference's target.
-    const paths = broken.map(({ path }) => (isOwn(path, own) ? path : 'another pillar'));
-    return `${[...new Set(paths)].slice(0, PATHS_NAMED).join('; ')}. ${ELSEWHERE}`;
+    const paths = broken.map(({ path }) => (isVisible(path, visibleNames) ? path : 'another pillar'));
+    return `${[...new Set(paths)].slice(0, MAX_LISTED_PATHS).join('; ')}. ${FULL_ACCESS_HINT}`;
   }
-  const named = new Set<string>();
-  const parts = broken.slice(0, PATHS_NAMED).map(({ path, reason, env, minions, count, new_minion }) => {
-    const some = minions.filter((one) => named.has(one) || (named.size < MINIONS_NAMED && named.add(one)));
-    const who = [
-      ...some,
-      ...(count > some.length ? ['more minions'] : []),
-      ...(new_minion ? ['new minions'] : []),
-    ];
-    const where = env === undefined ? '' : ` in the environment ${env}`;
-    return `${path}${where}${who.length === 0 ? '' : ` for ${who.join(', ')}`}: ${reason}`;
-  });
-  return [...parts, ...(broken.length > PATHS_NAMED ? ['and more'] : [])].join('; ');
+  const listedMinions = new Set<string>();
+  const descriptions = broken
+    .slice(0, MAX_LISTED_PATHS)
+    .map(({ path, reason, env, minions, count, new_minion }) => {
+      const samples = minions.filter(
+        (minion) =>
+          listedMinions.has(minion) || (listedMinions.size < MINIONS_NAMED && listedMinions.add(minion)),
+      );
+      const affected = [
+        ...samples,
+        ...(count > samples.length ? ['more minions'] : []),
+        ...(new_minion ? ['new minions'] : []),
+      ];
+      const envSuffix = env === undefined ? '' : ` in the environment ${env}`;
+      return `${path}${envSuffix}${affected.length === 0 ? '' : ` for ${affected.join(', ')}`}: ${reason}`;
+    });
+  return [...descriptions, ...(broken.length > MAX_LISTED_PATHS ? ['and more'] : [])].join('; ');
 }

@@ -40,52 +40,52 @@ import { readChange } from './read-change.ts';
 import { createReferenceCache } from './reference-cache.ts';
 import { diffName } from './rows.ts';
 
-const NOTHING = { since: undefined, scopes: [], collections: true, masters: [], minions: [] };
+const EMPTY_QUERY = { since: undefined, scopes: [], collections: true, masters: [], minions: [] };
 /** The minions of master `m` and their collections. `web` is a child of `eu`, and `idle` has no members. */
 const MINIONS = { a: ['web'], b: ['web', 'db'], c: ['db'], d: [] };
 
-function targetOf(scope: string) {
+function toTarget(scope: string) {
   if (scope === 'base' || scope === 'dev') return { ...rootTarget, pillarenv: scope };
   return scope in MINIONS ? minionTarget(scope, 'm') : collectionTarget(scope, 'ann');
 }
 
 /** A value with a marker becomes an outline. The pid is `scope/name`. */
-function draft(scope: string, name: string, plain: unknown, hidden = false): PillarDraft {
+function buildDraft(scope: string, name: string, plain: unknown, hidden = false): PillarDraft {
   const isSecret = hidden || JSON.stringify(plain).includes('"!');
   const value = isSecret
     ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden })
     : fromPlain(plain);
-  return { pid: `${scope}/${name}`, ...targetOf(scope), name, value, isSecret };
+  return { pid: `${scope}/${name}`, ...toTarget(scope), name, value, isSecret };
 }
 
-const create = (...args: Parameters<typeof draft>): Mutation => ({
+const create = (...args: Parameters<typeof buildDraft>): Mutation => ({
   kind: 'pillar.create',
-  record: draft(...args),
+  record: buildDraft(...args),
 });
-const update = (...args: Parameters<typeof draft>): Mutation => {
-  const { pid, value, isSecret } = draft(...args);
+const update = (...args: Parameters<typeof buildDraft>): Mutation => {
+  const { pid, value, isSecret } = buildDraft(...args);
   return { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret };
 };
 const remove = (pid: string): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined });
-const join = (id: string, collections: readonly string[], expect?: 'absent'): Mutation => {
+const putMinion = (id: string, collections: readonly string[], expect?: 'absent'): Mutation => {
   return { kind: 'minion.put', expect, record: { master: 'm', id, collections, registeredBy: 'ann' } };
 };
-const place = (id: string, parentId: string | undefined, expect?: 'absent'): Mutation => {
+const putCollection = (id: string, parentId: string | undefined, expect?: 'absent'): Mutation => {
   return { kind: 'collection.put', expect, record: { id, name: id, parentId, owner: 'ann' } };
 };
-const listEnvs = (envs: readonly string[], expect?: 'absent'): Mutation => {
+const putMaster = (envs: readonly string[], expect?: 'absent'): Mutation => {
   return { kind: 'master.put', expect, record: { id: 'm', envs, tokenIds: [], onUnknownMinion: 'refuse' } };
 };
 const ref = (to: string) => ({ '!ref': to });
 
 const WRITE = { way: 'write', force: false } as const;
-const REVIEWS: Mutation = { kind: 'reviews.switch', isOn: true };
-const demand = (scope: string, name: string, schema: unknown, required = false): Mutation => {
-  const at = { collectionId: scope === 'base' ? undefined : scope, name };
+const ENABLE_REVIEWS: Mutation = { kind: 'reviews.switch', isOn: true };
+const putSchema = (scope: string, name: string, schema: unknown, required = false): Mutation => {
+  const location = { collectionId: scope === 'base' ? undefined : scope, name };
   return {
     kind: 'schema.put',
     expect: 'absent',
-    record: draftSchema(at, { required, schema: fromPlain(schema) }),
+    record: draftSchema(location, { required, schema: fromPlain(schema) }),
   };
 };
 
@@ -105,8 +105,8 @@ function createWriteCheck(
     const change = { mutations, records: await compareRecords(store as Estate['store'], mutations) };
     const { effects } = await compareMinions({ store, references, schemas, clock }, change, verdicts);
     for (const { name, run } of [checks.references, checks.schemas]) {
-      const [found] = await run({} as CheckParts, { actor: {}, effects } as Subject);
-      if (found !== undefined && verdicts[name] === 'refuse') throw found.error;
+      const [finding] = await run({} as CheckParts, { actor: {}, effects } as Subject);
+      if (finding !== undefined && verdicts[name] === 'refuse') throw finding.error;
     }
   };
 }
@@ -117,15 +117,15 @@ async function openEstate(...pillars: Mutation[]) {
   const store = stack.use(await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') }));
   const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 'ann', atMs: 0 });
   await write(
-    listEnvs(['dev'], 'absent'),
-    ...['eu', 'db', 'idle'].map((id) => place(id, undefined, 'absent')),
-    place('web', 'eu', 'absent'),
-    ...Object.entries(MINIONS).map(([id, collections]) => join(id, collections, 'absent')),
+    putMaster(['dev'], 'absent'),
+    ...['eu', 'db', 'idle'].map((id) => putCollection(id, undefined, 'absent')),
+    putCollection('web', 'eu', 'absent'),
+    ...Object.entries(MINIONS).map(([id, collections]) => putMinion(id, collections, 'absent')),
     ...pillars,
   );
   const references = createReferenceCache(store);
   const effects = (...mutations: Mutation[]) => findEffects(store, references, mutations);
-  const owned = stack.move();
+  const resources = stack.move();
   return {
     store,
     references,
@@ -148,7 +148,7 @@ async function openEstate(...pillars: Mutation[]) {
         ...[row.before, row.after].map((value) => (value === undefined ? undefined : toPlain(value))),
         [...row.minions.map((key) => key.slice(2)), ...(row.new_minion ? ['new'] : [])].join(),
       ]),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -162,17 +162,17 @@ test('warns about a new pillar that loses for all its minions, a reference that 
     create('db', 'shell', 'sh'),
   );
   const rule: Mutation = { kind: 'collection.rule', id: 'web', rule: '{}', expect: undefined };
-  const warnings = async (...mutations: Mutation[]) => {
+  const listWarnings = async (...mutations: Mutation[]) => {
     const details: string[] = [];
     const effects = await findEffects(estate.store, estate.references, mutations, {
-      onWarnings: (found) => details.push(...found.map(({ detail }) => detail)),
+      onWarnings: (mergeWarnings) => details.push(...mergeWarnings.map(({ detail }) => detail)),
     });
     // Released clients reject any other field here.
     assert.deepEqual(Object.keys(effects), ['affected', 'changes', 'broken', 'more']);
     return details.map((detail) => detail.split(/[,.] /u)[0]);
   };
   assert.deepEqual(
-    await warnings(
+    await listWarnings(
       rule,
       create('web', 'motd', 'new'),
       create('web', 'shell', 'zsh'),
@@ -181,12 +181,14 @@ test('warns about a new pillar that loses for all its minions, a reference that 
     ['motd', 'app'].map((name) => `${name} in collection web has no effect on its 2 minions`),
   );
   for (const value of [{ db: { user: 'u' } }, { db: { port: null } }])
-    assert.deepEqual(await warnings(rule, create('web', 'app', value)), []);
-  assert.deepEqual(await warnings(create('c', 'app', { db: ref('site'), other: ref('site') })), [
+    assert.deepEqual(await listWarnings(rule, create('web', 'app', value)), []);
+  assert.deepEqual(await listWarnings(create('c', 'app', { db: ref('site'), other: ref('site') })), [
     'the reference at app:db in minion c replaces the whole mapping from collection db instead of merging with it',
   ]);
   const tls = { '!generate': { type: 'certificate', ca: 'internal', names: ['a'], valid: '7300d' } };
-  assert.deepEqual(await warnings(create('base', 'tls', tls)), ['the certificate at tls has valid: 7300d']);
+  assert.deepEqual(await listWarnings(create('base', 'tls', tls)), [
+    'the certificate at tls has valid: 7300d',
+  ]);
 });
 
 test('reports a change once for all the minions it reaches, including through references and environments', async () => {
@@ -206,7 +208,7 @@ test('reports a change once for all the minions it reaches, including through re
   assert.deepEqual(await estate.rows(create('web', 'colonnade_merge', { db: 'deep' })), [
     ['db:ports', undefined, [1, 2], 'a'],
   ]);
-  assert.deepEqual(await estate.rows(join('e', ['db'], 'absent')), [
+  assert.deepEqual(await estate.rows(putMinion('e', ['db'], 'absent')), [
     ['app', undefined, { url: url('one') }, 'e'],
     [COLLECTIONS_KEY, undefined, 'db', 'e'],
   ]);
@@ -221,24 +223,24 @@ test('secrets are masked, and so is a value that becomes one', async () => {
     ['pg:password', SECRET_MASK, SECRET_MASK, 'b,c'],
   ]);
   await estate.write(sealed);
-  const secretsOf = async (mutation: Mutation) =>
+  const listSecretChanges = async (mutation: Mutation) =>
     (await estate.effects(mutation)).changes.map(({ secret }) => secret);
-  assert.deepEqual(await secretsOf(sealed), []);
+  assert.deepEqual(await listSecretChanges(sealed), []);
   assert.deepEqual(
-    await secretsOf(update('db', 'pg', { port: 2, password: { '!sealed': 'ba9876543210' } })),
+    await listSecretChanges(update('db', 'pg', { port: 2, password: { '!sealed': 'ba9876543210' } })),
     ['changed'],
   );
-  assert.deepEqual(await secretsOf(join('c', [])), ['lost', undefined]);
+  assert.deepEqual(await listSecretChanges(putMinion('c', [])), ['lost', undefined]);
 });
 
 test('a whole secret that only moves does not change, although it is encrypted again', async () => {
   const encrypted = (ct_b64: string) => fromPlain({ $enc: { ct_b64 } });
-  const record = { ...draft('eu', 'key', 0), value: encrypted('b2xk'), isSecret: true };
+  const record = { ...buildDraft('eu', 'key', 0), value: encrypted('b2xk'), isSecret: true };
   await using estate = await openEstate(
     { kind: 'pillar.create', record },
     create('web', 'app', { '!secret-ref': 'key' }),
   );
-  const place = { ...targetOf('base'), name: 'key' };
+  const place = { ...toTarget('base'), name: 'key' };
   const move = {
     kind: 'pillar.move',
     pid: record.pid,
@@ -246,10 +248,10 @@ test('a whole secret that only moves does not change, although it is encrypted a
     place,
     value: encrypted('bmV3'),
   } as const;
-  const secretsOf = async (mutation: Mutation) =>
+  const listSecretChanges = async (mutation: Mutation) =>
     (await estate.effects(mutation)).changes.map(({ path, secret }) => `${path} ${secret}`).sort();
-  assert.deepEqual(await secretsOf(move), ['key gained']);
-  assert.deepEqual(await secretsOf({ ...move, isSecret: true }), [
+  assert.deepEqual(await listSecretChanges(move), ['key gained']);
+  assert.deepEqual(await listSecretChanges({ ...move, isSecret: true }), [
     'app changed',
     'key changed',
     'key gained',
@@ -257,11 +259,11 @@ test('a whole secret that only moves does not change, although it is encrypted a
 });
 
 test('reordered keys are not a changed secret, and do not show a value that becomes one', () => {
-  const rowsOf = (before: object, after: object) => {
-    const [was, is] = [before, after].map(
-      (one) => ({ value: fromPlain(one), isSecret: true, isMarked: true }) as Resolution,
+  const diffRows = (before: object, after: object) => {
+    const [previous, current] = [before, after].map(
+      (value) => ({ value: fromPlain(value), isSecret: true, isMarked: true }) as Resolution,
     );
-    return diffName('db', was, is).rows.map(({ shown }) => [
+    return diffName('db', previous, current).rows.map(({ shown }) => [
       shown.path,
       orderedText(shown.before ?? null),
       shown.secret,
@@ -269,7 +271,7 @@ test('reordered keys are not a changed secret, and do not show a value that beco
   };
   const [password, other] = [{ $enc: { stamp: 'a' } }, { $enc: { stamp: 'b' } }];
   const masked = `{"user":"shop","password":"${SECRET_MASK}"}`;
-  assert.deepEqual(rowsOf({ user: 'shop', password }, { password, user: 'shop' }), [
+  assert.deepEqual(diffRows({ user: 'shop', password }, { password, user: 'shop' }), [
     ['db', masked, undefined],
   ]);
   for (const [old, secret] of [
@@ -277,7 +279,7 @@ test('reordered keys are not a changed secret, and do not show a value that beco
     ['hunter2', 'gained'],
     [{ was: 'hunter2' }, 'gained'],
   ])
-    assert.deepEqual(rowsOf({ user: 'shop', password: old }, { password, user: 'shop' }), [
+    assert.deepEqual(diffRows({ user: 'shop', password: old }, { password, user: 'shop' }), [
       ['db:password', `"${SECRET_MASK}"`, secret],
       ['db', masked, undefined],
     ]);
@@ -307,12 +309,12 @@ test('rejects a change that breaks the pillar of an existing or new minion', asy
   await estate.check(update('eu', 'zone', 2));
   await using view = await estate.store.openView();
   const { affected, broken } = await findBroken(view, await readChange(view, []), await estate.references());
-  assert.deepEqual([affected, broken.map((one) => one.path)], [2, ['site:1']]);
+  assert.deepEqual([affected, broken.map((reference) => reference.path)], [2, ['site:1']]);
 });
 
 test('rejects a cycle, an exponential chain and a long chain, even in a scope without minions', async () => {
   await using estate = await openEstate();
-  const chain = (length: number, link: (to: object) => unknown) =>
+  const buildChain = (length: number, link: (to: object) => unknown) =>
     Object.fromEntries(
       Array.from({ length }, (_, i) => [`k${i}`, i === 0 ? 'x'.repeat(99) : link(ref(`x:k${i - 1}`))]),
     );
@@ -323,7 +325,7 @@ test('rejects a cycle, an exponential chain and a long chain, even in a scope wi
         create(
           scope,
           'x',
-          chain(30, (to) => [to, to]),
+          buildChain(30, (to) => [to, to]),
         ),
       ),
       /bytes/u,
@@ -333,7 +335,7 @@ test('rejects a cycle, an exponential chain and a long chain, even in a scope wi
         create(
           scope,
           'x',
-          chain(10_000, (to) => to),
+          buildChain(10_000, (to) => to),
         ),
       ),
       /are chained together/u,
@@ -343,18 +345,19 @@ test('rejects a cycle, an exponential chain and a long chain, even in a scope wi
 
 test('reads no minions for a write that no reference or schema depends on', async () => {
   await using estate = await openEstate(create('base', 'db', 1), create('base', 'ntp', 1));
-  const asked: string[] = [];
+  const storeCalls: string[] = [];
   const store = new Proxy(estate.store, {
-    get: (real, name) => asked.push(String(name)) && Reflect.get(real, name),
+    get: (real, name) => storeCalls.push(String(name)) && Reflect.get(real, name),
   });
   const check = createWriteCheck(store, createReferenceCache(store));
   await check([remove('base/db')]);
-  assert.deepEqual(asked, ['pickPillars', 'listOutlines', 'hasSchemas']);
+  assert.deepEqual(storeCalls, ['pickPillars', 'listOutlines', 'hasSchemas']);
   await estate.write(create('base', 'motd', ref('db')));
   await check([remove('base/ntp')]);
-  await estate.write(REVIEWS, demand('base', 'motd', true));
-  for (const one of [remove('base/ntp'), listEnvs(['dev']), place('web', 'eu')]) await check([one]);
-  assert.ok(!asked.includes('openView'));
+  await estate.write(ENABLE_REVIEWS, putSchema('base', 'motd', true));
+  for (const mutation of [remove('base/ntp'), putMaster(['dev']), putCollection('web', 'eu')])
+    await check([mutation]);
+  assert.ok(!storeCalls.includes('openView'));
 });
 
 test('a pillar whose grain is missing is shown with a placeholder, and leaves the digest as it was', async () => {
@@ -362,16 +365,16 @@ test('a pillar whose grain is missing is shown with a placeholder, and leaves th
     create('idle', 'sudoers', { users: ['ed'], site: ref('colonnade:grains:site') }),
     create('idle', 'motd', 'hi'),
   );
-  const effects = await estate.effects(join('d', ['idle']));
+  const effects = await estate.effects(putMinion('d', ['idle']));
   const sudoers = effects.changes.find(({ path }) => path === 'sudoers');
   assert.deepEqual(toPlain(sudoers?.after ?? null), { users: ['ed'], site: `\${colonnade:grains:site}` });
   assert.equal(effects.broken[0]?.path, 'sudoers:site');
-  const digestOfOnly = (path: string) =>
+  const digestPath = (path: string) =>
     digestOf([], { ...effects, changes: effects.changes.filter((row) => row.path === path) }, []);
-  assert.equal(digestOf([], effects, []), digestOfOnly('motd'));
+  assert.equal(digestOf([], effects, []), digestPath('motd'));
   const copy = { ...effects, changes: effects.changes.map((row) => ({ ...row })) };
-  assert.equal(digestOf([], copy, []), digestOfOnly('motd'));
-  assert.notEqual(digestOf([], effects, []), digestOfOnly('none'));
+  assert.equal(digestOf([], copy, []), digestPath('motd'));
+  assert.notEqual(digestOf([], effects, []), digestPath('none'));
 });
 
 test('the effects match the difference between full merges before and after the write', async () => {
@@ -382,8 +385,8 @@ test('the effects match the difference between full merges before and after the 
     assert.ok(minion);
     const tree = createCollectionTree(await store.listCollections());
     const { scopes } = resolveScopes('auto', minion, tree);
-    const read = await store.snapshot({ ...NOTHING, scopes });
-    const keys = layeredKeys(mergeScopes(scopes, (scope) => read.scopes.get(scope) ?? []));
+    const snapshot = await store.snapshot({ ...EMPTY_QUERY, scopes });
+    const keys = layeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
     const find = (name: string) => keys.find((key) => key.name === name);
     const resolver = createResolver(find, { facts: factsOf('m', id), mostFaults: 100 });
     const values = new Map(
@@ -398,13 +401,15 @@ test('the effects match the difference between full merges before and after the 
     fc.nat(2),
     fc.nat(2),
     name.map(ref),
-    name.map((one) => ref(`${one}:k`)),
+    name.map((target) => ref(`${target}:k`)),
   );
   const value = fc.dictionary(fc.constantFrom('k', 'l'), leaf, { noNullPrototype: true });
   const strategy = fc.constantFrom('deep', 'whole');
   const options = fc
     .tuple(fc.dictionary(name, strategy, { noNullPrototype: true }), fc.option(strategy, { freq: 2 }))
-    .map(([named, fallback]) => (fallback === null ? named : { ...named, '*': { default: fallback } }));
+    .map(([strategies, fallback]) =>
+      fallback === null ? strategies : { ...strategies, '*': { default: fallback } },
+    );
   const step = fc.oneof(
     {
       weight: 4,
@@ -416,17 +421,19 @@ test('the effects match the difference between full merges before and after the 
       ),
     },
     fc.tuple(scope, fc.constant('colonnade_merge'), fc.option(options), fc.constant(false)),
-    fc.shuffledSubarray(['eu', 'web', 'db']).map((collections) => join('b', collections)),
-    fc.constantFrom(undefined, 'eu', 'db').map((parent) => place('web', parent)),
+    fc.shuffledSubarray(['eu', 'web', 'db']).map((collections) => putMinion('b', collections)),
+    fc.constantFrom(undefined, 'eu', 'db').map((parent) => putCollection('web', parent)),
   );
-  let made = 0;
-  for (const one of fc.sample(step, generatedCases(1500))) {
-    let mutation = one as Mutation;
-    if (Array.isArray(one)) {
-      const [at, called, plain, hidden] = one;
-      const { pid: _, ...record } = draft(at, called, plain ?? {}, hidden);
-      const { pid } = (await store.findPillar(record.tgtType, record.tgtId, called, record.pillarenv)) ?? {};
-      if (pid === undefined) mutation = { kind: 'pillar.create', record: { ...record, pid: `p${made++}` } };
+  let appliedCount = 0;
+  for (const sample of fc.sample(step, generatedCases(1500))) {
+    let mutation = sample as Mutation;
+    if (Array.isArray(sample)) {
+      const [scopeName, pillarName, plain, hidden] = sample;
+      const { pid: _, ...record } = buildDraft(scopeName, pillarName, plain ?? {}, hidden);
+      const { pid } =
+        (await store.findPillar(record.tgtType, record.tgtId, pillarName, record.pillarenv)) ?? {};
+      if (pid === undefined)
+        mutation = { kind: 'pillar.create', record: { ...record, pid: `p${appliedCount++}` } };
       else
         mutation =
           plain === null
@@ -443,32 +450,33 @@ test('the effects match the difference between full merges before and after the 
     const before = await Promise.all(Object.keys(MINIONS).map(mergeWhole));
     await estate.write(mutation);
     for (const [i, id] of Object.keys(MINIONS).entries()) {
-      const [old, now] = [before[i] as (typeof before)[number], await mergeWhole(id)];
-      const pathsOf = ({ faults }: typeof now) =>
-        new Set(faults.map((fault) => showPath(fault.path, fault.name)));
+      const [previous, current] = [before[i] as (typeof before)[number], await mergeWhole(id)];
+      const collectBrokenPaths = ({ faults }: typeof current) =>
+        new Set(faults.map((problem) => showPath(problem.path, problem.name)));
       const isOwn = ({ minions }: { minions: string[] }) => minions.includes(`m/${id}`);
       assert.deepEqual(
         new Set(broken.filter(isOwn).map((row) => row.path)),
-        pathsOf(now).difference(pathsOf(old)),
+        collectBrokenPaths(current).difference(collectBrokenPaths(previous)),
       );
       // A reference that breaks is not listed again as a value that becomes null.
-      const breaking = pathsOf(now).difference(pathsOf(old));
+      const breaking = collectBrokenPaths(current).difference(collectBrokenPaths(previous));
       const rows = NAMES.flatMap(
-        (called) => diffName(called, old.values.get(called), now.values.get(called)).rows,
+        (pillarName) =>
+          diffName(pillarName, previous.values.get(pillarName), current.values.get(pillarName)).rows,
       ).filter(({ shown }) => !breaking.has(shown.path));
       assert.deepEqual(
         new Set(changes.filter(isOwn).map((row) => [row.path, row.before, row.after])),
         new Set([
           ...rows.map(({ shown }) => [shown.path, shown.before, shown.after]),
-          ...Array.from(old.collections.difference(now.collections), (left) => [
+          ...Array.from(previous.collections.difference(current.collections), (left) => [
             COLLECTIONS_KEY,
             left,
             undefined,
           ]),
-          ...Array.from(now.collections.difference(old.collections), (got) => [
+          ...Array.from(current.collections.difference(previous.collections), (joined) => [
             COLLECTIONS_KEY,
             undefined,
-            got,
+            joined,
           ]),
         ]),
       );
@@ -482,13 +490,13 @@ test('the effects show the collections that minions join and leave, even if thos
     (await estate.effects(mutation)).changes.map(
       ({ path, before = '', after = '', minions }) => `${path} ${before}>${after} ${minions}`,
     );
-  assert.deepEqual(await rows(join('c', ['web'])), [
+  assert.deepEqual(await rows(putMinion('c', ['web'])), [
     'colonnade:collections db> m/c',
     'colonnade:collections >eu m/c',
     'colonnade:collections >web m/c',
   ]);
-  assert.deepEqual(await rows(place('db', 'eu')), ['colonnade:collections >eu m/c']);
-  assert.deepEqual(await rows(join('b', ['db', 'eu', 'web'])), []);
+  assert.deepEqual(await rows(putCollection('db', 'eu')), ['colonnade:collections >eu m/c']);
+  assert.deepEqual(await rows(putMinion('b', ['db', 'eu', 'web'])), []);
 });
 
 const DEEP = { '*': { default: 'deep' } };
@@ -499,22 +507,25 @@ test('a default strategy affects every name that has no entry of its own, in any
     create('base', 'colonnade_merge', { ntp: 'whole' }),
     create('idle', 'colonnade_merge', DEEP),
   );
-  const changed = async (mutation: Mutation) =>
+  const listChanges = async (mutation: Mutation) =>
     (await estate.effects(mutation)).changes.map(({ path, minions }) => `${path} ${minions}`);
   for (const scope of ['web', 'a']) {
-    assert.deepEqual(await changed(create(scope, 'colonnade_merge', DEEP)), ['app:port m/a']);
-    assert.deepEqual(await changed(create(scope, 'colonnade_merge', { '*': 'deep' })), []);
+    assert.deepEqual(await listChanges(create(scope, 'colonnade_merge', DEEP)), ['app:port m/a']);
+    assert.deepEqual(await listChanges(create(scope, 'colonnade_merge', { '*': 'deep' })), []);
   }
-  assert.deepEqual(await changed(join('a', ['web', 'idle'])), ['app:port m/a', `${COLLECTIONS_KEY} m/a`]);
+  assert.deepEqual(await listChanges(putMinion('a', ['web', 'idle'])), [
+    'app:port m/a',
+    `${COLLECTIONS_KEY} m/a`,
+  ]);
 });
 
 test('removing a default strategy is checked against references and schemas', async () => {
   await using estate = await openEstate(
-    REVIEWS,
+    ENABLE_REVIEWS,
     create('base', 'colonnade_merge', DEEP),
     create('base', 'app', { port: 1 }),
     create('web', 'app', { user: 2 }),
-    demand('base', 'app', { required: ['port'] }),
+    putSchema('base', 'app', { required: ['port'] }),
   );
   await assert.rejects(estate.check(remove('base/colonnade_merge')), /app/u);
   await estate.write(create('base', 'url', ref('app:port')));
@@ -525,13 +536,13 @@ const PORT = { properties: { port: { type: 'integer' } } };
 
 test('a schema applies to the merged value, across overrides, references, environments and memberships', async () => {
   await using estate = await openEstate(
-    REVIEWS,
+    ENABLE_REVIEWS,
     create('base', 'net', { port: 80 }),
     create('base', 'app', { port: ref('net:port') }),
     create('db', 'app', { user: 'pg' }),
     create('d', 'app', { port: 'http' }),
-    demand('eu', 'app', { ...PORT, additionalProperties: false }),
-    demand('idle', 'tls', true, true),
+    putSchema('eu', 'app', { ...PORT, additionalProperties: false }),
+    putSchema('idle', 'tls', true, true),
   );
   const { misfits } = estate;
   assert.deepEqual(await misfits(create('a', 'app', { port: '80' })), ['app:port | collection eu | a']);
@@ -540,23 +551,23 @@ test('a schema applies to the merged value, across overrides, references, enviro
   assert.deepEqual(await misfits(create('dev', 'net', { port: 'x' })), [
     'app:port in dev | collection eu | a',
   ]);
-  assert.deepEqual(await misfits(join('d', ['web'])), ['app:port | collection eu | d']);
-  assert.deepEqual(await misfits(place('db', 'eu')), ['app:user | collection eu | c']);
-  assert.deepEqual(await misfits(join('c', ['db', 'idle'])), ['tls | collection idle | c']);
-  assert.deepEqual(await misfits(join('c', ['db', 'idle']), create('c', 'tls', 1)), []);
-  assert.deepEqual(await misfits(join('c', ['idle']), create('c', 'tls', 1, true)), [
+  assert.deepEqual(await misfits(putMinion('d', ['web'])), ['app:port | collection eu | d']);
+  assert.deepEqual(await misfits(putCollection('db', 'eu')), ['app:user | collection eu | c']);
+  assert.deepEqual(await misfits(putMinion('c', ['db', 'idle'])), ['tls | collection idle | c']);
+  assert.deepEqual(await misfits(putMinion('c', ['db', 'idle']), create('c', 'tls', 1)), []);
+  assert.deepEqual(await misfits(putMinion('c', ['idle']), create('c', 'tls', 1, true)), [
     'tls | collection idle | c',
   ]);
-  assert.deepEqual(await misfits(demand('base', 'app', PORT)), ['app:port | base | d']);
+  assert.deepEqual(await misfits(putSchema('base', 'app', PORT)), ['app:port | base | d']);
 });
 
 test('only new violations are rejected, even among many old ones, and a new minion may lack keys', async () => {
   const many = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`k${i}`, 'old']));
   await using estate = await openEstate(
-    REVIEWS,
+    ENABLE_REVIEWS,
     create('base', 'ports', { ...many, z: 1 }),
-    demand('base', 'ports', { additionalProperties: { type: 'integer' } }),
-    demand('base', 'absent', true, true),
+    putSchema('base', 'ports', { additionalProperties: { type: 'integer' } }),
+    putSchema('base', 'absent', true, true),
     ...Object.keys(MINIONS).map((id) => create(id, 'host', { name: id })),
     create('base', 'host', {}),
   );
@@ -565,61 +576,67 @@ test('only new violations are rejected, even among many old ones, and a new mini
   assert.deepEqual(await misfits(update('base', 'ports', { ...many, z: 'x' })), [
     'ports:z | base | a,b,c,d,new',
   ]);
-  assert.deepEqual(await misfits(demand('base', 'host', { required: ['name'] }, true)), []);
-  assert.deepEqual(await misfits(demand('base', 'host', { required: ['name'] }), remove('a/host')), [
+  assert.deepEqual(await misfits(putSchema('base', 'host', { required: ['name'] }, true)), []);
+  assert.deepEqual(await misfits(putSchema('base', 'host', { required: ['name'] }), remove('a/host')), [
     'host | base | a',
   ]);
   const options = { schemas, signal: new AbortController().signal };
-  const present = await findAllMisfits(store, references, ({ name }) => name === 'absent', options);
+  const violations = await findAllMisfits(store, references, ({ name }) => name === 'absent', options);
   assert.deepEqual(
-    present.map(({ path, count }) => [path, count]),
+    violations.map(({ path, count }) => [path, count]),
     [['absent', 4]],
   );
 });
 
 test('secrets count as valid strings, and facts come from the real minion', async () => {
   const secret = { '!secret': null };
-  const whole = { ...draft('base', 'licence', { $enc: { ct_b64: 'AA' } }), isSecret: true };
+  const wholeSecret = { ...buildDraft('base', 'licence', { $enc: { ct_b64: 'AA' } }), isSecret: true };
   const pin = { type: 'string', pattern: '^[0-9]{4}$' };
-  await using estate = await openEstate(REVIEWS);
-  const judge = (schema: unknown, value: unknown) =>
-    estate.misfits(demand('db', 'x', schema), create('db', 'x', value));
+  await using estate = await openEstate(ENABLE_REVIEWS);
+  const validate = (schema: unknown, value: unknown) =>
+    estate.misfits(putSchema('db', 'x', schema), create('db', 'x', value));
   const keys = Array.from({ length: 12 }, () => secret);
-  assert.deepEqual(await judge({ items: pin, uniqueItems: true }, [...keys, 'no']), [
+  assert.deepEqual(await validate({ items: pin, uniqueItems: true }, [...keys, 'no']), [
     'x:12 | collection db | b,c',
   ]);
   assert.deepEqual(
-    await judge({ anyOf: [{ properties: { pin } }, { required: ['key'] }] }, { pin: secret }),
+    await validate({ anyOf: [{ properties: { pin } }, { required: ['key'] }] }, { pin: secret }),
     [],
   );
-  assert.deepEqual(await judge({ required: ['pin', 'user'] }, { pin: secret }), ['x | collection db | b,c']);
+  assert.deepEqual(await validate({ required: ['pin', 'user'] }, { pin: secret }), [
+    'x | collection db | b,c',
+  ]);
   const name = { '!text': ['$', '{colonnade:master}-$', '{colonnade:host}'].join('') };
   assert.deepEqual(
-    await estate.misfits(demand('base', 'x', { pattern: '^m-[a-d]$' }), create('base', 'x', name)),
+    await estate.misfits(putSchema('base', 'x', { pattern: '^m-[a-d]$' }), create('base', 'x', name)),
     [],
   );
-  assert.deepEqual(await judge({ const: 'other' }, name), ['x | collection db | b,c']);
+  assert.deepEqual(await validate({ const: 'other' }, name), ['x | collection db | b,c']);
   assert.deepEqual(
-    await judge({ properties: { 80: pin } }, { '!int 80': { '!int': '18446744073709551615' } }),
+    await validate({ properties: { 80: pin } }, { '!int 80': { '!int': '18446744073709551615' } }),
     ["x:'80' | collection db | b,c"],
   );
-  const licence = demand('base', 'licence', { type: 'object', required: ['key'] }, true);
-  assert.deepEqual(await estate.misfits(licence, { kind: 'pillar.create', record: whole }), []);
+  const licence = putSchema('base', 'licence', { type: 'object', required: ['key'] }, true);
+  assert.deepEqual(await estate.misfits(licence, { kind: 'pillar.create', record: wholeSecret }), []);
 });
 
 test('a schema rejects a forced write, but not an automatic one', async () => {
-  await using estate = await openEstate(REVIEWS, demand('web', 'app', PORT, true), create('a', 'app', {}));
+  await using estate = await openEstate(
+    ENABLE_REVIEWS,
+    putSchema('web', 'app', PORT, true),
+    create('a', 'app', {}),
+  );
   const bad = update('a', 'app', { port: 'x' });
   const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
   await assert.rejects(estate.check(bad), { code: 'unprocessable', message });
-  const check = (mutation: Mutation, ...asked: Parameters<typeof verdictsOf>) =>
-    createWriteCheck(estate.store, estate.references, verdictsOf(...asked))([mutation]);
+  const check = (mutation: Mutation, ...args: Parameters<typeof verdictsOf>) =>
+    createWriteCheck(estate.store, estate.references, verdictsOf(...args))([mutation]);
   await assert.rejects(check(bad, 'pillar', { ...WRITE, force: true }), { message });
   await check(bad, 'pillar', { ...WRITE, way: 'emergency' });
-  await assert.rejects(estate.check(join('e', ['web'], 'absent')), {
+  await assert.rejects(estate.check(putMinion('e', ['web'], 'absent')), {
     message: /app is required, but missing/u,
   });
-  await check(join('e', ['web'], 'absent'), 'automatic', WRITE);
+  await check(putMinion('e', ['web'], 'absent'), 'automatic', WRITE);
   await check(
     { kind: 'minion.ruled', master: 'm', id: 'd', expect: undefined, collections: ['web'] },
     'rule',
@@ -629,8 +646,8 @@ test('a schema rejects a forced write, but not an automatic one', async () => {
 
 test('a broken reference cannot be used to slip in an invalid value', async () => {
   await using estate = await openEstate(
-    REVIEWS,
-    demand('base', 'app', PORT),
+    ENABLE_REVIEWS,
+    putSchema('base', 'app', PORT),
     create('a', 'app', { port: 'many', x: ref('later') }),
     create('c', 'app', { port: ref('later') }),
   );
@@ -643,56 +660,67 @@ test('a broken reference cannot be used to slip in an invalid value', async () =
 
 test('a stricter schema, a moved collection and a new environment are checked', async () => {
   await using estate = await openEstate(
-    REVIEWS,
-    demand('eu', 'app', PORT),
+    ENABLE_REVIEWS,
+    putSchema('eu', 'app', PORT),
     create('a', 'app', { port: 80 }),
     create('c', 'app', { port: 'http' }),
     create('dev', 'app', { port: 'http' }),
   );
-  await estate.write(listEnvs([]));
-  const stricter = demand('eu', 'app', { properties: { port: { minimum: 1024 } } });
+  await estate.write(putMaster([]));
+  const stricter = putSchema('eu', 'app', { properties: { port: { minimum: 1024 } } });
   await assert.rejects(estate.check(stricter), { message: /app:port must be >= 1024.*\(m\/a\)/u });
-  await assert.rejects(estate.check(place('db', 'eu')), { message: /must be integer.*\(m\/c\)/u });
-  await assert.rejects(estate.check(listEnvs(['dev'])), { message: /must be integer.*m\/b/u });
+  await assert.rejects(estate.check(putCollection('db', 'eu')), { message: /must be integer.*\(m\/c\)/u });
+  await assert.rejects(estate.check(putMaster(['dev'])), { message: /must be integer.*m\/b/u });
 });
 
 test('validates all values, even when they exceed one batch', async () => {
   const large = (id: string) => create(id, 'app', { port: 'http', text: id.repeat(100 * 1024) });
-  await using estate = await openEstate(REVIEWS, ...Object.keys(MINIONS).map(large));
-  assert.deepEqual(await estate.misfits(demand('base', 'app', PORT)), ['app:port | base | a,b,c,d']);
+  await using estate = await openEstate(ENABLE_REVIEWS, ...Object.keys(MINIONS).map(large));
+  assert.deepEqual(await estate.misfits(putSchema('base', 'app', PORT)), ['app:port | base | a,b,c,d']);
 });
 
 test("shows each minion's own grain values, and an inventory affects only its own minion", async () => {
-  const tell = (id: string, site: string, expect?: 'absent'): Mutation => {
+  const putInventory = (id: string, site: string, expect?: 'absent'): Mutation => {
     const facts = { properties: { grains: { site } } };
     return { kind: 'inventory.put', expect, record: { master: 'm', id, facts } };
   };
-  await using estate = await openEstate(tell('a', 'fra', 'absent'), tell('b', 'ams', 'absent'));
-  const shown = async (...mutations: Mutation[]) =>
+  await using estate = await openEstate(
+    putInventory('a', 'fra', 'absent'),
+    putInventory('b', 'ams', 'absent'),
+  );
+  const listChanges = async (...mutations: Mutation[]) =>
     (await estate.effects(...mutations)).changes
       .map((row) => `${row.minions} ${row.path} ${row.after}`)
       .sort();
   const pillars = [create('web', 'site', ref('colonnade:grains:site')), create('web', 'copy', ref('site'))];
-  assert.deepEqual(await shown(...pillars), ['m/a copy fra', 'm/a site fra', 'm/b copy ams', 'm/b site ams']);
+  assert.deepEqual(await listChanges(...pillars), [
+    'm/a copy fra',
+    'm/a site fra',
+    'm/b copy ams',
+    'm/b site ams',
+  ]);
   await assert.rejects(estate.check(create('db', 'zone', ref('colonnade:grains:site'))), /m\/c/u);
   await estate.write(...pillars);
-  assert.deepEqual(await shown(tell('a', 'lon'), tell('b', 'ams')), ['m/a copy lon', 'm/a site lon']);
+  assert.deepEqual(await listChanges(putInventory('a', 'lon'), putInventory('b', 'ams')), [
+    'm/a copy lon',
+    'm/a site lon',
+  ]);
 });
 
 test('effects are described by the collections that they cover completely', async () => {
   await using estate = await openEstate(
-    ...['e', 'f'].map((id) => join(id, ['web'], 'absent')),
+    ...['e', 'f'].map((id) => putMinion(id, ['web'], 'absent')),
     create('a', 'port', 1),
     create('d', 'port', 1),
   );
   const coverage = async (...mutations: Mutation[]) => {
     const { store, references } = estate;
-    let coverageOf: CoverageOf | undefined;
-    const onCoverage = (found: CoverageOf) => {
-      coverageOf = found;
+    let getCoverage: CoverageOf | undefined;
+    const onCoverage = (lookup: CoverageOf) => {
+      getCoverage = lookup;
     };
     const effects = await findEffects(store, references, mutations, { onCoverage });
-    return viewOutcome(effects, { coverageOf })?.coverage;
+    return viewOutcome(effects, { coverageOf: getCoverage })?.coverage;
   };
   const [web, db] = [
     { id: 'web', count: 4 },

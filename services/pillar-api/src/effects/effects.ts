@@ -54,7 +54,7 @@ export type Watcher = {
   prepare(pillars: readonly PillarRecord[]): Promise<void>;
   identify: Convert;
   wants(member: Member): boolean;
-  add(member: Member, shown: readonly Outcome[], exact: readonly Outcome[]): void;
+  add(member: Member, shownOutcomes: readonly Outcome[], exactOutcomes: readonly Outcome[]): void;
   /** Receives the rows of memberships that the effects leave out, for all minions. */
   addUnlisted?(minion: string, joined: readonly Outcome[]): void;
 };
@@ -75,7 +75,7 @@ type Options = {
   /** Called with the names that the reported problems depend on. */
   onDependencies?(dependencies: Dependencies): void;
   /** Not called if the change names only a few minions. */
-  onCoverage?: ((coverageOf: CoverageOf) => void) | undefined;
+  onCoverage?: ((getCoverage: CoverageOf) => void) | undefined;
   /** Called with the written pillars that lose, or that hide a mapping or are hidden by one. */
   onWarnings?: ((warnings: MergeWarning[]) => void) | undefined;
   /** Checks whether any written pillar loses. By default, only new ones in collections with a rule are checked. */
@@ -86,7 +86,7 @@ type Options = {
 };
 
 /** The options of a search for the problems that the estate already has. */
-type Search = {
+type SearchOptions = {
   /** Compares against an estate without pillars, so that every problem counts as new. */
   fromNothing?: boolean;
   within?: readonly string[] | undefined;
@@ -95,9 +95,9 @@ type Search = {
 };
 
 /** MongoDB keeps a view's snapshot for one minute. */
-const LONGEST_MS = 60_000;
+const COMPARE_TIMEOUT_MS = 60_000;
 /** The comparison yields to other requests after this many milliseconds. */
-const TURN_MS = 10;
+const YIELD_INTERVAL_MS = 10;
 const NO_SCOPE: Scope = new Map();
 
 /**
@@ -114,10 +114,10 @@ export async function findEffects(
 ): Promise<Effects> {
   await using view = await store.openView();
   const change = await readChange(view, mutations);
-  const held = options.schemas && (await readSchemaChange(view, mutations, change));
-  const graphs = [await references(), graphOf(change)];
-  options.onDependencies?.(findDependencies(change, graphs, held));
-  return await compareAll(view, change, graphs, options, held);
+  const schemaChange = options.schemas && (await readSchemaChange(view, mutations, change));
+  const graphs = [await references(), buildChangeGraph(change)];
+  options.onDependencies?.(findDependencies(change, graphs, schemaChange));
+  return await compareAll(view, change, graphs, options, schemaChange);
 }
 
 /**
@@ -140,11 +140,11 @@ export async function findWholePillars(
   if (members.length === 0) return members;
 
   const names = await readNames(view, change, members);
-  const among = members.map(({ minion }) => minionEnv(minion.id, minion.master));
-  const graphs = [await references(), graphOf(change)];
+  const minionScopes = members.map(({ minion }) => minionEnv(minion.id, minion.master));
+  const graphs = [await references(), buildChangeGraph(change)];
   await compareAll(view, { ...change, names: [...names] }, graphs, {
     fromNothing: true,
-    among,
+    among: minionScopes,
     watch: () => watcher,
   });
   return members;
@@ -155,9 +155,9 @@ async function readNames(view: EstateView, change: EstateChange, members: readon
   const { tree, envs } = change.fleets[1];
   const scopes = new Set([BASE_ENV]);
   for (const { minion, collections: sides } of members) {
-    const listed = envs.get(minion.master) ?? [];
-    const placed = { ...minion, collections: sides[1].filter((id) => tree.get(id)) };
-    for (const scope of [...resolveScopes(AUTO_ENV, placed, tree, listed).scopes, ...listed])
+    const masterEnvs = envs.get(minion.master) ?? [];
+    const updatedMinion = { ...minion, collections: sides[1].filter((id) => tree.get(id)) };
+    for (const scope of [...resolveScopes(AUTO_ENV, updatedMinion, tree, masterEnvs).scopes, ...masterEnvs])
       scopes.add(scope);
   }
   const names = new Set(namesOf(change.pillars.added));
@@ -167,7 +167,7 @@ async function readNames(view: EstateView, change: EstateChange, members: readon
   return names;
 }
 
-function graphOf({ pillars }: EstateChange): Graph {
+function buildChangeGraph({ pillars }: EstateChange): Graph {
   const graph = createGraph();
   for (const pillar of pillars.added) addPillar(graph, pillar);
   return graph;
@@ -183,7 +183,7 @@ export async function findBroken(
   view: EstateView,
   estate: EstateChange,
   graph: Graph,
-  options: Pick<Search, 'within' | 'onBroken'> = {},
+  options: Pick<SearchOptions, 'within' | 'onBroken'> = {},
 ): Promise<Effects> {
   const { within = [BASE_ENV] } = options;
   const names =
@@ -205,32 +205,32 @@ export async function findAllMisfits(
 ): Promise<Misfit[]> {
   await using view = await store.openView();
   const change = await readChange(view, []);
-  const held = compareSchemas([[], (await readSchemas(view)).filter(isWanted)], change);
-  const all = { ...options, fromNothing: true, onlyMisfits: true };
-  return (await compareAll(view, change, [await references()], all, held)).misfits ?? [];
+  const schemaChange = compareSchemas([[], (await readSchemas(view)).filter(isWanted)], change);
+  const searchOptions = { ...options, fromNothing: true, onlyMisfits: true };
+  return (await compareAll(view, change, [await references()], searchOptions, schemaChange)).misfits ?? [];
 }
 
 async function compareAll(
   view: EstateView,
   change: EstateChange,
   graphs: readonly Graph[],
-  options: Options & Search,
-  held: SchemaChange = NO_SCHEMAS,
+  options: Options & SearchOptions,
+  schemaChange: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
   const { firstBroken = false, fromNothing = false, onlyMisfits = false, among, signal } = options;
   const tally = createTally();
   const pause = createPause(signal);
-  const judge = createJudge(options.schemas, tally, pause);
+  const validator = createJudge(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
   const onlyBroken = watcher === undefined && (firstBroken || fromNothing || onlyMisfits);
   // A search lists all of its minions' names, so any other referrer belongs to other minions.
   const affected = [
     ...(fromNothing ? change.names : follow(graphs, 'referrers', change.names)),
-    ...held.moved,
+    ...schemaChange.moved,
   ];
-  const mayBreak = (name: string) =>
-    held.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
-  const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || mayBreak(name))));
+  const canBreak = (name: string) =>
+    schemaChange.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
+  const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || canBreak(name))));
   const findsMemberships = !onlyBroken && !fromNothing && (change.movesScopes || change.minions[1].size > 0);
   if (names.size === 0 && !findsMemberships) return tally.result();
 
@@ -241,42 +241,45 @@ async function compareAll(
     return [fromNothing ? new Map() : before, after];
   };
   const { removed, added } = change.pillars;
-  const changed = new Set([...removed, ...added].map(({ pillarenv }) => pillarenv).concat(held.changed));
+  const changed = new Set(
+    [...removed, ...added].map(({ pillarenv }) => pillarenv).concat(schemaChange.changed),
+  );
   const sides = both(change.fleets, ({ tree, envs }, i) => ({
     tree,
     envs,
     scopes: new Map<string, Scope>(),
-    schemas: held.sides[i],
+    schemas: schemaChange.sides[i],
   }));
   const [loaded, loadedFor] = [new Set<string>(), new Set<string>()];
   /** Reads the shared scopes of the members of these collections, unless they have been read. */
   const load = async (collections: readonly string[]) => {
-    const fresh = new Set(collections).difference(loadedFor);
-    for (const id of fresh) loadedFor.add(id);
-    const unread = [...sharedScopesOf(change.fleets, fresh).difference(loaded)];
+    const newCollections = new Set(collections).difference(loadedFor);
+    for (const id of newCollections) loadedFor.add(id);
+    const unread = [...sharedScopesOf(change.fleets, newCollections).difference(loaded)];
     for (const scope of unread) loaded.add(scope);
-    for (const [i, found] of (await read(unread)).entries())
-      for (const [scope, pillars] of found) sides[i]?.scopes.set(scope, pillars);
+    for (const [i, scopes] of (await read(unread)).entries())
+      for (const [scope, pillars] of scopes) sides[i]?.scopes.set(scope, pillars);
   };
-  const collectionsOf = (members: readonly Member[]) =>
+  const listCollections = (members: readonly Member[]) =>
     members.flatMap(({ collections }) => collections.flat());
   const changedShared = keepShared(change.fleets, changed);
-  const supposed = watcher?.supposed.filter(watcher.wants) ?? [];
-  await load([...collectionsIn(changedShared), ...collectionsOf(supposed)]);
-  const question = { sides, names, graphs, changed: fromNothing ? loaded : changed, onlyBroken };
+  const hypotheticalMembers = watcher?.supposed.filter(watcher.wants) ?? [];
+  await load([...collectionsIn(changedShared), ...listCollections(hypotheticalMembers)]);
+  const comparerOptions = { sides, names, graphs, changed: fromNothing ? loaded : changed, onlyBroken };
   // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
-  const asShown = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
+  const toDisplayLayer = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
   const comparer = createComparer({
-    ...question,
-    convert: change.reencrypted.size > 0 ? asShown : undefined,
+    ...comparerOptions,
+    convert: change.reencrypted.size > 0 ? toDisplayLayer : undefined,
   });
-  const exact = watcher && createComparer({ ...question, convert: watcher.identify, isExact: true });
-  const watch = (member: Member, shown: Outcome[], own?: Both<Scope>, grains?: Both<ValueObject>) => {
-    if (exact === undefined || !watcher?.wants(member)) return;
-    const groups = exact.groupsOf(member.collections, member.minion.master);
-    watcher.add(member, shown, exact.compare(groups, own, grains));
+  const exactComparer =
+    watcher && createComparer({ ...comparerOptions, convert: watcher.identify, isExact: true });
+  const watch = (member: Member, outcomes: Outcome[], ownScope?: Both<Scope>, grains?: Both<ValueObject>) => {
+    if (exactComparer === undefined || !watcher?.wants(member)) return;
+    const groups = exactComparer.groupsOf(member.collections, member.minion.master);
+    watcher.add(member, outcomes, exactComparer.compare(groups, ownScope, grains));
   };
-  for (const member of supposed) {
+  for (const member of hypotheticalMembers) {
     watch(member, []);
     await pause();
   }
@@ -289,20 +292,23 @@ async function compareAll(
     await pause();
   }
   tally.add('nobody', runaways);
-  const ofNew = comparer.compare(comparer.groupsOf([[], []]));
-  tally.add('new', ofNew);
-  await judge.judgeNew(ofNew);
+  const newMinionOutcomes = comparer.compare(comparer.groupsOf([[], []]));
+  tally.add('new', newMinionOutcomes);
+  await validator.judgeNew(newMinionOutcomes);
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
   const hidesMemberships = options.compatibility === '0.4';
   const compareMemberships = createMembershipComparer(both(sides, ({ tree }) => tree));
-  const surprises = options.onWarnings && createSurprises(change, options.suspectsAll, among !== undefined);
-  const searched = options.within ?? (fromNothing ? [BASE_ENV] : changed);
-  const reach = findReach(change, searched);
+  const warningFinder =
+    options.onWarnings && createSurprises(change, options.suspectsAll, among !== undefined);
+  const searchedScopes = options.within ?? (fromNothing ? [BASE_ENV] : changed);
+  const reach = findReach(change, searchedScopes);
   const coverage = !among && options.onCoverage ? createCoverage(view, change, reach) : undefined;
-  const pages = among ? namedMinions(view, change, among) : reachedMinions(view, change, searched, reach);
+  const pages = among
+    ? namedMinions(view, change, among)
+    : reachedMinions(view, change, searchedScopes, reach);
   for await (const page of pages) {
-    await load(collectionsOf(page));
+    await load(listCollections(page));
     const reached = page.flatMap((member) => {
       const { minion, collections } = member;
       const scope = minionEnv(minion.id, minion.master);
@@ -317,15 +323,15 @@ async function compareAll(
         groups.some(({ isTouched }) => isTouched);
       return isReached ? { member, minion, scope, groups, joined } : [];
     });
-    const own = await read(reached.map(({ scope }) => scope));
+    const ownScopes = await read(reached.map(({ scope }) => scope));
     const grains = await readGrains(
       view,
       comparer.needsGrains ? reached.map(({ minion }) => keyOf(minion)) : [],
       change,
     );
     for (const { member, minion, scope, groups, joined } of reached) {
-      const hasOwn = own.some((side) => side.has(scope));
-      const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
+      const hasOwn = ownScopes.some((side) => side.has(scope));
+      const layers = hasOwn ? both(ownScopes, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
       const outcomes = comparer.compare(groups, layers, grains.get(keyOf(minion)));
       if (hidesMemberships) watcher?.addUnlisted?.(keyOf(minion), joined);
       // These rows bypass `watch`, so that they change neither what an approval covers nor its limits.
@@ -335,35 +341,35 @@ async function compareAll(
         coverage?.counterFor(minion.collections),
       );
       if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
-      judge.add(minion, outcomes);
-      surprises?.add(groups[0]?.scopes[1] ?? [], layers?.[1]);
+      validator.add(minion, outcomes);
+      warningFinder?.add(groups[0]?.scopes[1] ?? [], layers?.[1]);
       watch(member, outcomes, layers, grains.get(keyOf(minion)));
       if (firstBroken && tally.affected() > MINIONS_NAMED) return tally.result();
       await pause();
     }
     if (firstBroken && hasRunaway) break;
-    await judge.flush();
+    await validator.flush();
     await pause();
   }
   // A change to a few minions is described by their names, so it doesn't need the size of each collection.
   const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= FEW_MINIONS;
   if (coverage !== undefined && !isNamed) options.onCoverage?.(await coverage.result());
-  options.onWarnings?.(surprises?.result() ?? []);
+  options.onWarnings?.(warningFinder?.result() ?? []);
   return tally.result();
 }
 
 /** Returns a function that periodically yields to other requests, and throws once the time limit is reached. */
 function createPause(signal: AbortSignal | undefined): () => Promise<void> {
-  const endMs = performance.now() + LONGEST_MS;
-  let turnEndMs = 0;
+  const endMs = performance.now() + COMPARE_TIMEOUT_MS;
+  let nextYieldMs = 0;
   return async () => {
-    if (performance.now() < turnEndMs) return;
+    if (performance.now() < nextYieldMs) return;
     await setImmediate();
     signal?.throwIfAborted();
-    turnEndMs = performance.now() + TURN_MS;
-    if (turnEndMs < endMs) return;
-    const why = 'comparing the pillars of all minions took more than a minute';
-    const summary = `${why}; change fewer pillars at once`;
+    nextYieldMs = performance.now() + YIELD_INTERVAL_MS;
+    if (nextYieldMs < endMs) return;
+    const reason = 'comparing the pillars of all minions took more than a minute';
+    const summary = `${reason}; change fewer pillars at once`;
     const advice = '--force skips the check of references, but not that of schemas';
     throw new ColonnadeError('unavailable', `${summary}. ${advice}`, {
       reason: 'check_timed_out',

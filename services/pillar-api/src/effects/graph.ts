@@ -25,11 +25,11 @@ export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefine
   try {
     const markers = markersIn(readOutline(value)?.value ?? null);
     return markers.flatMap(({ marker }) =>
-      referencesOf(marker).map((one) => (isGrainReference(one) ? GRAINS : one.name)),
+      referencesOf(marker).map((reference) => (isGrainReference(reference) ? GRAINS : reference.name)),
     );
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return undefined;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return undefined;
+    throw error;
   }
 }
 
@@ -38,11 +38,11 @@ export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefine
  * error is reported.
  */
 export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar): void {
-  const found = targetsOf(pillar);
-  const outline = found && readOutline(pillar.value);
+  const referencedNames = targetsOf(pillar);
+  const outline = referencedNames && readOutline(pillar.value);
   const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedName).length : 0;
   if (count > 0) recipes.set(`${pillar.pillarenv}\n${pillar.name}`, count);
-  for (const target of found ?? [pillar.name]) {
+  for (const target of referencedNames ?? [pillar.name]) {
     targets.set(pillar.name, (targets.get(pillar.name) ?? new Set()).add(target));
     referrers.set(target, (referrers.get(target) ?? new Set()).add(pillar.name));
   }
@@ -51,12 +51,12 @@ export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar
 /** Returns these names and every name reachable from them in any of the graphs. */
 export function follow(
   graphs: readonly Graph[],
-  way: 'targets' | 'referrers',
+  direction: 'targets' | 'referrers',
   names: Iterable<string>,
 ): Set<string> {
-  const found = new Set(names);
+  const reachable = new Set(names);
   // Iterating over a Set also visits the items added along the way.
-  for (const name of found)
-    for (const graph of graphs) for (const next of graph[way].get(name) ?? []) found.add(next);
-  return found;
+  for (const name of reachable)
+    for (const graph of graphs) for (const next of graph[direction].get(name) ?? []) reachable.add(next);
+  return reachable;
 }

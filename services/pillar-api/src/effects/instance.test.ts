@@ -8,12 +8,16 @@ import { instanceOf } from './instance.ts';
 
 test('x-colonnade-secret refuses bytes and generated text, but not a fact of a future minion', () => {
   const validator = openSchema({ const: 'no', 'x-colonnade-secret': false });
-  const faultsOf = (value: Value) => {
+  const findViolations = (value: Value) => {
     const after = instanceOf({ value, isMarked: true } as Resolution, true, undefined);
-    const faults = findNewFaults(validator, () => validator, { after, before: undefined, isPartial: false });
-    return faults.map(({ message }) => message);
+    const violations = findNewFaults(validator, () => validator, {
+      after,
+      before: undefined,
+      isPartial: false,
+    });
+    return violations.map(({ message }) => message);
   };
   for (const value of [{ '!binary': 'eWVz' }, 'yes # (generated)'])
-    assert.deepEqual(faultsOf(value), ['must not be a secret, a generated value or bytes']);
-  for (const value of ['no', `\${colonnade:host}`]) assert.deepEqual(faultsOf(value), []);
+    assert.deepEqual(findViolations(value), ['must not be a secret, a generated value or bytes']);
+  for (const value of ['no', `\${colonnade:host}`]) assert.deepEqual(findViolations(value), []);
 });

@@ -19,23 +19,23 @@ export function instanceOf(
 ): Instance {
   const unknown: string[] = [];
   // Each placeholder is different, so that a list of secrets satisfies `uniqueItems`.
-  const standIn = (at: string, kind = 'unknown') => `${kind} ${unknown.push(at)}`;
-  const convertText = (text: string, at: string) => {
-    if (text.includes(GENERATED_TEXT)) return standIn(at, SECRET_STAND_IN);
-    if (facts === undefined) return text.includes(`\${colonnade:`) ? standIn(at) : text;
+  const createPlaceholder = (path: string, kind = 'unknown') => `${kind} ${unknown.push(path)}`;
+  const convertText = (text: string, path: string) => {
+    if (text.includes(GENERATED_TEXT)) return createPlaceholder(path, SECRET_STAND_IN);
+    if (facts === undefined) return text.includes(`\${colonnade:`) ? createPlaceholder(path) : text;
     return text.replaceAll(FACT, (_, fact: keyof Facts) => facts[fact]);
   };
-  const convert = (part: Value, at: string): Value => {
-    if (typeof part === 'string') return convertText(part, at);
-    if (Array.isArray(part)) return part.map((item, i) => convert(item, `${at}/${i}`));
-    if (!isMapping(part)) return part;
-    const tag = isMarked ? tagOf(part) : undefined;
-    if (tag === '!int') return Number(contentOf(part));
-    if (tag !== undefined || isStandIn(part)) return standIn(at, SECRET_STAND_IN);
+  const convert = (node: Value, path: string): Value => {
+    if (typeof node === 'string') return convertText(node, path);
+    if (Array.isArray(node)) return node.map((item, i) => convert(item, `${path}/${i}`));
+    if (!isMapping(node)) return node;
+    const tag = isMarked ? tagOf(node) : undefined;
+    if (tag === '!int') return Number(contentOf(node));
+    if (tag !== undefined || isStandIn(node)) return createPlaceholder(path, SECRET_STAND_IN);
     return objectOf(
-      entriesOf(part).map(([written, member]) => {
-        const key = isMarked ? String(readKey(written)) : written;
-        return [key, convert(member, pointer(at, key))];
+      entriesOf(node).map(([rawKey, member]) => {
+        const key = isMarked ? String(readKey(rawKey)) : rawKey;
+        return [key, convert(member, pointer(path, key))];
       }),
     );
   };

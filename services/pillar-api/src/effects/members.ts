@@ -16,9 +16,9 @@ export type Reach = ReadonlySet<string> | 'all';
 /** @param scopes those whose contents change */
 export function findReach({ fleets, movesScopes }: EstateChange, scopes: Iterable<string>): Reach {
   const shared = keepShared(fleets, scopes);
-  const tops = collectionsIn(shared);
-  if (movesScopes || tops.length < shared.length) return 'all';
-  return fleets[0].withAllBelow(tops).union(fleets[1].withAllBelow(tops));
+  const roots = collectionsIn(shared);
+  if (movesScopes || roots.length < shared.length) return 'all';
+  return fleets[0].withAllBelow(roots).union(fleets[1].withAllBelow(roots));
 }
 
 /**
@@ -31,11 +31,11 @@ export async function* reachedMinions(
   scopes: Iterable<string>,
   reach = findReach(change, scopes),
 ): AsyncGenerator<Member[]> {
-  if (reach === 'all') return yield* withCreated(view.pages('minions'), change);
+  if (reach === 'all') return yield* appendCreatedMinions(view.pages('minions'), change);
   if (reach.size === 0) return yield* namedMinions(view, change, scopes);
   const members = await view.pickMinionKeys({ collections: [...reach] });
-  const keys = inStoreOrder(new Set([...members, ...namedKeys(change, scopes)]));
-  yield* withCreated(readPages(view, keys), change);
+  const keys = sortInStoreOrder(new Set([...members, ...collectNamedKeys(change, scopes)]));
+  yield* appendCreatedMinions(readPages(view, keys), change);
 }
 
 /** Yields the minions whose memberships or grains change, and those that own one of the scopes, in pages. */
@@ -44,45 +44,51 @@ export async function* namedMinions(
   change: EstateChange,
   scopes: Iterable<string>,
 ): AsyncGenerator<Member[]> {
-  for await (const keys of inPieces(namedKeys(change, scopes)))
-    yield [...(await readMinions(view, keys))].flatMap(([key, stored]) => memberOf(key, stored, change));
+  for await (const keys of inPieces(collectNamedKeys(change, scopes)))
+    yield [...(await readMinions(view, keys))].flatMap(([key, stored]) =>
+      toComparedMinion(key, stored, change),
+    );
 }
 
-function namedKeys(change: EstateChange, scopes: Iterable<string>): Set<string> {
+function collectNamedKeys(change: EstateChange, scopes: Iterable<string>): Set<string> {
   const owners = [...scopes]
     .map(parseEnv)
     .flatMap((env) => (env.kind === 'minion' ? keyOf({ master: env.master, id: env.minionId }) : []));
-  return new Set([...change.minions[1].keys(), ...change.grains.keys(), ...inStoreOrder(owners)]);
+  return new Set([...change.minions[1].keys(), ...change.grains.keys(), ...sortInStoreOrder(owners)]);
 }
 
-function inStoreOrder(keys: Iterable<string>): string[] {
+function sortInStoreOrder(keys: Iterable<string>): string[] {
   return Array.from(keys, splitMinionKey).sort(byStoreOrder).map(keyOf);
 }
 
 async function* readPages(view: EstateView, keys: readonly string[]): AsyncGenerator<Minion[]> {
-  for await (const some of inPieces(keys))
-    yield [...(await view.pickMinions(some)).values()].filter((minion) => minion !== undefined);
+  for await (const batch of inPieces(keys))
+    yield [...(await view.pickMinions(batch)).values()].filter((minion) => minion !== undefined);
 }
 
 /** Yields the stored minions as they are after the change, followed by those that it creates. */
-async function* withCreated(
+async function* appendCreatedMinions(
   pages: AsyncIterable<readonly Minion[]>,
   change: EstateChange,
 ): AsyncGenerator<Member[]> {
-  let held: Member[] = [];
+  let batch: Member[] = [];
   for await (const page of pages) {
-    held.push(...page.flatMap((minion) => memberOf(keyOf(minion), minion, change)));
-    if (held.length < KEYS_AT_ONCE) continue;
-    yield held;
-    held = [];
+    batch.push(...page.flatMap((minion) => toComparedMinion(keyOf(minion), minion, change)));
+    if (batch.length < KEYS_AT_ONCE) continue;
+    yield batch;
+    batch = [];
   }
-  yield held;
+  yield batch;
   const [stored, changed] = change.minions;
   for await (const keys of inPieces([...changed.keys()].filter((key) => stored.get(key) === undefined)))
-    yield keys.flatMap((key) => memberOf(key, undefined, change));
+    yield keys.flatMap((key) => toComparedMinion(key, undefined, change));
 }
 
-function memberOf(key: string, stored: Minion | undefined, { minions: [, changed] }: EstateChange): Member[] {
+function toComparedMinion(
+  key: string,
+  stored: Minion | undefined,
+  { minions: [, changed] }: EstateChange,
+): Member[] {
   const minion = changed.has(key) ? changed.get(key) : stored;
   return minion === undefined
     ? []

@@ -7,22 +7,25 @@ import { type Both, both, type Outcome } from './compare.ts';
  * leaves is one row, so that the number of rows doesn't depend on the other memberships.
  */
 export function createMembershipComparer(trees: Both<CollectionTree>) {
-  const known = new Map<string, readonly Outcome[]>();
+  const cache = new Map<string, readonly Outcome[]>();
   const compare = (collections: Both<readonly string[]>): Outcome[] => {
-    const [had, has] = both(trees, (tree, side) => new Set(withAncestors(collections[side], tree)));
-    const rowsOf = (side: 'before' | 'after', ids: Set<string>) =>
+    const [before, after] = both(trees, (tree, side) => new Set(withAncestors(collections[side], tree)));
+    const buildRows = (side: 'before' | 'after', ids: Set<string>) =>
       Array.from(ids, (id) => ({
         key: `${side} ${id}`,
         bytes: COLLECTIONS_KEY.length + id.length,
         shown: { path: COLLECTIONS_KEY, [side]: id },
       }));
-    const rows = [...rowsOf('before', had.difference(has)), ...rowsOf('after', has.difference(had))];
+    const rows = [
+      ...buildRows('before', before.difference(after)),
+      ...buildRows('after', after.difference(before)),
+    ];
     const outcome = { name: COLLECTIONS_KEY, env: undefined, rows, broken: [], trials: [] };
     return rows.length === 0 ? [] : [{ ...outcome, fails: false, more: false }];
   };
   return (collections: Both<readonly string[]>): readonly Outcome[] => {
     const key = collections.join(';');
-    if (!known.has(key)) known.set(key, compare(collections));
-    return known.get(key) ?? [];
+    if (!cache.has(key)) cache.set(key, compare(collections));
+    return cache.get(key) ?? [];
   };
 }

@@ -19,7 +19,7 @@ export type Convert = (layer: PillarRecord) => PillarRecord;
 export type Merging = {
   find(name: string): LayeredKey | undefined;
   /** `value` is undefined if the minion does not get the name. */
-  resolve(name: string, evenHidden: boolean): { value: Resolution | undefined; faults: readonly Fault[] };
+  resolve(name: string, includeHidden: boolean): { value: Resolution | undefined; faults: readonly Fault[] };
   /** Resolves a name with a placeholder for each missing grain. Other broken references become null. */
   suppose(name: string): Resolution | undefined;
   /** Whether the merge has hit the error limit and stopped looking for more. */
@@ -27,11 +27,15 @@ export type Merging = {
 };
 
 /** Facts stay as placeholders, so that otherwise identical minions compare equal. */
-const FACTS = { minion: factText('minion'), host: factText('host'), master: factText('master') };
-const MOST_FAULTS = 100;
+const FACT_PLACEHOLDERS = {
+  minion: toFactPlaceholder('minion'),
+  host: toFactPlaceholder('host'),
+  master: toFactPlaceholder('master'),
+};
+const MAX_PROBLEMS = 100;
 const NO_GRAINS: ValueObject = {};
 
-function factText(fact: string): string {
+function toFactPlaceholder(fact: string): string {
   return `\${colonnade:${fact}}`;
 }
 
@@ -53,35 +57,35 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
       return keys.get(name);
     };
     const resolver = createResolver(find, {
-      facts: FACTS,
+      facts: FACT_PLACEHOLDERS,
       grains,
       supposesGrains,
       supposesGenerated: true,
       showsStops: true,
-      mostFaults: MOST_FAULTS,
+      mostFaults: MAX_PROBLEMS,
     });
-    const resolve: Merging['resolve'] = (name, evenHidden) => {
+    const resolve: Merging['resolve'] = (name, includeHidden) => {
       const key = find(name);
-      if (key === undefined || (!evenHidden && isHidden(key))) return { value: undefined, faults: [] };
+      if (key === undefined || (!includeHidden && isHidden(key))) return { value: undefined, faults: [] };
       if (!key.layers.some(({ isSecret }) => isSecret))
         return { value: { value: mergePlain(key), isSecret: false, isMarked: false }, faults: [] };
-      const known = resolver.faults.length;
-      return { value: resolver.resolve(name), faults: resolver.faults.slice(known) };
+      const previousCount = resolver.faults.length;
+      return { value: resolver.resolve(name), faults: resolver.faults.slice(previousCount) };
     };
     return {
       find,
       // A merge of its own, because one that has hit the error limit resolves every marker to null.
       suppose: (name) => start(scopes, grains, true).resolve(name, false).value,
-      hasGivenUp: () => resolver.faults.length >= MOST_FAULTS,
-      resolve(name, evenHidden) {
+      hasGivenUp: () => resolver.faults.length >= MAX_PROBLEMS,
+      resolve(name, includeHidden) {
         try {
-          return resolve(name, evenHidden);
-        } catch (thrown) {
+          return resolve(name, includeHidden);
+        } catch (error) {
           // A stored outline that cannot be read fails the merge, as a broken reference does.
-          if (!(thrown instanceof ColonnadeError) || thrown.code !== 'value_invalid') throw thrown;
+          if (!(error instanceof ColonnadeError) || error.code !== 'value_invalid') throw error;
           return {
             value: undefined,
-            faults: [{ name, path: [], reason: thrown.message, lacksGenerated: false }],
+            faults: [{ name, path: [], reason: error.message, lacksGenerated: false }],
           };
         }
       },
@@ -100,7 +104,7 @@ function createPlainMerger(): (key: LayeredKey) => Value {
   const merged = new Map<string, Value>();
   const mergeShared = (layers: readonly PillarRecord[], strategy: LayeredKey['strategy']): Value => {
     // Key by object identity, because a stored pillar and its changed version have the same pid.
-    const key = [strategy, ...layers.map((layer) => numberOf(layer))].join();
+    const key = [strategy, ...layers.map((layer) => getLayerId(layer))].join();
     if (!merged.has(key))
       merged.set(
         key,
@@ -111,10 +115,10 @@ function createPlainMerger(): (key: LayeredKey) => Value {
       );
     return merged.get(key) as Value;
   };
-  const numbers = new Map<PillarRecord, number>();
-  const numberOf = (layer: PillarRecord) => {
-    if (!numbers.has(layer)) numbers.set(layer, numbers.size);
-    return numbers.get(layer);
+  const layerIds = new Map<PillarRecord, number>();
+  const getLayerId = (layer: PillarRecord) => {
+    if (!layerIds.has(layer)) layerIds.set(layer, layerIds.size);
+    return layerIds.get(layer);
   };
   return ({ layers, strategy }) => {
     const last = layers.at(-1) as PillarRecord;

@@ -28,67 +28,70 @@ const MISSING: Fault = { path: '', message: 'is required, but missing' };
 /** Collects the trials of several minions and runs them in batches. */
 export function createJudge(runner: SchemaRunner | undefined, tally: Tally, pause: () => Promise<void>) {
   const caller = randomUUID();
-  let verdicts = new WeakMap<Trial, readonly Found[]>();
-  let waiting: { minion: Minion | undefined; outcomes: readonly Outcome[] }[] = [];
+  let violationsByCheck = new WeakMap<Trial, readonly Found[]>();
+  let pending: { minion: Minion | undefined; outcomes: readonly Outcome[] }[] = [];
 
   /** @returns the case for the schema thread to validate, if any */
-  function prepare(trial: Trial, facts: Facts | undefined): Case | undefined {
-    const { schemas, values, hasMarkers } = trial;
+  function prepare(check: Trial, facts: Facts | undefined): Case | undefined {
+    const { schemas, values, hasMarkers } = check;
     const [before, after] = values;
     // A new minion may get the missing keys from its own pillars.
     const isPartial = facts === undefined;
     const wasMissing = before === undefined && schemas[0]?.isRequired === true;
     const isMissing = after === undefined && schemas[1].isRequired && !isPartial && !wasMissing;
-    verdicts.set(trial, isMissing ? [foundOf(trial, MISSING)] : []);
+    violationsByCheck.set(check, isMissing ? [toPillarViolation(check, MISSING)] : []);
     if (after === undefined) return undefined;
-    const held = schemas[0] && before && instanceOf(before, hasMarkers, facts);
-    return { after: instanceOf(after, hasMarkers, facts), before: held, isPartial };
+    const previousInstance = schemas[0] && before && instanceOf(before, hasMarkers, facts);
+    return { after: instanceOf(after, hasMarkers, facts), before: previousInstance, isPartial };
   }
 
-  async function ask(batch: readonly PendingCase[]): Promise<void> {
+  async function validateBatch(batch: readonly PendingCase[]): Promise<void> {
     const [before, after] = (batch[0] as PendingCase).trial.schemas;
     const cases = {
       schema: after.document,
       former: (before ?? after).document,
       cases: batch.map(({ one }) => one),
     };
-    const faults = await runner?.newFaultsOf(caller, cases).catch((thrown: unknown) => {
-      throw withPlace(thrown, after);
+    const violations = await runner?.newFaultsOf(caller, cases).catch((error: unknown) => {
+      throw withSchemaLocation(error, after);
     });
-    for (const [i, { trial }] of batch.entries())
-      verdicts.set(trial, faults?.[i]?.map((fault) => foundOf(trial, fault)) ?? []);
+    for (const [i, { trial: check }] of batch.entries())
+      violationsByCheck.set(
+        check,
+        violations?.[i]?.map((violation) => toPillarViolation(check, violation)) ?? [],
+      );
   }
 
-  async function judgeWaiting(): Promise<void> {
+  async function validatePending(): Promise<void> {
     const batches = new Map<string, { asked: PendingCase[]; chars: number }>();
-    for (const { minion, outcomes } of waiting) {
-      for (const trial of outcomes.flatMap(({ trials }) => trials)) {
-        const one = verdicts.has(trial)
+    for (const { minion, outcomes } of pending) {
+      for (const check of outcomes.flatMap(({ trials }) => trials)) {
+        const validationCase = violationsByCheck.has(check)
           ? undefined
-          : prepare(trial, minion && factsOf(minion.master, minion.id));
-        if (one === undefined) continue;
-        const key = `${trial.schemas[0] === undefined} ${trial.schemas[1].id}`;
+          : prepare(check, minion && factsOf(minion.master, minion.id));
+        if (validationCase === undefined) continue;
+        const key = `${check.schemas[0] === undefined} ${check.schemas[1].id}`;
         const batch = batches.get(key) ?? { asked: [], chars: 0 };
         batches.set(key, batch);
-        batch.asked.push({ trial, one });
-        batch.chars += one.after.json.length + (one.before?.json.length ?? 0);
+        batch.asked.push({ trial: check, one: validationCase });
+        batch.chars += validationCase.after.json.length + (validationCase.before?.json.length ?? 0);
         if (batch.chars < BATCH_CHARS) continue;
         batches.delete(key);
-        await ask(batch.asked);
+        await validateBatch(batch.asked);
       }
       await pause();
     }
-    for (const { asked } of batches.values()) await ask(asked);
+    for (const { asked } of batches.values()) await validateBatch(asked);
   }
 
   /** Tallies a minion's violations. For other environments, it counts only the violations that `auto` doesn't have. */
   function count(minion: Minion | undefined, outcomes: readonly Outcome[]): void {
     const inAuto = new Set<string>();
     for (const { env, trials } of outcomes)
-      for (const found of trials.flatMap((trial) => verdicts.get(trial) ?? [])) {
-        const key = Object.values(found).join('\0');
+      for (const violation of trials.flatMap((check) => violationsByCheck.get(check) ?? [])) {
+        const key = Object.values(violation).join('\0');
         if (!inAuto.has(key))
-          tally.addMisfit(minion === undefined ? 'new' : { minion: keyOf(minion) }, key, found, env);
+          tally.addMisfit(minion === undefined ? 'new' : { minion: keyOf(minion) }, key, violation, env);
         if (env === undefined) inAuto.add(key);
       }
   }
@@ -98,13 +101,13 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
    * @throws ColonnadeError as for `Schemas`
    */
   async function flush(): Promise<void> {
-    await judgeWaiting();
-    for (const { minion, outcomes } of waiting) count(minion, outcomes);
-    waiting = [];
+    await validatePending();
+    for (const { minion, outcomes } of pending) count(minion, outcomes);
+    pending = [];
   }
 
   function add(minion: Minion | undefined, outcomes: readonly Outcome[]): void {
-    if (outcomes.some(({ trials }) => trials.length > 0)) waiting.push({ minion, outcomes });
+    if (outcomes.some(({ trials }) => trials.length > 0)) pending.push({ minion, outcomes });
   }
 
   return {
@@ -114,22 +117,25 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     async judgeNew(outcomes: readonly Outcome[]): Promise<void> {
       add(undefined, outcomes);
       await flush();
-      verdicts = new WeakMap();
+      violationsByCheck = new WeakMap();
     },
   };
 }
 
-function foundOf({ schemas: [, schema], values: [, after] }: Trial, { path, message }: Fault): Found {
+function toPillarViolation(
+  { schemas: [, schema], values: [, after] }: Trial,
+  { path, message }: Fault,
+): Found {
   const { name } = schema;
   const scope = nameScope(scopeOfSchema(schema));
   return { name, path: showPath(stepsOf(path, after?.value), name), reason: message, scope };
 }
 
-function withPlace(thrown: unknown, schema: SchemaDraft): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unprocessable') return thrown;
-  const place = `the schema of ${showPath([], schema.name)} in ${nameScope(scopeOfSchema(schema))}`;
-  const why = thrown.message.replace(/^schema: /u, '');
-  return new ColonnadeError('unprocessable', `${place} cannot be checked: ${why}; simplify it`, {
-    cause: thrown,
+function withSchemaLocation(error: unknown, schema: SchemaDraft): unknown {
+  if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') return error;
+  const location = `the schema of ${showPath([], schema.name)} in ${nameScope(scopeOfSchema(schema))}`;
+  const reason = error.message.replace(/^schema: /u, '');
+  return new ColonnadeError('unprocessable', `${location} cannot be checked: ${reason}; simplify it`, {
+    cause: error,
   });
 }

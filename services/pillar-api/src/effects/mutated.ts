@@ -22,7 +22,7 @@ export type Fleet = CollectionIndex & { envs: ReadonlyMap<string, readonly strin
 /** An updated pillar appears in both lists. */
 export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
 
-const UNWRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
+const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
 /** The stored pillar that a mutation changes, if any. */
 export function pidOf(mutation: Mutation): string | undefined {
@@ -68,7 +68,8 @@ export function mutatePillars(
     const before = stored.get(pidOf(mutation) ?? '');
     const after = pillarAfter(mutation, before);
     if (before !== undefined && reachesMinions(before)) changes.removed.push(before);
-    if (after !== undefined && reachesMinions(after)) changes.added.push({ ...UNWRITTEN, ...after });
+    if (after !== undefined && reachesMinions(after))
+      changes.added.push({ ...PLACEHOLDER_METADATA, ...after });
   }
   return changes;
 }
@@ -109,8 +110,8 @@ export const EVERY_NAME = '\tevery';
 export function namesOf(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>): string[] {
   return [...pillars].flatMap(({ name, value }) => {
     if (name !== MERGE_OPTIONS) return name;
-    const listed = Object.keys(isMapping(value) ? value : {});
-    return defaultStrategyIn(value) === undefined ? listed : [...listed, EVERY_NAME];
+    const listedNames = Object.keys(isMapping(value) ? value : {});
+    return defaultStrategyIn(value) === undefined ? listedNames : [...listedNames, EVERY_NAME];
   });
 }
 
@@ -120,8 +121,8 @@ export function mutateFleet(mutations: readonly Mutation[], before: Fleet): Flee
     if (mutation.kind === 'master.put') envs.set(mutation.record.id, mutation.record.envs);
   const changed = mutateCollections(mutations, before.collections);
   if (changed.size === 0) return { ...before, envs };
-  const all = [...new Map([...before.collections, ...changed]).values()];
-  return { ...indexCollections(all.filter((one) => one !== undefined)), envs };
+  const collections = [...new Map([...before.collections, ...changed]).values()];
+  return { ...indexCollections(collections.filter((collection) => collection !== undefined)), envs };
 }
 
 /** Returns the changed collections by ID. Deleted collections map to undefined. */
@@ -130,21 +131,21 @@ export function mutateCollections(
   stored: Fleet['collections'],
 ): Map<string, CollectionRecord | undefined> {
   const changed = new Map<string, CollectionRecord | undefined>();
-  for (const mutation of mutations.filter(isOfCollection)) {
+  for (const mutation of mutations.filter(isCollectionMutation)) {
     const { id } = mutation.kind === 'collection.put' ? mutation.record : mutation;
     changed.set(id, collectionAfter(mutation, (changed.has(id) ? changed : stored).get(id)));
   }
   return changed;
 }
 
-type OfCollection = Extract<Mutation, { kind: `collection.${string}` }>;
+type CollectionMutation = Extract<Mutation, { kind: `collection.${string}` }>;
 
-function isOfCollection(mutation: Mutation): mutation is OfCollection {
+function isCollectionMutation(mutation: Mutation): mutation is CollectionMutation {
   return mutation.kind.startsWith('collection.');
 }
 
 export function collectionAfter(
-  mutation: OfCollection,
+  mutation: CollectionMutation,
   before: CollectionRecord | undefined,
 ): CollectionRecord | undefined {
   if (mutation.kind === 'collection.delete') return undefined;

@@ -39,19 +39,19 @@ export type EstateChange = {
 };
 
 /** With more names than this, reading the whole scopes is cheaper than looking up each name. */
-const NAMES_ASKED = 50;
+const MAX_NAMES_PER_QUERY = 50;
 
 /**
  * Reads the stored pillars that the mutations change, keyed by pid.
- * @param known pillars that need not be read again
+ * @param preloaded pillars that need not be read again
  */
 export async function readStored(
   store: Pick<PickReads, 'pickPillars'>,
   mutations: readonly Mutation[],
-  known: readonly PillarRecord[] = [],
+  preloaded: readonly PillarRecord[] = [],
 ): Promise<Map<string, PillarRecord>> {
-  const stored = new Map(known.map((pillar) => [pillar.pid, pillar]));
-  const unread = mutations.flatMap((one) => pidOf(one) ?? []).filter((pid) => !stored.has(pid));
+  const stored = new Map(preloaded.map((pillar) => [pillar.pid, pillar]));
+  const unread = mutations.flatMap((mutation) => pidOf(mutation) ?? []).filter((pid) => !stored.has(pid));
   for await (const pid of inPieces(unread))
     for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
   return stored;
@@ -75,14 +75,14 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
     const before = fleet.collections.get(id);
     return before === undefined || before.parentId === after?.parentId ? [] : id;
   });
-  const envs = [...fleet.envs].flatMap(([id, listed]) => [
-    ...new Set(listed).symmetricDifference(new Set(fleets[1].envs.get(id))),
+  const envs = [...fleet.envs].flatMap(([id, masterEnvs]) => [
+    ...new Set(masterEnvs).symmetricDifference(new Set(fleets[1].envs.get(id))),
   ]);
   const joined = [...minions[1]].flatMap(([key, after]) => {
     const lists = [stored.get(key)?.collections ?? [], after?.collections ?? []];
     return after === undefined || lists[0]?.join() === lists[1]?.join() ? [] : lists.flat();
   });
-  const branches = branchScopesOf(fleets, [...moved, ...joined]);
+  const branches = listBranchScopes(fleets, [...moved, ...joined]);
   const names = new Set(namesOf([...pillars.removed, ...pillars.added]));
   const addNamesIn = async (scopes: ReadonlySet<string>) => {
     for await (const pillarenv of inPieces(scopes))
@@ -91,8 +91,10 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
   await addNamesIn(new Set([...branches, ...envs]));
   // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
   if (names.has(EVERY_NAME)) await addNamesIn(sharedScopesOf(fleets));
-  const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? one.record : []));
-  const grains = new Map(sent.map((one) => [keyOf(one), grainsOf(one)]));
+  const inventories = mutations.flatMap((mutation) =>
+    mutation.kind === 'inventory.put' ? mutation.record : [],
+  );
+  const grains = new Map(inventories.map((inventory) => [keyOf(inventory), grainsOf(inventory)]));
   if (grains.size > 0) names.add(GRAINS);
   const movesScopes = moved.length + envs.length > 0;
   const reencrypted = findReencrypted(mutations, pillars);
@@ -101,15 +103,19 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
 
 function findReencrypted(mutations: readonly Mutation[], { removed, added }: PillarChanges) {
   // Only a move from a repository's files has `isSecret`, and that move may change the value too.
-  const moves = mutations.filter((one) => one.kind === 'pillar.move' && one.isSecret === undefined);
+  const moves = mutations.filter(
+    (mutation) => mutation.kind === 'pillar.move' && mutation.isSecret === undefined,
+  );
   const pids = new Set(moves.map(pidOf));
-  const earlier = new Map(
-    removed.filter((one) => pids.has(one.pid) && isWholeSecret(one)).map((one) => [one.pid, one.value]),
+  const previousValues = new Map(
+    removed
+      .filter((pillar) => pids.has(pillar.pid) && isWholeSecret(pillar))
+      .map((pillar) => [pillar.pid, pillar.value]),
   );
   return new Map(
-    added.flatMap((one) => {
-      const value = earlier.get(one.pid);
-      return value === undefined ? [] : [[one, { ...one, value }] as const];
+    added.flatMap((pillar) => {
+      const value = previousValues.get(pillar.pid);
+      return value === undefined ? [] : [[pillar, { ...pillar, value }] as const];
     }),
   );
 }
@@ -118,10 +124,10 @@ export async function readMinions(
   view: Pick<PickReads, 'pickMinions'>,
   keys: Iterable<string>,
 ): Promise<Map<string, Minion | undefined>> {
-  const found = new Map<string, Minion | undefined>();
-  for await (const some of inPieces(keys))
-    for (const [key, minion] of await view.pickMinions(some)) found.set(key, minion);
-  return found;
+  const minions = new Map<string, Minion | undefined>();
+  for await (const batch of inPieces(keys))
+    for (const [key, minion] of await view.pickMinions(batch)) minions.set(key, minion);
+  return minions;
 }
 
 export async function readGrains(
@@ -129,15 +135,15 @@ export async function readGrains(
   keys: Iterable<string>,
   change: EstateChange,
 ): Promise<Map<string, Both<ValueObject>>> {
-  const found = new Map<string, Both<ValueObject>>();
-  for await (const some of inPieces(keys)) {
-    const inventories = await view.pickInventories(some);
-    for (const key of some) {
+  const grains = new Map<string, Both<ValueObject>>();
+  for await (const batch of inPieces(keys)) {
+    const inventories = await view.pickInventories(batch);
+    for (const key of batch) {
       const stored = grainsOf(inventories.get(key));
-      found.set(key, [stored, change.grains.get(key) ?? stored]);
+      grains.set(key, [stored, change.grains.get(key) ?? stored]);
     }
   }
-  return found;
+  return grains;
 }
 
 /**
@@ -146,7 +152,7 @@ export async function readGrains(
  */
 export function sharedScopesOf(fleets: Both<Fleet>, ids?: Iterable<string>): Set<string> {
   const envs = fleets.flatMap((fleet) => [...fleet.envs.values()].flat());
-  const branches = branchScopesOf(
+  const branches = listBranchScopes(
     fleets,
     ids ?? fleets.flatMap(({ collections }) => [...collections.keys()]),
   );
@@ -155,16 +161,16 @@ export function sharedScopesOf(fleets: Both<Fleet>, ids?: Iterable<string>): Set
 
 /** Returns those of the scopes that are `base`, an environment or a collection, before or after the change. */
 export function keepShared(fleets: Both<Fleet>, scopes: Iterable<string>): string[] {
-  const all = [...new Set(scopes)];
-  const shared = sharedScopesOf(fleets, collectionsIn(all));
-  return all.filter((scope) => shared.has(scope));
+  const distinct = [...new Set(scopes)];
+  const shared = sharedScopesOf(fleets, collectionsIn(distinct));
+  return distinct.filter((scope) => shared.has(scope));
 }
 
 export function collectionsIn(scopes: readonly string[]): string[] {
   return scopes.map(parseEnv).flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
 }
 
-function branchScopesOf(fleets: Both<Fleet>, ids: Iterable<string>): string[] {
+function listBranchScopes(fleets: Both<Fleet>, ids: Iterable<string>): string[] {
   const distinct = [...new Set(ids)];
   return fleets.flatMap(({ tree }) =>
     distinct.flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner)),
@@ -179,22 +185,25 @@ export function createScopeReader(
   names: ReadonlySet<string>,
   { removed, added }: PillarChanges,
 ) {
-  const wanted = new Set(names).add(MERGE_OPTIONS);
-  const name = wanted.size > NAMES_ASKED ? undefined : [...wanted];
-  const gone = new Set(removed.map(({ pid }) => pid));
-  const addedTo = Map.groupBy(added, ({ pillarenv }) => pillarenv);
-  const byScope = (pillars: readonly PillarRecord[]): Map<string, Scope> => {
+  const namesToRead = new Set(names).add(MERGE_OPTIONS);
+  const name = namesToRead.size > MAX_NAMES_PER_QUERY ? undefined : [...namesToRead];
+  const removedPids = new Set(removed.map(({ pid }) => pid));
+  const addedByScope = Map.groupBy(added, ({ pillarenv }) => pillarenv);
+  const groupByScope = (pillars: readonly PillarRecord[]): Map<string, Scope> => {
     const scopes = new Map<string, Map<string, PillarRecord>>();
-    for (const one of pillars)
-      if (wanted.has(one.name))
-        scopes.set(one.pillarenv, (scopes.get(one.pillarenv) ?? new Map()).set(one.name, one));
+    for (const pillar of pillars)
+      if (namesToRead.has(pillar.name))
+        scopes.set(pillar.pillarenv, (scopes.get(pillar.pillarenv) ?? new Map()).set(pillar.name, pillar));
     return scopes;
   };
   return async (scopes: readonly string[]): Promise<Both<ReadonlyMap<string, Scope>>> => {
-    const pieces: (readonly PillarRecord[])[] = [];
-    for await (const pillarenv of inPieces(scopes)) pieces.push(await view.pickPillars({ pillarenv, name }));
-    const stored = pieces.flat();
-    const kept = stored.filter(({ pid }) => !gone.has(pid));
-    return [byScope(stored), byScope([...kept, ...scopes.flatMap((scope) => addedTo.get(scope) ?? [])])];
+    const batches: (readonly PillarRecord[])[] = [];
+    for await (const pillarenv of inPieces(scopes)) batches.push(await view.pickPillars({ pillarenv, name }));
+    const stored = batches.flat();
+    const remaining = stored.filter(({ pid }) => !removedPids.has(pid));
+    return [
+      groupByScope(stored),
+      groupByScope([...remaining, ...scopes.flatMap((scope) => addedByScope.get(scope) ?? [])]),
+    ];
   };
 }

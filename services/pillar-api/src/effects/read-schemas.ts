@@ -50,16 +50,20 @@ export function compareSchemas(
   const [stored, after] = [new Set(schemas[0]), schemas[1]];
   const written = after.filter((schema) => !stored.has(schema));
   const movesMinions = change !== undefined && (change.movesScopes || change.minions[1].size > 0);
-  const ofCollections = movesMinions ? after.filter(({ collectionId }) => collectionId !== undefined) : [];
+  const collectionSchemas = movesMinions
+    ? after.filter(({ collectionId }) => collectionId !== undefined)
+    : [];
   return {
-    sides: both(schemas, (some, i) => Map.groupBy(some, (schema) => envOf(schema, change?.fleets[i]))),
-    changed: written.map((schema) => envOf(schema, change?.fleets[1])),
-    moved: [...written, ...ofCollections].map(({ name }) => name),
+    sides: both(schemas, (drafts, i) =>
+      Map.groupBy(drafts, (schema) => getSchemaEnv(schema, change?.fleets[i])),
+    ),
+    changed: written.map((schema) => getSchemaEnv(schema, change?.fleets[1])),
+    moved: [...written, ...collectionSchemas].map(({ name }) => name),
     names: new Set(after.map(({ name }) => name)),
   };
 }
 
-function envOf({ collectionId }: SchemaDraft, fleet: Fleet | undefined): string {
+function getSchemaEnv({ collectionId }: SchemaDraft, fleet: Fleet | undefined): string {
   if (collectionId === undefined) return BASE_ENV;
   return collectionEnv(collectionId, fleet?.collections.get(collectionId)?.owner);
 }

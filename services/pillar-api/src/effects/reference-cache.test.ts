@@ -9,14 +9,14 @@ import { createReferenceCache } from './reference-cache.ts';
 test('a caller sees its own write, even if an earlier read is still under way', async () => {
   await using dir = await tempDir('references');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
-  const [hasRead, mayAnswer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const [hasRead, canRespond] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const references = createReferenceCache({
     ...store,
     async listOutlines(page) {
-      const found = await store.listOutlines(page);
+      const outlines = await store.listOutlines(page);
       hasRead.resolve();
-      await mayAnswer.promise;
-      return found;
+      await canRespond.promise;
+      return outlines;
     },
   });
   const earlier = references();
@@ -29,7 +29,7 @@ test('a caller sees its own write, even if an earlier read is still under way', 
   const record = { pid: 'source', ...place, value, isSecret: true };
   await store.write({ by: 'ann', atMs: 0, events: [], mutations: [{ kind: 'pillar.create', record }] });
   const later = references();
-  mayAnswer.resolve();
+  canRespond.resolve();
   await earlier;
   assert.ok((await later).referrers.has('target'));
 });

@@ -6,7 +6,7 @@ import { addPillar, createGraph, type Graph } from './graph.ts';
 import { inPieces } from './pieces.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'listOutlines' | 'pickPillars'>;
-type Known = { clock: Clock; graph: Graph };
+type CachedGraph = { clock: Clock; graph: Graph };
 
 /**
  * Returns a graph of all stored references, possibly with stale edges.
@@ -16,15 +16,15 @@ export type ReferenceCache = () => Promise<Graph>;
 
 /** Reads all outlines once, and then only those that any process has written since. Edges are never removed. */
 export function createReferenceCache(store: Store): ReferenceCache {
-  let known: Known | undefined;
+  let cached: CachedGraph | undefined;
   return shareNextRun(async () => {
-    known = (known && (await catchUp(store, known))) ?? (await readAll(store));
-    return known.graph;
+    cached = (cached && (await catchUp(store, cached))) ?? (await readAll(store));
+    return cached.graph;
   });
 }
 
 /** @returns undefined if the store no longer knows what has changed */
-async function catchUp(store: Store, { clock: since, graph }: Known): Promise<Known | undefined> {
+async function catchUp(store: Store, { clock: since, graph }: CachedGraph): Promise<CachedGraph | undefined> {
   const { clock, changed } = await readChanges(store, since);
   if (changed === 'all') return undefined;
   const scopes = changed.flatMap((key) => (key.startsWith('scope:') ? key.slice('scope:'.length) : []));
@@ -53,7 +53,7 @@ function shareNextRun<T>(work: () => Promise<T>): () => Promise<T> {
   };
 }
 
-async function readAll(store: Store): Promise<Known> {
+async function readAll(store: Store): Promise<CachedGraph> {
   const { clock } = await readChanges(store, undefined);
   const graph = createGraph();
   const readPage: Store['listOutlines'] = (page) => setImmediate().then(() => store.listOutlines(page));

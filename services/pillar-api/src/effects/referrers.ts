@@ -4,8 +4,8 @@ import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { markersIn, referencesOf, writePath, writeReference } from '@colonnade/value/outline';
 import { targetsOf } from './graph.ts';
 
-const OUTLINES_AT_ONCE = 100;
-const REFERENCES_SHOWN = 100;
+const OUTLINES_PER_PAGE = 100;
+const MAX_LISTED_REFERENCES = 100;
 
 /** Returns one page of the pillars that refer to a name, ordered by pid. */
 export async function listReferrers(
@@ -17,7 +17,7 @@ export async function listReferrers(
   const rows: Referrer[] = [];
   let { after } = page;
   do {
-    const outlines = await store.listOutlines({ after, limit: OUTLINES_AT_ONCE });
+    const outlines = await store.listOutlines({ after, limit: OUTLINES_PER_PAGE });
     for (const pillar of outlines.rows) {
       if (!isVisible(pillar) || !targetsOf(pillar)?.includes(name)) continue;
       if (rows.length === page.limit) return { rows, next: rows.at(-1)?.pid };
@@ -33,7 +33,7 @@ function viewReferrer(
   { pid, tgtType, tgtId, pillarenv, name, value }: PillarRecord,
   target: string,
 ): Referrer {
-  const all = markersIn(readOutline(value)?.value ?? null).flatMap(({ path, tag, marker }) =>
+  const references = markersIn(readOutline(value)?.value ?? null).flatMap(({ path, tag, marker }) =>
     referencesOf(marker)
       .filter((reference) => reference.name === target)
       .map(({ keys }) => ({ field: writePath(path), tag, to: writeReference(target, keys) })),
@@ -44,6 +44,6 @@ function viewReferrer(
     tgt_id: tgtId,
     pillarenv,
     name,
-    references: all.slice(0, REFERENCES_SHOWN),
+    references: references.slice(0, MAX_LISTED_REFERENCES),
   };
 }

@@ -18,7 +18,7 @@ import { contentOf, placeOf } from './pillar-content.ts';
 import type { EstateChange } from './read-change.ts';
 
 /** A written pillar that may deserve a warning. */
-type Suspect = {
+type WarningCandidate = {
   /** Whether its new values have lost for every minion so far. */
   mayLose: boolean;
   /** The paths of its new values. */
@@ -31,31 +31,32 @@ type Suspect = {
   details: string[];
 };
 
-const MOST_WARNINGS = 100;
+const MAX_WARNINGS = 100;
 
 /** @param isSample only some minions are added, which can't show that a value loses for all of them */
-export function createSurprises(change: EstateChange, suspectsAll = false, isSample = false) {
+export function createSurprises(change: EstateChange, checksAllPillars = false, isSample = false) {
   const { pillars, fleets } = change;
   const { removed, added } = pillars;
   const hiddenKeys = createHiddenKeys(change);
-  const former = new Map(removed.map((pillar) => [pillar.pid, pillar]));
-  const suspects = new Map<PillarRecord, Suspect>();
+  const previousByPid = new Map(removed.map((pillar) => [pillar.pid, pillar]));
+  const candidates = new Map<PillarRecord, WarningCandidate>();
   for (const pillar of added.filter(({ name }) => name !== MERGE_OPTIONS)) {
-    const before = former.get(pillar.pid);
-    const known = new Set(before && referencesIn(before).map((path) => showPath(path)));
-    const references = referencesIn(pillar).filter((path) => !known.has(showPath(path)));
+    const before = previousByPid.get(pillar.pid);
+    const previousReferences = new Set(before && listReferencePaths(before).map((path) => showPath(path)));
+    const references = listReferencePaths(pillar).filter((path) => !previousReferences.has(showPath(path)));
     const hasRule = pillar.tgtType === 'collection' && Boolean(fleets[1].collections.get(pillar.tgtId)?.rule);
-    const written = suspectsAll || (before === undefined && hasRule) ? findWritten(pillar, before) : [];
-    const mayLose = !isSample && written.length > 0 && !isPlaceholder(contentOf(pillar));
+    const writtenPaths =
+      checksAllPillars || (before === undefined && hasRule) ? findWrittenPaths(pillar, before) : [];
+    const isLosing = !isSample && writtenPaths.length > 0 && !isPlaceholder(contentOf(pillar));
     // After a single write, the CLI warns of long certificates itself, so that scripts and scoped roles are told too.
     const details =
-      pillar.isSecret && !suspectsAll
+      pillar.isSecret && !checksAllPillars
         ? warnOfLongCertificates(pillar.name, before && contentOf(before), contentOf(pillar))
         : [];
-    if (mayLose || references.length + details.length > 0)
-      suspects.set(pillar, {
-        mayLose,
-        written,
+    if (isLosing || references.length + details.length > 0)
+      candidates.set(pillar, {
+        mayLose: isLosing,
+        written: writtenPaths,
         hasRule,
         winners: new Set(),
         references,
@@ -64,64 +65,68 @@ export function createSurprises(change: EstateChange, suspectsAll = false, isSam
       });
   }
   const byScopes = new WeakMap<readonly Scope[], PillarRecord[]>();
-  const suspectsIn = (scopes: readonly Scope[]) =>
-    scopes.flatMap((scope) => [...scope.values()].filter((pillar) => suspects.has(pillar)));
+  const findCandidates = (scopes: readonly Scope[]) =>
+    scopes.flatMap((scope) => [...scope.values()].filter((pillar) => candidates.has(pillar)));
 
   return {
     /** @param shared the scopes of one minion after the change, without its own */
-    add(shared: readonly Scope[], own: Scope | undefined): void {
-      hiddenKeys.add(shared, own);
-      if (suspects.size === 0) return;
+    add(shared: readonly Scope[], ownScope: Scope | undefined): void {
+      hiddenKeys.add(shared, ownScope);
+      if (candidates.size === 0) return;
       const isFirst = !byScopes.has(shared);
-      const ofShared = byScopes.get(shared) ?? suspectsIn(shared);
+      const sharedCandidates = byScopes.get(shared) ?? findCandidates(shared);
       // Minions with the same scopes get the same result, so cache it, unless this one has its own pillars.
-      if (own === undefined) byScopes.set(shared, ofShared);
-      for (const pillar of own === undefined ? ofShared : [...ofShared, ...suspectsIn([own])]) {
-        const suspect = suspects.get(pillar) as Suspect;
-        suspect.minions += 1;
-        if (isFirst || own?.has(pillar.name) || own?.has(MERGE_OPTIONS))
-          examine(pillar, suspect, own === undefined ? shared : [...shared, own]);
+      if (ownScope === undefined) byScopes.set(shared, sharedCandidates);
+      for (const pillar of ownScope === undefined
+        ? sharedCandidates
+        : [...sharedCandidates, ...findCandidates([ownScope])]) {
+        const candidate = candidates.get(pillar) as WarningCandidate;
+        candidate.minions += 1;
+        if (isFirst || ownScope?.has(pillar.name) || ownScope?.has(MERGE_OPTIONS))
+          examine(pillar, candidate, ownScope === undefined ? shared : [...shared, ownScope]);
       }
     },
     result(): MergeWarning[] {
-      const warnings = [...suspects].flatMap(([pillar, suspect]) =>
-        [...describeLoss(pillar, suspect), ...suspect.details].map((detail) => ({
+      const warnings = [...candidates].flatMap(([pillar, candidate]) =>
+        [...describeLoss(pillar, candidate), ...candidate.details].map((detail) => ({
           pillarenv: pillar.pillarenv,
           name: pillar.name,
           detail,
         })),
       );
-      const losers = [...suspects].flatMap(([pillar, one]) =>
-        describeLoss(pillar, one).length > 0 ? pillar : [],
+      const losers = [...candidates].flatMap(([pillar, candidate]) =>
+        describeLoss(pillar, candidate).length > 0 ? pillar : [],
       );
-      warnings.push(...hiddenKeys.result(new Set(losers)).slice(0, MOST_WARNINGS));
+      warnings.push(...hiddenKeys.result(new Set(losers)).slice(0, MAX_WARNINGS));
       // Plans and imports find this one while they read their records.
-      for (const { pillarenv, name, value } of suspectsAll ? added : [])
+      for (const { pillarenv, name, value } of checksAllPillars ? added : [])
         warnings.push(
           ...warnAboutMergeOptions({ name, value }).map((detail) => ({ pillarenv, name, detail })),
         );
-      return warnings.slice(0, MOST_WARNINGS);
+      return warnings.slice(0, MAX_WARNINGS);
     },
   };
 }
 
-function examine(pillar: PillarRecord, suspect: Suspect, scopes: readonly Scope[]): void {
-  if (!suspect.mayLose && suspect.references.length === 0) return;
+function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: readonly Scope[]): void {
+  if (!candidate.mayLose && candidate.references.length === 0) return;
   const { layers = [], strategy = 'whole' } = layersOf(scopes, pillar.name) ?? {};
-  if (suspect.mayLose) {
+  if (candidate.mayLose) {
     const contents = layers.map((origin) => ({ origin, value: contentOf(origin) }));
     const traced = traceMerge(contents, strategy, (mapping) => tagOf(mapping) !== undefined);
-    const origins = traced.filter(({ path }) => suspect.written.some((one) => overlaps(one, path)));
+    const origins = traced.filter(({ path }) =>
+      candidate.written.some((writtenPath) => overlaps(writtenPath, path)),
+    );
     const isTop = layers.length === 0 || layers.at(-1) === pillar;
-    suspect.mayLose = !isTop && origins.length > 0 && !origins.some(({ from }) => from.includes(pillar));
-    for (const { from } of origins) suspect.winners.add(from.at(-1) as PillarRecord);
+    candidate.mayLose = !isTop && origins.length > 0 && !origins.some(({ from }) => from.includes(pillar));
+    for (const { from } of origins) candidate.winners.add(from.at(-1) as PillarRecord);
   }
-  const below = layers.slice(0, Math.max(0, layers.indexOf(pillar)));
-  suspect.references = suspect.references.filter((path) => {
-    const replaced = below.findLast((layer) => findField(contentOf(layer) ?? null, path) !== undefined);
+  const lowerLayers = layers.slice(0, Math.max(0, layers.indexOf(pillar)));
+  candidate.references = candidate.references.filter((path) => {
+    const replaced = lowerLayers.findLast((layer) => findField(contentOf(layer) ?? null, path) !== undefined);
     const value = replaced && findField(contentOf(replaced) ?? null, path)?.value;
     if (replaced === undefined || !isMapping(value) || tagOf(value) !== undefined) return true;
-    suspect.details.push(
+    candidate.details.push(
       `the reference at ${showPath(path, pillar.name)} in ${placeOf(pillar)} replaces the whole mapping from ${placeOf(replaced)} instead of merging with it. To keep that mapping, refer to single fields`,
     );
     return false;
@@ -130,7 +135,7 @@ function examine(pillar: PillarRecord, suspect: Suspect, scopes: readonly Scope[
 
 function describeLoss(
   pillar: PillarRecord,
-  { mayLose, written, hasRule, minions, winners }: Suspect,
+  { mayLose, written, hasRule, minions, winners }: WarningCandidate,
 ): string[] {
   const [winner] = winners;
   if (!mayLose || winner === undefined) return [];
@@ -139,29 +144,29 @@ function describeLoss(
       ? '. Rule-based collections apply in ID order. To make this collection win, add the minions to it by name'
       : '';
   const [path = [], other] = written;
-  const what = other === undefined ? showPath(path, pillar.name) : `the change to ${pillar.name}`;
-  const who = winners.size === 1 ? `${placeOf(winner)} wins` : `${placeOf(winner)} and other scopes win`;
+  const subject = other === undefined ? showPath(path, pillar.name) : `the change to ${pillar.name}`;
+  const reason = winners.size === 1 ? `${placeOf(winner)} wins` : `${placeOf(winner)} and other scopes win`;
   return [
-    `${what} in ${placeOf(pillar)} has no effect on its ${quantity(minions, 'minion')}, because ${who}${advice}`,
+    `${subject} in ${placeOf(pillar)} has no effect on its ${quantity(minions, 'minion')}, because ${reason}${advice}`,
   ];
 }
 
 /** Returns the paths at which a pillar has new values. A pillar that is new in its place is new as a whole. */
-function findWritten(pillar: PillarRecord, before: PillarRecord | undefined): string[][] {
+function findWrittenPaths(pillar: PillarRecord, before: PillarRecord | undefined): string[][] {
   const isSamePlace = before?.pillarenv === pillar.pillarenv && before.name === pillar.name;
-  const [old, fresh] = [isSamePlace ? contentOf(before) : undefined, contentOf(pillar)];
-  if (old === undefined || fresh === undefined) return [[]];
-  const differences = [...findDifferences(old, fresh, isMarker)];
+  const [previous, current] = [isSamePlace ? contentOf(before) : undefined, contentOf(pillar)];
+  if (previous === undefined || current === undefined) return [[]];
+  const differences = [...findDifferences(previous, current, isMarker)];
   // A removal can take effect even though the pillar no longer supplies anything at that path.
   if (differences.some(({ after }) => after === undefined)) return [];
   return differences.map(({ steps }) => steps.map(String));
 }
 
-function overlaps(one: readonly string[], other: readonly string[]): boolean {
-  return one.every((key, i) => i >= other.length || key === other[i]);
+function overlaps(path: readonly string[], other: readonly string[]): boolean {
+  return path.every((key, i) => i >= other.length || key === other[i]);
 }
 
-function referencesIn(pillar: PillarRecord): string[][] {
+function listReferencePaths(pillar: PillarRecord): string[][] {
   return markersIn((pillar.isSecret ? contentOf(pillar) : null) ?? null)
     .filter(({ tag }) => tag === '!ref' || tag === '!secret-ref')
     .map(({ path }) => path.map(String));

@@ -4,9 +4,9 @@ import type { Outcome } from './compare.ts';
 export const MINIONS_NAMED = 10;
 
 /** A minion as `master/id`, a new minion without memberships, or nobody. */
-type Who = { minion: string } | 'new' | 'nobody';
+type Recipient = { minion: string } | 'new' | 'nobody';
 type Row = Effects['changes'][number];
-type Counted = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
+type RowCounts = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'new_minion'>;
 
 // Released clients reject new fields in `Effects`. Symbols survive a copy, but are never sent.
 const WITHHELD = Symbol('withheld');
@@ -31,71 +31,86 @@ export type Tally = ReturnType<typeof createTally>;
 export function createTally(onOmitted?: (path: string) => void) {
   const changes = new Map<string, Row>();
   const broken = new Map<string, Effects['broken'][number]>();
-  const misfits = new Map<string, Misfit>();
+  const violations = new Map<string, Misfit>();
   const delivered = new Set<Row>();
-  const cutNames = new Set<string>();
+  const truncatedNames = new Set<string>();
   let bytes = 0;
   let affected = 0;
   let more = false;
 
   function count<T extends { path: string }>(
-    rows: Map<string, T & Counted>,
+    rows: Map<string, T & RowCounts>,
     key: string,
-    shown: T,
+    fields: T,
     size: number,
     env: string | undefined,
-    who: Who,
+    recipient: Recipient,
   ) {
-    const at = `${env ?? ''} ${key}`;
-    let row = rows.get(at);
+    const rowKey = `${env ?? ''} ${key}`;
+    let row = rows.get(rowKey);
     if (row === undefined) {
       if (rows.size === LIMITS.diffChanges || bytes + size > LIMITS.diffBytes) {
         more = true;
-        onOmitted?.(shown.path);
+        onOmitted?.(fields.path);
         return;
       }
-      row = { ...shown, ...(env === undefined ? {} : { env }), count: 0, minions: [], new_minion: false };
-      rows.set(at, row);
+      row = { ...fields, ...(env === undefined ? {} : { env }), count: 0, minions: [], new_minion: false };
+      rows.set(rowKey, row);
       bytes += size;
     }
-    if (who === 'new') row.new_minion = true;
-    if (typeof who === 'string') return row;
+    if (recipient === 'new') row.new_minion = true;
+    if (typeof recipient === 'string') return row;
     row.count += 1;
-    if (row.minions.length < MINIONS_NAMED) row.minions.push(who.minion);
+    if (row.minions.length < MINIONS_NAMED) row.minions.push(recipient.minion);
     return row;
   }
 
   return {
     /** @param onCounted called with each changed row that the minion was counted in */
-    add(who: Who, outcomes: readonly Outcome[], onCounted?: (row: Row) => void): void {
+    add(recipient: Recipient, outcomes: readonly Outcome[], onCounted?: (row: Row) => void): void {
       let isAffected = false;
-      for (const one of outcomes) {
-        for (const { key, shown, bytes: size } of one.rows) {
-          const row = count(changes, key, shown, size, one.env, who);
-          if (row === undefined) cutNames.add(one.name);
-          else if (!one.fails) delivered.add(row);
-          if (row !== undefined && typeof who === 'object') onCounted?.(row);
+      for (const outcome of outcomes) {
+        for (const { key, shown, bytes: size } of outcome.rows) {
+          const row = count(changes, key, shown, size, outcome.env, recipient);
+          if (row === undefined) truncatedNames.add(outcome.name);
+          else if (!outcome.fails) delivered.add(row);
+          if (row !== undefined && typeof recipient === 'object') onCounted?.(row);
         }
-        for (const { key, path, reason } of one.broken)
-          if (!count(broken, key, { path, reason }, 0, one.env, who)) cutNames.add(one.name);
-        if (one.more) cutNames.add(one.name);
-        more ||= one.more;
-        isAffected ||= one.more || one.rows.length + one.broken.length > 0;
+        for (const { key, path, reason } of outcome.broken)
+          if (!count(broken, key, { path, reason }, 0, outcome.env, recipient))
+            truncatedNames.add(outcome.name);
+        if (outcome.more) truncatedNames.add(outcome.name);
+        more ||= outcome.more;
+        isAffected ||= outcome.more || outcome.rows.length + outcome.broken.length > 0;
       }
-      if (isAffected && typeof who === 'object') affected += 1;
+      if (isAffected && typeof recipient === 'object') affected += 1;
     },
-    addMisfit(who: Who, key: string, found: Omit<Misfit, keyof Counted>, env: string | undefined): void {
-      count(misfits, key, found, 0, env, who);
+    addMisfit(
+      recipient: Recipient,
+      key: string,
+      violation: Omit<Misfit, keyof RowCounts>,
+      env: string | undefined,
+    ): void {
+      count(violations, key, violation, 0, env, recipient);
     },
     affected: () => affected,
     /** The rows with the most minions come first. */
     result(): Effects {
-      const sorted = <T extends Counted>(rows: Map<string, T>) =>
+      const sortByCount = <T extends RowCounts>(rows: Map<string, T>) =>
         [...rows.values()].sort((a, b) => b.count - a.count);
-      const unfit = misfits.size === 0 ? {} : { misfits: sorted(misfits) };
-      const cut = cutNames.size === 0 ? {} : { [OMITTED_NAMES]: cutNames.size };
-      const rows = sorted(changes).map((row) => (delivered.has(row) ? row : { ...row, [WITHHELD]: true }));
-      return { affected, changes: rows, broken: sorted(broken), ...unfit, more, ...cut };
+      const violationsField = violations.size === 0 ? {} : { misfits: sortByCount(violations) };
+      const omittedField = truncatedNames.size === 0 ? {} : { [OMITTED_NAMES]: truncatedNames.size };
+      const rows = sortByCount(changes).map((row) =>
+        delivered.has(row) ? row : { ...row, [WITHHELD]: true },
+      );
+      return {
+        affected,
+        changes: rows,
+        broken: sortByCount(broken),
+        ...violationsField,
+        more,
+        ...omittedField,
+      };
     },
   };
 }

@@ -16,40 +16,40 @@ import type { RecordChange } from './pipeline-types.ts';
 import { currentNote } from './reasons.ts';
 
 /** Collects a request's changes, so that a batch handler cannot forget to audit them. */
-const collected = new AsyncLocalStorage<Changed[]>();
+const changeStorage = new AsyncLocalStorage<Changed[]>();
 
 /** The request's annotations that the record of each of its changes repeats. */
-const INHERITED = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
+const INHERITED_ANNOTATIONS = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
 
-type Place = { pillarenv: string; name: string };
+type PillarLocation = { pillarenv: string; name: string };
 
 /**
- * Runs a handler and adds its changes to `into`. Skips single-pillar requests, whose audit record already names the
+ * Runs a handler and adds its changes to `changes`. Skips single-pillar requests, whose audit record already names the
  * pillar.
  */
 export function collectChanges<T>(
   { method, path }: Operation,
-  into: Changed[] | undefined,
+  changes: Changed[] | undefined,
   handle: () => T,
 ): T {
-  if (into === undefined || method === 'GET' || path.startsWith('/pillars')) return handle();
-  return collected.run(into, handle);
+  if (changes === undefined || method === 'GET' || path.startsWith('/pillars')) return handle();
+  return changeStorage.run(changes, handle);
 }
 
 /** Adds a stored change to the current request's audit record. */
 export function noteChange(change: Changed): void {
-  const inherited = INHERITED.flatMap((name) => {
-    const note = currentNote(name);
-    return note === undefined ? [] : [[name, note]];
+  const inherited = INHERITED_ANNOTATIONS.flatMap((name) => {
+    const annotation = currentNote(name);
+    return annotation === undefined ? [] : [[name, annotation]];
   });
-  collected
+  changeStorage
     .getStore()
     ?.push({ ...change, annotations: { ...Object.fromEntries(inherited), ...change.annotations } });
 }
 
 /** Returns undefined for the purge of a pillar that was already deleted. */
 export function auditOf(record: RecordChange): Changed | undefined {
-  const verb = verbOf(record);
+  const verb = getAuditVerb(record);
   if (record.kind !== 'pillar') {
     const resource = `${record.kind.replace(/y$/u, 'ie')}s`;
     const rule = record.kind === 'collection' && record.isRule && { subresource: 'rule' };
@@ -59,20 +59,20 @@ export function auditOf(record: RecordChange): Changed | undefined {
   const pillar = after ?? before;
   if (pillar === undefined) return undefined;
   const isMove = before && after && (before.name !== after.name || before.pillarenv !== after.pillarenv);
-  const note = isRestored ? { [AUDIT_RESTORED]: 'true' } : isMove && moveNotes(before, after);
+  const extraAnnotations = isRestored ? { [AUDIT_RESTORED]: 'true' } : isMove && moveNotes(before, after);
   return {
     verb,
     objectRef: pillarRef(pillar),
-    annotations: { ...scopeNote(pillar.pillarenv).annotations, ...note },
+    annotations: { ...scopeNote(pillar.pillarenv).annotations, ...extraAnnotations },
   };
 }
 
-function verbOf({ before, after }: { before: unknown; after: unknown }): string {
+function getAuditVerb({ before, after }: { before: unknown; after: unknown }): string {
   return after === undefined ? 'delete' : before === undefined ? 'create' : 'update';
 }
 
 /** Returns the annotations that name both ends of a move or a rename. */
-export function moveNotes(from: Place, to: Place): Record<string, string> {
+export function moveNotes(from: PillarLocation, to: PillarLocation): Record<string, string> {
   return {
     [AUDIT_MOVE.from.pillarenv]: from.pillarenv,
     [AUDIT_MOVE.from.name]: from.name,

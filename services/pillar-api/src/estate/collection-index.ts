@@ -5,7 +5,7 @@ export type CollectionIndex = {
   collections: ReadonlyMap<string, CollectionRecord>;
   tree: CollectionTree;
   /** Returns these collections and all their descendants. */
-  withAllBelow(tops: Iterable<string>): Set<string>;
+  withAllBelow(roots: Iterable<string>): Set<string>;
 };
 
 /**
@@ -15,16 +15,16 @@ export type CollectionIndex = {
 export function oncePerList<T>(
   derive: (collections: readonly CollectionRecord[]) => T,
 ): (collections: readonly CollectionRecord[]) => T {
-  const known = new WeakMap<readonly CollectionRecord[], T>();
+  const cache = new WeakMap<readonly CollectionRecord[], T>();
   return (collections) => {
-    if (!known.has(collections)) known.set(collections, derive(collections));
-    return known.get(collections) as T;
+    if (!cache.has(collections)) cache.set(collections, derive(collections));
+    return cache.get(collections) as T;
   };
 }
 
 export const indexCollections = oncePerList(
   (list): CollectionIndex => ({
-    collections: new Map(list.map((one) => [one.id, one])),
+    collections: new Map(list.map((collection) => [collection.id, collection])),
     tree: createCollectionTree(list),
     withAllBelow: createSubtrees(list),
   }),

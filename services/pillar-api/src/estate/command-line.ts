@@ -1,6 +1,6 @@
 /** Joins words into a line that is safe to paste into a shell. */
-export function commandLine(words: readonly string[]): string {
-  return words.map(quote).join(' ');
+export function commandLine(args: readonly string[]): string {
+  return args.map(quote).join(' ');
 }
 
 function quote(word: string): string {

@@ -1,7 +1,7 @@
 import type { EstateStore } from '@colonnade/estate-store';
 import type { DateMemory } from '@colonnade/service-kit/date-guard';
 
-const NAME = 'last-date';
+const LEASE_NAME = 'last-date';
 
 /**
  * Keeps the date as the holder of a lease that expires at once. That doesn't advance the estate's clock, and needs no
@@ -10,14 +10,14 @@ const NAME = 'last-date';
 export function rememberInStore(
   store: Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>,
 ): DateMemory {
-  const read = async (): Promise<string | undefined> => (await store.getLease(NAME))?.holder;
+  const read = async (): Promise<string | undefined> => (await store.getLease(LEASE_NAME))?.holder;
   return {
     read,
     async write(line) {
-      if (await store.acquireLease(NAME, line, 1)) return;
+      if (await store.acquireLease(LEASE_NAME, line, 1)) return;
       // The last lease is alive again if the date was set back.
-      await store.releaseLease(NAME, (await read()) ?? '');
-      await store.acquireLease(NAME, line, 1);
+      await store.releaseLease(LEASE_NAME, (await read()) ?? '');
+      await store.acquireLease(LEASE_NAME, line, 1);
     },
   };
 }

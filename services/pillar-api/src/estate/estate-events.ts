@@ -13,7 +13,7 @@ import type {
 import { fromPlain } from '@colonnade/value';
 import { serveField } from './view-fields.ts';
 
-type Of<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
+type EventTypeFor<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
 type Relocation = 'pillar.renamed' | 'pillar.moved';
 type NamedPillar = Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>;
 
@@ -26,26 +26,29 @@ export function estateEvent<Type extends EventType>(
   return { type, subject, data: fromPlain(data) };
 }
 
-export function pillarEvent(type: Exclude<Of<'pillar'>, Relocation>, pillar: NamedPillar): OutboxDraft {
-  return estateEvent(type, `/pillars/${pillar.pid}`, pillarData(pillar));
+export function pillarEvent(
+  type: Exclude<EventTypeFor<'pillar'>, Relocation>,
+  pillar: NamedPillar,
+): OutboxDraft {
+  return estateEvent(type, `/pillars/${pillar.pid}`, toPillarData(pillar));
 }
 
 /** @param pillar the pillar at its new location */
 export function pillarMovedEvent(type: Relocation, pillar: NamedPillar, from: PillarPlace): OutboxDraft {
-  return estateEvent(type, `/pillars/${pillar.pid}`, { ...pillarData(pillar), from: placeData(from) });
+  return estateEvent(type, `/pillars/${pillar.pid}`, { ...toPillarData(pillar), from: toLocationData(from) });
 }
 
-function pillarData(pillar: NamedPillar): EventData<'pillar.updated'> {
-  return { pid: pillar.pid, ...placeData(pillar), is_secret: pillar.isSecret };
+function toPillarData(pillar: NamedPillar): EventData<'pillar.updated'> {
+  return { pid: pillar.pid, ...toLocationData(pillar), is_secret: pillar.isSecret };
 }
 
-function placeData({ tgtType, tgtId, pillarenv, name }: PillarPlace): EventData<Relocation>['from'] {
+function toLocationData({ tgtType, tgtId, pillarenv, name }: PillarPlace): EventData<Relocation>['from'] {
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }
 
 /** @param before the previous state; if the parent has changed, the event names the old one in `from` */
 export function collectionEvent(
-  type: Of<'collection'>,
+  type: EventTypeFor<'collection'>,
   collection: Omit<CollectionRecord, 'tick'>,
   before: Pick<CollectionRecord, 'parentId'> = collection,
 ): OutboxDraft {
@@ -56,7 +59,7 @@ export function collectionEvent(
 }
 
 export function masterEvent(
-  type: Of<'master'>,
+  type: EventTypeFor<'master'>,
   master: Pick<MasterRecord, 'id' | 'envs' | 'onUnknownMinion' | 'serve'>,
 ): OutboxDraft {
   const { id, envs, onUnknownMinion } = master;
@@ -69,17 +72,17 @@ export function minionEvent(
   minion: Omit<MinionRecord, 'tick'>,
   facts?: InventoryFacts,
 ): OutboxDraft {
-  const data = { ...minionData(minion), ...(facts === undefined ? {} : { facts: factsData(facts) }) };
+  const data = { ...toMinionData(minion), ...(facts === undefined ? {} : { facts: toFactsData(facts) }) };
   return estateEvent(type, minionPath(minion), data);
 }
 
 /** @param minion the minion under its new master */
 export function minionMovedEvent(minion: Omit<MinionRecord, 'tick'>, fromMaster: string): OutboxDraft {
-  const data = { ...minionData(minion), from_master: fromMaster };
+  const data = { ...toMinionData(minion), from_master: fromMaster };
   return estateEvent('minion.moved', minionPath(minion), data);
 }
 
-function minionData({
+function toMinionData({
   master,
   id,
   collections,
@@ -93,7 +96,7 @@ export function inventoryEvent(
   inventory: { master: string; id: string; facts: InventoryFacts; state: 'pending' | 'accepted' },
 ): OutboxDraft {
   const { master, id, facts, state } = inventory;
-  const data = { master, id, state, facts: factsData(facts) };
+  const data = { master, id, state, facts: toFactsData(facts) };
   return estateEvent(type, minionPath(inventory), data);
 }
 
@@ -102,7 +105,7 @@ export function minionPath({ master, id }: Pick<MinionRecord, 'master' | 'id'>):
 }
 
 /** Returns the facts that hooks receive, which exclude the inventory's free-form `properties`. */
-function factsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
+function toFactsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
   return {
     hostname: hostname ?? '',
     os_name: os?.name ?? '',
@@ -116,18 +119,18 @@ function factsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
 }
 
 export function templateEvent(
-  type: Of<'template'>,
+  type: EventTypeFor<'template'>,
   { id, name }: Pick<TemplateRecord, 'id' | 'name'>,
 ): OutboxDraft {
   return estateEvent(type, `/tasks/templates/${encodeURIComponent(id)}`, { id, name });
 }
 
 export function taskEvent(
-  type: Of<'task'>,
+  type: EventTypeFor<'task'>,
   task: Pick<TaskRecord, 'id' | 'templateId' | 'state' | 'minions' | 'collections'>,
 ): OutboxDraft {
   const { id, templateId, state, minions, collections } = task;
-  const targets = { minions: minions.map((one) => ({ master: one.master, minion_id: one.id })) };
+  const targets = { minions: minions.map((minion) => ({ master: minion.master, minion_id: minion.id })) };
   const data = { id, tpl_id: templateId, state, ...targets, collections: [...collections] };
   return estateEvent(type, `/tasks/${encodeURIComponent(id)}`, data);
 }

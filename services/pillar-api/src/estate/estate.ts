@@ -30,7 +30,7 @@ export type Estate = {
    * @throws ColonnadeError if a check rejects the record
    */
   checkRecord(
-    asked: Pick<Change, 'door' | 'actor'> & { principal: Principal; findPillar: EstateStore['findPillar'] },
+    context: Pick<Change, 'door' | 'actor'> & { principal: Principal; findPillar: EstateStore['findPillar'] },
     record: RecordChange,
   ): Promise<MergeWarning[]>;
   write(batch: {
@@ -44,11 +44,11 @@ type Page = { after: string | undefined; limit: number };
 
 /** Yields every row of a paginated store listing. The list may change between pages. */
 export async function* everyRow<T>(
-  read: (page: Page) => Promise<{ rows: readonly T[]; next: string | undefined }>,
+  readPage: (page: Page) => Promise<{ rows: readonly T[]; next: string | undefined }>,
 ): AsyncGenerator<T> {
   let after: string | undefined;
   do {
-    const { rows, next } = await read({ after, limit: LIMITS.pageRows });
+    const { rows, next } = await readPage({ after, limit: LIMITS.pageRows });
     yield* rows;
     after = next;
   } while (after !== undefined);

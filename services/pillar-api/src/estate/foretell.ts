@@ -3,10 +3,10 @@ import type { Estate } from './estate.ts';
 import { actorNamed, type Change, type Outcome } from './pipeline-types.ts';
 
 /** Someone may be typing, so the answer should not wait for a comparison of many minions. */
-const LONGEST_MS = 2000;
-const UNFINISHED = 'the checks did not finish, so saving this may still be refused';
+const PREVIEW_TIMEOUT_MS = 2000;
+const UNFINISHED_WARNING = 'the checks did not finish, so saving this may still be refused';
 
-type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warnsAmong'>;
+type PreviewRequest = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warnsAmong'>;
 
 /**
  * Returns what the pipeline would say about a change: its problems, why it would be held, and its warnings. It ignores
@@ -15,12 +15,12 @@ type Asked = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches'
 export async function foretell(
   estate: Pick<Estate, 'preview'>,
   by: string,
-  change: Asked,
+  change: PreviewRequest,
 ): Promise<string[]> {
   try {
     return (await foretellOutcome(estate, by, change)).warnings;
-  } catch (thrown) {
-    return [asWarning(thrown)];
+  } catch (error) {
+    return [toWarning(error)];
   }
 }
 
@@ -31,45 +31,48 @@ export async function foretell(
 export async function foretellOutcome(
   estate: Pick<Estate, 'preview'>,
   by: string,
-  change: Asked,
+  change: PreviewRequest,
 ): Promise<{ outcome: Outcome; warnings: string[] }> {
-  const limit = new AbortController();
-  let early: Outcome | undefined;
+  const controller = new AbortController();
+  let partialOutcome: Outcome | undefined;
   let timer: NodeJS.Timeout | undefined;
   // The time starts here, because matching a rule against a large fleet could use all of it.
-  const onRecords = (found: Outcome) => {
-    early = found;
-    timer = setTimeout(() => limit.abort(), LONGEST_MS);
+  const onRecords = (outcome: Outcome) => {
+    partialOutcome = outcome;
+    timer = setTimeout(() => controller.abort(), PREVIEW_TIMEOUT_MS);
   };
   try {
     const outcome = await estate.preview({
       ...change,
       actor: actorNamed(by),
-      signal: limit.signal,
+      signal: controller.signal,
       onRecords,
     });
     const warnings = [
-      ...outcome.faults.map(({ isRefused, detail }) => (isRefused ? refusal(detail) : detail)),
+      ...outcome.faults.map(({ isRefused, detail }) => (isRefused ? describeRefusal(detail) : detail)),
       ...outcome.held.map(({ id }) => `the protection ${id} holds this change, so it needs approval`),
       ...outcome.warnings.map(({ detail }) => detail),
     ];
     return { outcome, warnings };
-  } catch (thrown) {
-    if (early === undefined) throw thrown;
-    return { outcome: early, warnings: [limit.signal.aborted ? UNFINISHED : asWarning(thrown)] };
+  } catch (error) {
+    if (partialOutcome === undefined) throw error;
+    return {
+      outcome: partialOutcome,
+      warnings: [controller.signal.aborted ? UNFINISHED_WARNING : toWarning(error)],
+    };
   } finally {
     clearTimeout(timer);
   }
 }
 
 /** @throws the error itself if it says nothing about the change */
-function asWarning(thrown: unknown): string {
-  if (!(thrown instanceof ColonnadeError)) throw thrown;
-  if (thrown.retryable) return UNFINISHED;
-  if (thrown.code === 'internal') throw thrown;
-  return refusal(thrown.message);
+function toWarning(error: unknown): string {
+  if (!(error instanceof ColonnadeError)) throw error;
+  if (error.retryable) return UNFINISHED_WARNING;
+  if (error.code === 'internal') throw error;
+  return describeRefusal(error.message);
 }
 
-function refusal(why: string): string {
-  return `saving this would be refused: ${why}`;
+function describeRefusal(reason: string): string {
+  return `saving this would be refused: ${reason}`;
 }

@@ -3,9 +3,9 @@ import { HeldError } from '@colonnade/estate-store';
 
 /** Returns the result of a write, or its `HeldError` if protections hold it. */
 export function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
-  return write.catch((thrown: unknown) => {
-    if (thrown instanceof HeldError) return thrown;
-    throw thrown;
+  return write.catch((error: unknown) => {
+    if (error instanceof HeldError) return error;
+    throw error;
   });
 }
 
@@ -14,7 +14,7 @@ export function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
  * @throws any other error from the write
  */
 export async function endOfTrial(trial: Promise<unknown>): Promise<HeldError> {
-  const ended = await orHeld(trial);
-  if (ended instanceof HeldError) return ended;
+  const result = await orHeld(trial);
+  if (result instanceof HeldError) return result;
   throw new ColonnadeError('internal', 'the store committed a trial write');
 }

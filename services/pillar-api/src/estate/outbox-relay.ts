@@ -45,9 +45,9 @@ const BATCH_ROWS = 100;
 const MEASURED_ROWS = 1000;
 const DRAIN_MS = 2000;
 /** The delay between attempts to take the lease from another process. Each attempt writes to the store. */
-const ASK_AGAIN_MS = 1000;
+const LEASE_RETRY_MS = 1000;
 const PUBLISH_BUDGET_MS = 5000;
-const TOGETHER_BUDGET_MS = 2000;
+const BATCH_BUDGET_MS = 2000;
 /**
  * Each round costs a synced write to the store. This rate limit batches sustained writes without delaying occasional
  * ones.
@@ -62,65 +62,71 @@ export const ROUNDS = { perSecond: 20, burst: 100 };
  */
 export function createRelay(options: RelayOptions): Relay {
   const { store } = options;
-  const lead = createLead(options);
-  const rounds = createRateLimiter(ROUNDS);
-  const waitForTurn = async (signal: AbortSignal): Promise<void> => {
-    for (let turn = rounds.take('round'); !turn.allowed && !signal.aborted; turn = rounds.take('round'))
-      await pause(turn.resetMs, signal);
+  const leadership = createLeadership(options);
+  const limiter = createRateLimiter(ROUNDS);
+  const waitForRateLimit = async (signal: AbortSignal): Promise<void> => {
+    for (
+      let permit = limiter.take('round');
+      !permit.allowed && !signal.aborted;
+      permit = limiter.take('round')
+    )
+      await pause(permit.resetMs, signal);
   };
 
   const publishBatch = async (signal: AbortSignal): Promise<NextRound> => {
     if ((await store.readOutbox(1)).length === 0) return;
-    const fence = await lead.take();
+    const fence = await leadership.take();
     if (fence === undefined) return;
     // Read again under the lease, so as not to repeat rows that the previous holder published and dropped.
     const rows = await store.readOutbox(BATCH_ROWS);
     const { clock } = await readChanges(store);
-    let last: OutboxRow | undefined;
+    let lastPublished: OutboxRow | undefined;
     try {
       const traced = rows.map(splitTrace);
-      const mayPublish = () => !signal.aborted && lead.hasTimeToPublish();
-      const isStored = mayPublish() && (await publishTogether(options, traced, clock.incarnation));
-      if (isStored) last = rows.at(-1);
+      const canPublish = () => !signal.aborted && leadership.hasTimeToPublish();
+      const isStored = canPublish() && (await publishAtomically(options, traced, clock.incarnation));
+      if (isStored) lastPublished = rows.at(-1);
       for (const { row, trace } of isStored ? [] : traced) {
-        if (!mayPublish()) break;
+        if (!canPublish()) break;
         await inSpan(`publish ${row.type}`, { kind: 'producer', traceparent: undefined, ...trace }, () =>
           publishRow(options, row, clock.incarnation),
         );
-        last = row;
+        lastPublished = row;
       }
     } finally {
-      if (last !== undefined) await store.dropOutbox({ tick: last.tick, index: last.index }, fence);
+      if (lastPublished !== undefined)
+        await store.dropOutbox({ tick: lastPublished.tick, index: lastPublished.index }, fence);
     }
-    if (rows.length < BATCH_ROWS) await waitForTurn(signal);
+    if (rows.length < BATCH_ROWS) await waitForRateLimit(signal);
     return rows.length > 0 ? 'more' : undefined;
   };
 
   return {
     publish: (signal) =>
-      publishBatch(signal).catch(async (thrown: unknown) => {
+      publishBatch(signal).catch(async (error: unknown) => {
         // Release the lease, since another process may still be able to reach the stream.
-        await lead.giveUp();
-        throw thrown;
+        await leadership.giveUp();
+        throw error;
       }),
     async finish() {
-      const late = AbortSignal.timeout(options.drainMs ?? DRAIN_MS);
+      const deadline = AbortSignal.timeout(options.drainMs ?? DRAIN_MS);
       try {
-        for (let more = true; more && !late.aborted; ) more = (await publishBatch(late)) === 'more';
+        for (let hasMore = true; hasMore && !deadline.aborted; )
+          hasMore = (await publishBatch(deadline)) === 'more';
       } finally {
-        await lead.giveUp();
+        await leadership.giveUp();
       }
     },
   };
 }
 
 /** The relay keeps its lease between rounds, and renews it only while there are events. An idle relay writes nothing. */
-function createLead({ lease: terms, events }: RelayOptions) {
+function createLeadership({ lease: terms, events }: RelayOptions) {
   const lease = createLease(terms);
   // A publish may use its whole budget, and must still finish before the lease expires.
   const marginMs = Math.min(terms.ttlMs / 2, PUBLISH_BUDGET_MS);
-  let held: Lease | undefined;
-  let askAgainAtMs = 0;
+  let currentLease: Lease | undefined;
+  let retryAtMs = 0;
   return {
     /**
      * Acquires the lease, or renews it well before it expires.
@@ -128,18 +134,18 @@ function createLead({ lease: terms, events }: RelayOptions) {
      */
     async take(): Promise<Lease | undefined> {
       const nowMs = performance.now();
-      if (held === undefined ? nowMs < askAgainAtMs : lease.remainingMs() > marginMs + terms.ttlMs / 4)
-        return held;
-      const before = held?.fence;
-      held = await lease.acquire();
-      askAgainAtMs = nowMs + Math.min(ASK_AGAIN_MS, terms.ttlMs / 4);
-      if (held?.fence !== before) events.relayLeads({ fence: held?.fence });
-      return held;
+      if (currentLease === undefined ? nowMs < retryAtMs : lease.remainingMs() > marginMs + terms.ttlMs / 4)
+        return currentLease;
+      const before = currentLease?.fence;
+      currentLease = await lease.acquire();
+      retryAtMs = nowMs + Math.min(LEASE_RETRY_MS, terms.ttlMs / 4);
+      if (currentLease?.fence !== before) events.relayLeads({ fence: currentLease?.fence });
+      return currentLease;
     },
     hasTimeToPublish: (): boolean => lease.remainingMs() > marginMs,
     async giveUp(): Promise<void> {
-      if (held === undefined) return;
-      held = undefined;
+      if (currentLease === undefined) return;
+      currentLease = undefined;
       events.relayLeads({ fence: undefined });
       await lease.release();
     },
@@ -149,16 +155,16 @@ function createLead({ lease: terms, events }: RelayOptions) {
 /** Reports the outbox's length and age. Every process does this, with or without the lease. */
 export async function measureOutbox(
   store: Pick<EstateStore, 'readOutbox'>,
-  events: Pick<Events, 'outboxSeen'>,
+  telemetry: Pick<Events, 'outboxSeen'>,
 ): Promise<void> {
-  const waiting = await store.readOutbox(MEASURED_ROWS);
-  const [oldest] = waiting;
+  const pendingRows = await store.readOutbox(MEASURED_ROWS);
+  const [oldest] = pendingRows;
   const oldestAgeMs = oldest === undefined ? 0 : Math.max(0, Date.now() - oldest.timeMs);
-  events.outboxSeen({ rows: waiting.length, oldestAgeMs });
+  telemetry.outboxSeen({ rows: pendingRows.length, oldestAgeMs });
 }
 
 /** @returns false if the rows must be published one at a time, which lets the rows before a bad one get through */
-async function publishTogether(
+async function publishAtomically(
   { bus, events }: RelayOptions,
   rows: readonly ReturnType<typeof splitTrace>[],
   incarnation: string,
@@ -168,7 +174,7 @@ async function publishTogether(
     ...toMessage(row, incarnation),
     ...(trace && { headers: trace }),
   }));
-  if (!(await bus.publishTogether(messages, TOGETHER_BUDGET_MS))) return false;
+  if (!(await bus.publishTogether(messages, BATCH_BUDGET_MS))) return false;
   for (const _ of rows) events.relayed({ duplicate: false });
   return true;
 }

@@ -111,11 +111,11 @@ export type Stage = {
 };
 
 /** `before` is undefined for a new record, and `after` for a deleted one. */
-type Sides<Before, After = Before> = { before: Before | undefined; after: After | undefined };
+type BeforeAndAfter<Before, After = Before> = { before: Before | undefined; after: After | undefined };
 /** Until the commit, a record lacks the fields that the store fills in. */
-type Drafted<R> = Sides<R, Partial<R>>;
+type DraftChange<R> = BeforeAndAfter<R, Partial<R>>;
 
-export type PillarChange = Sides<PillarDraft> & {
+export type PillarChange = BeforeAndAfter<PillarDraft> & {
   /** The value comes from the pillar's history. */
   isRestored?: boolean;
   /** The value arrived encrypted. Only the planner of an import can tell. */
@@ -129,29 +129,32 @@ export type PillarChange = Sides<PillarDraft> & {
 };
 
 /** `facts` is the inventory that the minion will have. Imports and applies omit it. */
-export type MinionChange = Sides<MinionRecord> & { facts?: InventoryFacts | undefined };
+export type MinionChange = BeforeAndAfter<MinionRecord> & { facts?: InventoryFacts | undefined };
 
 /** `id` is the pid for a pillar, and for a `history` that is purged while its pillar stays. */
 export type RecordChange = { id: string; master?: string | undefined } & (
   | ({ kind: 'pillar' } & PillarChange)
   | ({ kind: 'minion' } & MinionChange)
-  | ({ kind: 'collection'; isRule: boolean } & Sides<CollectionRecord>)
-  | ({ kind: 'inventory' } & Sides<Pick<InventoryRecord, 'master' | 'id' | 'facts'>>)
-  | ({ kind: 'master' } & Sides<Omit<MasterRecord, 'tick'>>)
-  | ({ kind: 'schema' } & Sides<Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>>)
-  | ({ kind: 'protection' } & Sides<ProtectionRecord, Omit<ProtectionRecord, 'createdTick' | 'tick'>>)
-  | ({ kind: 'repository' } & Drafted<RepositoryRecord>)
-  | ({ kind: 'task' } & Drafted<TaskRecord>)
-  | ({ kind: 'template' } & Drafted<TemplateRecord>)
-  | ({ kind: 'service' } & Drafted<ServiceRecord>)
-  | ({ kind: 'authority' } & Sides<{ step: number }>)
-  | ({ kind: 'history' } & Sides<never>)
+  | ({ kind: 'collection'; isRule: boolean } & BeforeAndAfter<CollectionRecord>)
+  | ({ kind: 'inventory' } & BeforeAndAfter<Pick<InventoryRecord, 'master' | 'id' | 'facts'>>)
+  | ({ kind: 'master' } & BeforeAndAfter<Omit<MasterRecord, 'tick'>>)
+  | ({ kind: 'schema' } & BeforeAndAfter<Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>>)
+  | ({ kind: 'protection' } & BeforeAndAfter<
+      ProtectionRecord,
+      Omit<ProtectionRecord, 'createdTick' | 'tick'>
+    >)
+  | ({ kind: 'repository' } & DraftChange<RepositoryRecord>)
+  | ({ kind: 'task' } & DraftChange<TaskRecord>)
+  | ({ kind: 'template' } & DraftChange<TemplateRecord>)
+  | ({ kind: 'service' } & DraftChange<ServiceRecord>)
+  | ({ kind: 'authority' } & BeforeAndAfter<{ step: number }>)
+  | ({ kind: 'history' } & BeforeAndAfter<never>)
 );
 
 export type StoredRecord = NonNullable<RecordChange['before']>;
 
 export function ofKind<K extends RecordChange['kind']>(records: readonly RecordChange[], kind: K) {
-  return records.filter((one): one is Extract<RecordChange, { kind: K }> => one.kind === kind);
+  return records.filter((record): record is Extract<RecordChange, { kind: K }> => record.kind === kind);
 }
 
 /** A problem that a change would introduce. `detail` describes it without the advice that `error` adds. */
@@ -242,8 +245,8 @@ export type Attempt<R> = {
   offer(): Offered;
   /** Describes the problems for which the change would be refused if it were not an emergency. It never fails. */
   findSkipped(): Promise<string[]>;
-  /** Makes one commit attempt, with `also` in the same transaction. */
-  commit(clearance: Clearance, also?: Write): Promise<R>;
+  /** Makes one commit attempt, with `extraWrite` in the same transaction. */
+  commit(clearance: Clearance, extraWrite?: Write): Promise<R>;
 };
 
 /**

@@ -2,11 +2,17 @@ import type { Clock, EstateQuery, EstateSnapshot, EstateStore } from '@colonnade
 
 type Store = Pick<EstateStore, 'snapshot'>;
 
-const NOTHING: EstateQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+const EMPTY_QUERY: EstateQuery = {
+  since: undefined,
+  scopes: [],
+  collections: false,
+  masters: [],
+  minions: [],
+};
 
 /** Reads a snapshot of only the records that the query names. */
 export function pickSnapshot(store: Store, query: Partial<EstateQuery>): Promise<EstateSnapshot> {
-  return store.snapshot({ ...NOTHING, ...query });
+  return store.snapshot({ ...EMPTY_QUERY, ...query });
 }
 
 /** Reads the current clock and the keys that have changed since an earlier one. */

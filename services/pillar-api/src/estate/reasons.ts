@@ -11,32 +11,35 @@ import {
 import type { EstateStore } from '@colonnade/estate-store';
 
 /** The current request's audit annotations. Its writes take their reason from here. */
-const running = new AsyncLocalStorage<{ notes: Record<string, string> | undefined }>();
+const annotationStorage = new AsyncLocalStorage<{ notes: Record<string, string> | undefined }>();
 
-const STORED: ReadonlySet<string> = new Set<AuditResult>(['written', 'applied', 'emergency']);
+const STORED_RESULTS: ReadonlySet<string> = new Set<AuditResult>(['written', 'applied', 'emergency']);
 
 /**
- * Runs a handler and collects its annotations in `notes`. They are detached afterward, because background work that the
+ * Runs a handler and collects its annotations in `annotations`. They are detached afterward, because background work that the
  * handler wakes outlives it. If it fails without storing its change, the record keeps the caller's own reason: the one
  * that the handler prepared for the history describes a write that didn't happen.
  */
-export async function collectNotes<T>(notes: Record<string, string>, handle: () => Promise<T>): Promise<T> {
-  const held: { notes: typeof notes | undefined } = { notes };
-  const given = notes[AUDIT_REASON];
+export async function collectNotes<T>(
+  annotations: Record<string, string>,
+  handle: () => Promise<T>,
+): Promise<T> {
+  const context: { notes: typeof annotations | undefined } = { notes: annotations };
+  const callerReason = annotations[AUDIT_REASON];
   try {
-    return await running.run(held, handle);
-  } catch (thrown) {
-    if (STORED.has(notes[AUDIT_RESULT] ?? '')) throw thrown;
-    if (given === undefined) delete notes[AUDIT_REASON];
-    else notes[AUDIT_REASON] = given;
-    throw thrown;
+    return await annotationStorage.run(context, handle);
+  } catch (error) {
+    if (STORED_RESULTS.has(annotations[AUDIT_RESULT] ?? '')) throw error;
+    if (callerReason === undefined) delete annotations[AUDIT_REASON];
+    else annotations[AUDIT_REASON] = callerReason;
+    throw error;
   } finally {
-    held.notes = undefined;
+    context.notes = undefined;
   }
 }
 
 export function annotate(annotations: Readonly<Record<string, string>>): void {
-  Object.assign(running.getStore()?.notes ?? {}, annotations);
+  Object.assign(annotationStorage.getStore()?.notes ?? {}, annotations);
 }
 
 /**
@@ -52,7 +55,7 @@ export function noteResult(result: AuditResult): void {
 }
 
 export function currentNote(name: string): string | undefined {
-  return running.getStore()?.notes?.[name];
+  return annotationStorage.getStore()?.notes?.[name];
 }
 
 export function currentReason(): string | undefined {
@@ -66,10 +69,10 @@ export function currentReason(): string | undefined {
 export function readReason(header: string | string[] | undefined): Record<string, string> {
   if (header === undefined) return {};
   const reason = decode(String(header))?.trim();
-  if (reason === undefined) throw refuse('must be percent-encoded UTF-8');
+  if (reason === undefined) throw createReasonError('must be percent-encoded UTF-8');
   if (Buffer.byteLength(reason) > LIMITS.reasonBytes)
-    throw refuse(`is longer than ${LIMITS.reasonBytes} bytes`);
-  if (/\p{Cc}/u.test(reason)) throw refuse('must be one line without control characters');
+    throw createReasonError(`is longer than ${LIMITS.reasonBytes} bytes`);
+  if (/\p{Cc}/u.test(reason)) throw createReasonError('must be one line without control characters');
   return reason === '' ? {} : { [AUDIT_REASON]: reason };
 }
 
@@ -81,8 +84,8 @@ function decode(header: string): string | undefined {
   }
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('bad_request', `the reason ${why}`, { field: 'Colonnade-Reason' });
+function createReasonError(problem: string): ColonnadeError {
+  return new ColonnadeError('bad_request', `the reason ${problem}`, { field: 'Colonnade-Reason' });
 }
 
 /** Adds to each row the reason recorded for its clock, if any. */

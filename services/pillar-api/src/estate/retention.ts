@@ -60,7 +60,7 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
     const deadline = performance.now() + budgetMs;
     let removed = 0;
     for (; !signal.aborted; await pause(PAUSE_MS, signal)) {
-      const batch = await deps.store.trimHistory(retentionOf(settings, deps.dateGuard), { after });
+      const batch = await deps.store.trimHistory(computeRetention(settings, deps.dateGuard), { after });
       removed += batch.removed;
       after = batch.next;
       if (after === undefined) return { removed, finished: true };
@@ -68,17 +68,17 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
     }
     return { removed, finished: false };
   };
-  const trimOnRecord = async (budgetMs: number, by: string, signal: AbortSignal): Promise<RetentionRun> => {
-    const span = deps.auditor.begin(describe(by));
+  const trimWithAudit = async (budgetMs: number, by: string, signal: AbortSignal): Promise<RetentionRun> => {
+    const span = deps.auditor.begin(buildAuditRequest(by));
     isRunning = true;
     try {
-      const done = await trim(budgetMs, signal);
-      const { beforeMs } = retentionOf(settings, deps.dateGuard);
-      if (done.finished && beforeMs !== undefined) await deps.removeProposals(beforeMs, signal);
-      deps.events.historyTrimmed(done);
-      const annotations = { 'colonnade/removed': String(done.removed) };
-      if (done.removed > 0) await span.complete({ code: 200, annotations });
-      return done;
+      const result = await trim(budgetMs, signal);
+      const { beforeMs } = computeRetention(settings, deps.dateGuard);
+      if (result.finished && beforeMs !== undefined) await deps.removeProposals(beforeMs, signal);
+      deps.events.historyTrimmed(result);
+      const annotations = { 'colonnade/removed': String(result.removed) };
+      if (result.removed > 0) await span.complete({ code: 200, annotations });
+      return result;
     } finally {
       isRunning = false;
     }
@@ -87,25 +87,28 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
   return {
     settings,
     everyMs: hasLimit && settings.runMs > 0 ? settings.runMs : undefined,
-    runScheduled: async (signal) => void (await trimOnRecord(SCHEDULED_BUDGET_MS, 'pillar-api', signal)),
+    runScheduled: async (signal) => void (await trimWithAudit(SCHEDULED_BUDGET_MS, 'pillar-api', signal)),
     async run(budgetMs, by) {
       if (isRunning)
         throw new ColonnadeError('conflict', 'old versions are already being removed; try again later');
       await using lease = await holdLease(deps.lease);
       if (lease === undefined)
         throw new ColonnadeError('conflict', 'another process is removing old versions; try again later');
-      return await trimOnRecord(budgetMs, by, lease.lost);
+      return await trimWithAudit(budgetMs, by, lease.lost);
     },
   };
 }
 
-function retentionOf({ keepVersions: keep, keepDays }: RetentionSettings, dateGuard: DateGuard): Retention {
+function computeRetention(
+  { keepVersions: keep, keepDays }: RetentionSettings,
+  dateGuard: DateGuard,
+): Retention {
   // While the date is in doubt, no version counts as old.
   const nowMs = dateGuard.trustedNowMs() ?? 0;
   return { keep, beforeMs: keepDays === undefined ? undefined : Math.max(0, nowMs - keepDays * DAY_MS) };
 }
 
-function describe(by: string): Parameters<Auditor['begin']>[0] {
+function buildAuditRequest(by: string): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'deletecollection',
     requestURI: '/history/retention',

@@ -16,10 +16,10 @@ export function draftSchema(
   place: SchemaPlace,
   { required = false, schema = true }: SchemaRequirements,
 ): SchemaDraft {
-  const unknown = findUnknownKeyword(schema);
-  if (unknown !== undefined) {
-    const why = `${clipText(unknown.keyword, 100)} in #${clipText(unknown.at, 200)} is not a JSON Schema keyword`;
-    throw new ColonnadeError('unprocessable', `schema: ${why}; correct it, or prefix it with x-`, {
+  const unknownKeyword = findUnknownKeyword(schema);
+  if (unknownKeyword !== undefined) {
+    const reason = `${clipText(unknownKeyword.keyword, 100)} in #${clipText(unknownKeyword.at, 200)} is not a JSON Schema keyword`;
+    throw new ColonnadeError('unprocessable', `schema: ${reason}; correct it, or prefix it with x-`, {
       field: 'schema',
     });
   }

@@ -19,7 +19,7 @@ export type Trace = {
 };
 
 /** The JSON that the store keeps in the `about` field. It contains no pillar values. */
-type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' | 'sealed'> & {
+type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' | 'sealed'> & {
   author: Person;
   createdAtMs: number;
   expiresAtMs: number;
@@ -55,7 +55,7 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit' |
 /** `used` means that an apply stored the proposal's secrets. None is recorded if another side effect closed it. */
 export type Closing = 'withdrawn' | 'rejected' | 'used';
 
-export type Proposal = Omit<ProposalRecord, 'about'> & About;
+export type Proposal = Omit<ProposalRecord, 'about'> & ProposalDetails;
 
 export function readProposal({ about, ...record }: ProposalRecord): Proposal {
   return { ...record, ...JSON.parse(about) };

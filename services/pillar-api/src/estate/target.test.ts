@@ -13,10 +13,10 @@ const estate = {
 };
 type TargetRequest = Parameters<typeof resolveTarget>[1];
 
-const refusedFor = (asked: TargetRequest, code: string, field: string) =>
-  assert.rejects(resolveTarget(estate, asked, 'ann'), (thrown) => {
-    assert.ok(thrown instanceof ColonnadeError);
-    assert.deepEqual([thrown.code, thrown.field], [code, field]);
+const assertRefused = (request: TargetRequest, code: string, field: string) =>
+  assert.rejects(resolveTarget(estate, request, 'ann'), (error) => {
+    assert.ok(error instanceof ColonnadeError);
+    assert.deepEqual([error.code, error.field], [code, field]);
     return true;
   });
 
@@ -39,45 +39,49 @@ describe('resolving a target', () => {
   });
 
   test('rejects a target that is not in the estate', async () => {
-    await refusedFor({ tgt_type: 'minion', minion_id: 'web-1', master: 'm2' }, 'unknown_master', 'master');
-    await refusedFor({ tgt_type: 'minion', minion_id: 'web-2', master: 'm1' }, 'unknown_minion', 'minion_id');
-    await refusedFor({ tgt_type: 'collection', collection_id: 'c2' }, 'unprocessable', 'collection_id');
+    await assertRefused({ tgt_type: 'minion', minion_id: 'web-1', master: 'm2' }, 'unknown_master', 'master');
+    await assertRefused(
+      { tgt_type: 'minion', minion_id: 'web-2', master: 'm1' },
+      'unknown_minion',
+      'minion_id',
+    );
+    await assertRefused({ tgt_type: 'collection', collection_id: 'c2' }, 'unprocessable', 'collection_id');
   });
 
   test('rejects an incomplete, conflicting or malformed target', async () => {
-    await refusedFor({ tgt_type: 'minion', minion_id: 'web-1' }, 'unprocessable', 'master');
-    await refusedFor({ tgt_type: 'minion', master: 'm1' }, 'unprocessable', 'minion_id');
-    await refusedFor(
+    await assertRefused({ tgt_type: 'minion', minion_id: 'web-1' }, 'unprocessable', 'master');
+    await assertRefused({ tgt_type: 'minion', master: 'm1' }, 'unprocessable', 'minion_id');
+    await assertRefused(
       { tgt_type: 'minion', master: 'm1', minion_id: 'web-1', tgt_id: 'web-2' },
       'unprocessable',
       'tgt_id',
     );
-    await refusedFor(
+    await assertRefused(
       { tgt_type: 'minion', master: 'm1', tgt_id: 'web-1;master:m2' },
       'unprocessable',
       'tgt_id',
     );
-    await refusedFor({ tgt_type: 'root', tgt_id: 'web-1' }, 'unprocessable', 'tgt_id');
-    await refusedFor({ tgt_type: 'root', collection_id: 'c1' }, 'unprocessable', 'collection_id');
-    await refusedFor(
+    await assertRefused({ tgt_type: 'root', tgt_id: 'web-1' }, 'unprocessable', 'tgt_id');
+    await assertRefused({ tgt_type: 'root', collection_id: 'c1' }, 'unprocessable', 'collection_id');
+    await assertRefused(
       { tgt_type: 'collection', collection_id: 'c1', master: 'm1' },
       'unprocessable',
       'master',
     );
     for (const tgt_type of ['task', 'task_tpl'] as const) {
-      await refusedFor({ tgt_type, tgt_id: 'nope' }, 'unprocessable', 'tgt_id');
-      await refusedFor({ tgt_type }, 'unprocessable', 'tgt_id');
-      await refusedFor({ tgt_type, tgt_id: 'k1', master: 'm1' }, 'unprocessable', 'master');
+      await assertRefused({ tgt_type, tgt_id: 'nope' }, 'unprocessable', 'tgt_id');
+      await assertRefused({ tgt_type }, 'unprocessable', 'tgt_id');
+      await assertRefused({ tgt_type, tgt_id: 'k1', master: 'm1' }, 'unprocessable', 'master');
     }
   });
 
   test('ignores a pillarenv sent by the client', async () => {
-    const asked = zPillarCreate.parse({
+    const request = zPillarCreate.parse({
       tgt_type: 'root',
       name: 'n',
       value: null,
       pillarenv: 'collection:c1',
     });
-    assert.equal((await resolveTarget(estate, asked, 'ann')).pillarenv, 'base');
+    assert.equal((await resolveTarget(estate, request, 'ann')).pillarenv, 'base');
   });
 });

@@ -29,30 +29,33 @@ type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'g
  */
 export async function resolveTarget(
   estate: Lookup,
-  asked: TargetRequest,
+  request: TargetRequest,
   user: string,
 ): Promise<ResolvedTarget> {
-  if (asked.tgt_type !== 'root') refuseFields(asked, ['env']);
-  switch (asked.tgt_type) {
+  if (request.tgt_type !== 'root') assertNoFields(request, ['env']);
+  switch (request.tgt_type) {
     case 'root':
-      return resolveRoot(asked);
+      return resolveRoot(request);
     case 'minion':
-      return resolveMinion(estate, asked);
+      return resolveMinion(estate, request);
     case 'collection':
-      return resolveCollection(estate, asked);
+      return resolveCollection(estate, request);
     case 'task':
-      return taskTarget(await requireTgtId(asked, 'task', (id) => estate.getTask(id)));
+      return taskTarget(await requireTgtId(request, 'task', (id) => estate.getTask(id)));
     case 'task_tpl':
-      return taskTemplateTarget(await requireTgtId(asked, 'template', (id) => estate.getTemplate(id)), user);
+      return taskTemplateTarget(
+        await requireTgtId(request, 'template', (id) => estate.getTemplate(id)),
+        user,
+      );
   }
 }
 
-function resolveRoot(asked: TargetRequest): ResolvedTarget {
-  refuseFields(asked, ['minion_id', 'master', 'collection_id']);
-  if (asked.tgt_id !== undefined && asked.tgt_id !== ROOT_TGT_ID) {
+function resolveRoot(request: TargetRequest): ResolvedTarget {
+  assertNoFields(request, ['minion_id', 'master', 'collection_id']);
+  if (request.tgt_id !== undefined && request.tgt_id !== ROOT_TGT_ID) {
     throw refuse('tgt_id', `for a root pillar, it must be "${ROOT_TGT_ID}" or left out`);
   }
-  return { ...rootTarget, pillarenv: asked.env ?? rootTarget.pillarenv };
+  return { ...rootTarget, pillarenv: request.env ?? rootTarget.pillarenv };
 }
 
 /**
@@ -68,58 +71,59 @@ export async function requireListed(
   throw refuse('env', 'no master lists this environment; add it with: colonnade master set ID --env NAME');
 }
 
-async function resolveMinion(estate: Lookup, asked: TargetRequest): Promise<ResolvedTarget> {
-  refuseFields(asked, ['collection_id']);
-  const minionId = oneId(asked, 'minion_id', zMinionId);
-  if (asked.master === undefined) throw refuse('master', 'is required for a minion pillar');
-  if ((await estate.getMaster(asked.master)) === undefined) {
+async function resolveMinion(estate: Lookup, request: TargetRequest): Promise<ResolvedTarget> {
+  assertNoFields(request, ['collection_id']);
+  const minionId = parseTargetId(request, 'minion_id', zMinionId);
+  if (request.master === undefined) throw refuse('master', 'is required for a minion pillar');
+  if ((await estate.getMaster(request.master)) === undefined) {
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
   }
-  if ((await estate.getMinion(asked.master, minionId)) === undefined) {
-    const why = 'the master has no such minion; register it with PUT /masters/{master}/minions/{id}';
-    throw new ColonnadeError('unknown_minion', `minion_id: ${why}`, { field: 'minion_id' });
+  if ((await estate.getMinion(request.master, minionId)) === undefined) {
+    const reason = 'the master has no such minion; register it with PUT /masters/{master}/minions/{id}';
+    throw new ColonnadeError('unknown_minion', `minion_id: ${reason}`, { field: 'minion_id' });
   }
-  return minionTarget(minionId, asked.master);
+  return minionTarget(minionId, request.master);
 }
 
-async function resolveCollection(estate: Lookup, asked: TargetRequest): Promise<ResolvedTarget> {
-  refuseFields(asked, ['minion_id', 'master']);
-  const id = oneId(asked, 'collection_id', zCollectionId);
+async function resolveCollection(estate: Lookup, request: TargetRequest): Promise<ResolvedTarget> {
+  assertNoFields(request, ['minion_id', 'master']);
+  const id = parseTargetId(request, 'collection_id', zCollectionId);
   const collection = await estate.getCollection(id);
   if (collection === undefined) throw refuse('collection_id', 'no such collection', missing('collection'));
   return collectionTarget(id, collection.owner);
 }
 
 async function requireTgtId(
-  asked: TargetRequest,
-  what: string,
+  request: TargetRequest,
+  kind: string,
   find: (id: string) => Promise<object | undefined>,
 ): Promise<string> {
-  refuseFields(asked, ['minion_id', 'master', 'collection_id']);
-  const id = asked.tgt_id;
-  if (id === undefined) throw refuse('tgt_id', `is required for a ${asked.tgt_type} pillar`);
-  if ((await find(id)) === undefined) throw refuse('tgt_id', `no such ${what}`, missing(what));
+  assertNoFields(request, ['minion_id', 'master', 'collection_id']);
+  const id = request.tgt_id;
+  if (id === undefined) throw refuse('tgt_id', `is required for a ${request.tgt_type} pillar`);
+  if ((await find(id)) === undefined) throw refuse('tgt_id', `no such ${kind}`, missing(kind));
   return id;
 }
 
 /** Reads an ID from its own field or from tgt_id. If both are given, they must match. */
-function oneId(
-  asked: TargetRequest,
+function parseTargetId(
+  request: TargetRequest,
   field: 'minion_id' | 'collection_id',
   schema: typeof zMinionId | typeof zCollectionId,
 ): string {
-  const id = asked[field] ?? asked.tgt_id;
-  if (id === undefined) throw refuse(field, `is required for a ${asked.tgt_type} pillar`);
-  if (asked.tgt_id !== undefined && asked.tgt_id !== id) throw refuse('tgt_id', `does not match ${field}`);
-  const checked = schema.safeParse(id);
-  if (checked.success) return id;
+  const id = request[field] ?? request.tgt_id;
+  if (id === undefined) throw refuse(field, `is required for a ${request.tgt_type} pillar`);
+  if (request.tgt_id !== undefined && request.tgt_id !== id)
+    throw refuse('tgt_id', `does not match ${field}`);
+  const result = schema.safeParse(id);
+  if (result.success) return id;
   throw refuse(
-    asked[field] === undefined ? 'tgt_id' : field,
-    checked.error.issues[0]?.message ?? 'not valid',
+    request[field] === undefined ? 'tgt_id' : field,
+    result.error.issues[0]?.message ?? 'not valid',
   );
 }
 
-function refuseFields(asked: TargetRequest, fields: readonly (keyof TargetRequest)[]): void {
-  const found = fields.find((field) => asked[field] !== undefined);
-  if (found !== undefined) throw refuse(found, `is not allowed for a ${asked.tgt_type} pillar`);
+function assertNoFields(request: TargetRequest, fields: readonly (keyof TargetRequest)[]): void {
+  const unexpected = fields.find((field) => request[field] !== undefined);
+  if (unexpected !== undefined) throw refuse(unexpected, `is not allowed for a ${request.tgt_type} pillar`);
 }

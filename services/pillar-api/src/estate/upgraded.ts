@@ -4,7 +4,7 @@ import { ColonnadeError, quantity } from '@colonnade/contracts';
 type Ability = Awaited<ReturnType<Bus['listServices']>>[number]['abilities'][number];
 
 /** The services that read the estate's store. */
-const OF_THE_STORE = ['pillar-api', 'pillar-merger'];
+const STORE_READERS = ['pillar-api', 'pillar-merger'];
 
 /**
  * Returns a function that tells whether a pillar-api from before 0.4.0 answers on the bus. Listing the services takes a
@@ -34,11 +34,11 @@ export async function requireUpgraded(
   consequence: string,
 ): Promise<void> {
   const services = await bus.listServices();
-  const earlier = services.filter(
-    ({ name, abilities }) => OF_THE_STORE.includes(name) && !abilities.includes(ability),
+  const olderServices = services.filter(
+    ({ name, abilities }) => STORE_READERS.includes(name) && !abilities.includes(ability),
   );
-  if (earlier.length === 0) return;
-  const names = [...new Set(earlier.map(({ name }) => name))].join(' and ');
-  const why = `${quantity(earlier.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
-  throw new ColonnadeError('conflict', `${why}. Upgrade all services first`);
+  if (olderServices.length === 0) return;
+  const names = [...new Set(olderServices.map(({ name }) => name))].join(' and ');
+  const reason = `${quantity(olderServices.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
+  throw new ColonnadeError('conflict', `${reason}. Upgrade all services first`);
 }

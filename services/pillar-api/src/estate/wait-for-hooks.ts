@@ -6,19 +6,19 @@ const HOOKS_BUDGET_S = 60;
 /**
  * Asks hook-runner to run hooks, and waits up to a minute for them.
  * @param advice what the caller can do if they take longer
- * @throws any error from `ask`; ColonnadeError `unavailable` with the advice on timeout
+ * @throws any error from `runHooks`; ColonnadeError `unavailable` with the advice on timeout
  */
 export async function waitForHooks<T>(
   call: Call,
   advice: string,
-  ask: (call: Call) => Promise<T>,
+  runHooks: (call: Call) => Promise<T>,
 ): Promise<T> {
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   try {
-    return await ask(restartCall(HOOKS_BUDGET_S * 1000, call));
+    return await runHooks(restartCall(HOOKS_BUDGET_S * 1000, call));
   } catch (cause) {
-    if (Math.ceil((performance.now() - beganMs) / 1000) < HOOKS_BUDGET_S) throw cause;
-    const why = `the hooks did not finish within ${HOOKS_BUDGET_S} s and may still be running: ${advice}`;
-    throw new ColonnadeError('unavailable', why, { cause });
+    if (Math.ceil((performance.now() - startedMs) / 1000) < HOOKS_BUDGET_S) throw cause;
+    const message = `the hooks did not finish within ${HOOKS_BUDGET_S} s and may still be running: ${advice}`;
+    throw new ColonnadeError('unavailable', message, { cause });
   }
 }

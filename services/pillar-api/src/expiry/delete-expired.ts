@@ -4,37 +4,37 @@ import type { Estate } from '../estate/estate.ts';
 import { actorNamed } from '../estate/pipeline-types.ts';
 import type { Expired } from './find-expired.ts';
 
-type Parts = { estate: Estate; auditor: Auditor };
+type Deps = { estate: Estate; auditor: Auditor };
 
-const SELF = 'pillar-api';
+const SYSTEM_ACTOR = 'pillar-api';
 /** A deleted task stays in the stream of task states for an hour, so the backlog of years would fill it. */
-const PER_ROUND = 1000;
+const MAX_DELETIONS_PER_ROUND = 1000;
 
 /** @throws ColonnadeError if the store or the audit stream fails */
 export async function deleteExpired(
-  parts: Parts,
+  deps: Deps,
   records: AsyncIterable<Expired>,
   signal: AbortSignal,
 ): Promise<void> {
   let count = 0;
   for await (const record of records) {
-    if (signal.aborted || ++count > PER_ROUND) return;
-    await deleteOne(parts, record);
+    if (signal.aborted || ++count > MAX_DELETIONS_PER_ROUND) return;
+    await deleteRecord(deps, record);
   }
 }
 
-async function deleteOne(
-  { estate, auditor }: Parts,
+async function deleteRecord(
+  { estate, auditor }: Deps,
   { resource, name, path, deletion }: Expired,
 ): Promise<void> {
   try {
-    await estate.submit({ door: 'automatic', actor: actorNamed(SELF), ...deletion });
-  } catch (thrown) {
+    await estate.submit({ door: 'automatic', actor: actorNamed(SYSTEM_ACTOR), ...deletion });
+  } catch (error) {
     // A user or another process got there first.
-    if (['not_found', 'precondition_failed'].includes(toColonnadeError(thrown).code)) return;
-    throw thrown;
+    if (['not_found', 'precondition_failed'].includes(toColonnadeError(error).code)) return;
+    throw error;
   }
-  const user = { username: SELF, groups: [SELF] };
+  const user = { username: SYSTEM_ACTOR, groups: [SYSTEM_ACTOR] };
   const span = auditor.begin({ verb: 'delete', requestURI: path, user, objectRef: { resource, name } });
   await span.complete({ code: 200 });
 }

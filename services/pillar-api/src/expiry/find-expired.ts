@@ -25,20 +25,20 @@ export async function* findOldTasks(estate: Estate, beforeMs: number): AsyncIter
 }
 
 export async function* findOldPending({ store }: Estate, beforeMs: number): AsyncIterable<Expired> {
-  for await (const one of everyRow((page) => store.listInventories({ accepted: false }, page))) {
-    if (one.receivedAtMs >= beforeMs) continue;
-    const path = `${minionPath(one)}/inventory`;
-    yield { resource: 'inventories', name: one.id, path, deletion: draftInventoryDeletion(one) };
+  for await (const inventory of everyRow((page) => store.listInventories({ accepted: false }, page))) {
+    if (inventory.receivedAtMs >= beforeMs) continue;
+    const path = `${minionPath(inventory)}/inventory`;
+    yield { resource: 'inventories', name: inventory.id, path, deletion: draftInventoryDeletion(inventory) };
   }
 }
 
 export async function* findOldTokens({ store }: Estate, beforeMs: number): AsyncIterable<Expired> {
-  const tokens = (await store.listTokens()).filter((one) => !isSignIn(one) && !isRevocation(one));
-  const needed = await findNeededTokens(store, tokens);
+  const tokens = (await store.listTokens()).filter((token) => !isSignIn(token) && !isRevocation(token));
+  const neededIds = await findNeededTokens(store, tokens);
   for (const token of tokens) {
     const { id, tick: expect, expiresAtMs = NEVER, lastUsedAtMs = 0 } = token;
     // An ended token marks a retired bootstrap token, or a deletion that crypto-kms has yet to hear of.
-    if (Math.max(expiresAtMs, lastUsedAtMs) >= beforeMs || isEnded(token) || needed.has(id)) continue;
+    if (Math.max(expiresAtMs, lastUsedAtMs) >= beforeMs || isEnded(token) || neededIds.has(id)) continue;
     const mutations = [{ kind: 'token.delete', id, expect }] as const;
     yield { resource: 'tokens', name: id, path: `/tokens/${id}`, deletion: { mutations } };
   }
@@ -52,9 +52,9 @@ async function findNeededTokens(
   store: Estate['store'],
   tokens: readonly ApiTokenRecord[],
 ): Promise<Set<string>> {
-  const makers = tokens.flatMap((token) => holderOf(token).tokens.slice(1));
+  const creators = tokens.flatMap((token) => holderOf(token).tokens.slice(1));
   const reviewers = (await readOpenProposals(store))
     .flatMap((proposal) => [...authorsOf(proposal), ...proposal.approvals.map(({ person }) => person)])
     .flatMap((person) => person.tokens);
-  return new Set([...makers, ...reviewers].map(({ id }) => id));
+  return new Set([...creators, ...reviewers].map(({ id }) => id));
 }

@@ -36,22 +36,26 @@ type Deps = {
   call: Call;
 };
 /** Resolves a preview's changes against the pillars as they were at the moment being explained. */
-type Suppose = (find: FindPillar) => Promise<readonly SupposedChange[]>;
+type ResolveChanges = (find: FindPillar) => Promise<readonly SupposedChange[]>;
 
 /** The number of versions to read concurrently. */
-const READ_AT_ONCE = 20;
+const READ_CONCURRENCY = 20;
 
 /**
  * Asks a merger for an explanation that includes unsaved changes. Their values are not sent, because the merger needs
  * only targets and names. Secrets are masked, even for the caller who sent them.
- * @throws ColonnadeError from the merger or `suppose`, or `unprocessable` (too large)
+ * @throws ColonnadeError from the merger or `resolveChanges`, or `unprocessable` (too large)
  */
-export async function explainNow(deps: Deps, asked: ExplainRequest, suppose: Suppose): Promise<Explained> {
+export async function explainNow(
+  deps: Deps,
+  request: ExplainRequest,
+  resolveChanges: ResolveChanges,
+): Promise<Explained> {
   const { store } = deps;
-  const changes = await suppose((...place) => store.findPillar(...place));
-  const answer = await askMerger(deps, { ...asked, ...withoutValues(changes) });
-  const keys = answer.keys.map((key) => showKey(key, key.value, changes, asked));
-  return await withMerges(deps, { ...answer, keys }, changes, asked);
+  const changes = await resolveChanges((...place) => store.findPillar(...place));
+  const explanation = await fetchExplanation(deps, { ...request, ...withoutValues(changes) });
+  const keys = explanation.keys.map((key) => toDisplayKey(key, key.value, changes, request));
+  return await withMerges(deps, { ...explanation, keys }, changes, request);
 }
 
 /**
@@ -61,38 +65,44 @@ export async function explainNow(deps: Deps, asked: ExplainRequest, suppose: Sup
  */
 export async function explainPast(
   deps: Deps & { store: Pick<EstateStore, 'readStates'> },
-  present: ExplainRequest,
-  suppose: Suppose,
+  currentRequest: ExplainRequest,
+  resolveChanges: ResolveChanges,
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<Explained> {
-  const place = await readPlaceThen(deps.store, present, at);
-  const { asked, scopes, gap } = await findScopes(deps, present, place.former);
-  const past = await openPast(deps.store, at, scopes, place.ends);
-  const gaps = gap === undefined ? place.gapsAt(past.tick) : [gap];
-  const changes = await suppose(async (tgtType, tgtId, name, pillarenv) => {
+  const placement = await readPlaceThen(deps.store, currentRequest, at);
+  const { asked: request, scopes, gap } = await findScopes(deps, currentRequest, placement.former);
+  const past = await openPast(deps.store, at, scopes, placement.ends);
+  const gaps = gap === undefined ? placement.gapsAt(past.tick) : [gap];
+  const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
     const marks = await past.scope(pillarenv);
-    return marks.find((m) => m.tgtType === tgtType && m.tgtId === tgtId && m.name === name);
+    return marks.find((mark) => mark.tgtType === tgtType && mark.tgtId === tgtId && mark.name === name);
   });
-  const held = new Map<string, readonly VersionMark[]>();
-  for (const scope of scopes) held.set(scope, await past.scope(scope));
-  const answer = await askMerger(deps, {
-    ...asked,
+  const marksByScope = new Map<string, readonly VersionMark[]>();
+  for (const scope of scopes) marksByScope.set(scope, await past.scope(scope));
+  const explanation = await fetchExplanation(deps, {
+    ...request,
     ...withoutValues(changes),
-    past: [...held].map(([pillarenv, marks]) => ({ pillarenv, pillars: marks.map(withoutVersion) })),
+    past: [...marksByScope].map(([pillarenv, marks]) => ({ pillarenv, pillars: marks.map(withoutVersion) })),
   });
-  const marks = new Map([...held.values()].flat().map((mark) => [mark.pid, mark]));
-  const values = asked.omit_values === true ? new Map() : await readValues(deps.store, answer.keys, marks);
-  const version = (origin: Key['winner']): Key['winner'] => {
+  const marks = new Map([...marksByScope.values()].flat().map((mark) => [mark.pid, mark]));
+  const values =
+    request.omit_values === true ? new Map() : await readValues(deps.store, explanation.keys, marks);
+  const withVersion = (origin: Key['winner']): Key['winner'] => {
     const mark = origin.change === undefined ? marks.get(origin.pid ?? '') : undefined;
     return mark === undefined ? origin : { ...origin, version: mark.tick };
   };
-  const keys = answer.keys.map((key): Key => {
-    const winner = version(key.winner);
+  const keys = explanation.keys.map((key): Key => {
+    const winner = withVersion(key.winner);
     const isPurged = winner.version !== undefined && marks.get(winner.pid ?? '')?.purged === true;
-    const shown = showKey(key, values.get(winner.pid ?? '') ?? null, changes, asked);
-    return { ...shown, ...(isPurged ? { purged: true } : {}), winner, overrode: key.overrode.map(version) };
+    const maskedKey = toDisplayKey(key, values.get(winner.pid ?? '') ?? null, changes, request);
+    return {
+      ...maskedKey,
+      ...(isPurged ? { purged: true } : {}),
+      winner,
+      overrode: key.overrode.map(withVersion),
+    };
   });
-  return await withMerges(deps, { ...answer, at: past.tick, gaps, keys }, changes, asked);
+  return await withMerges(deps, { ...explanation, at: past.tick, gaps, keys }, changes, request);
 }
 
 /**
@@ -100,43 +110,46 @@ export async function explainPast(
  */
 async function findScopes(
   deps: Deps,
-  present: ExplainRequest,
+  currentRequest: ExplainRequest,
   former: ExplainRequest['former'],
 ): Promise<{ asked: ExplainRequest; scopes: readonly string[]; gap?: string }> {
-  const asked = former === undefined ? present : { ...present, former };
+  const request = former === undefined ? currentRequest : { ...currentRequest, former };
   try {
-    return { asked, scopes: (await askMerger(deps, { ...asked, omit_values: true })).scopes };
-  } catch (thrown) {
-    if (former === undefined || !(thrown instanceof ColonnadeError) || thrown.code !== 'bad_request')
-      throw thrown;
+    return {
+      asked: request,
+      scopes: (await fetchExplanation(deps, { ...request, omit_values: true })).scopes,
+    };
+  } catch (error) {
+    if (former === undefined || !(error instanceof ColonnadeError) || error.code !== 'bad_request')
+      throw error;
     const gap =
       'the current memberships and collections were used, because pillar-merger is not upgraded yet';
-    return { ...(await findScopes(deps, present, undefined)), gap };
+    return { ...(await findScopes(deps, currentRequest, undefined)), gap };
   }
 }
 
 async function withMerges(
   { store }: Deps,
-  answer: Explained,
+  explanation: Explained,
   changes: readonly SupposedChange[],
-  asked: ExplainRequest,
+  request: ExplainRequest,
 ) {
-  const omitValues = asked.omit_values === true;
+  const omitValues = request.omit_values === true;
   try {
     return await explainOutlines(
       store,
-      await explainMergedKeys(store, answer, changes, omitValues),
+      await explainMergedKeys(store, explanation, changes, omitValues),
       changes,
       omitValues,
     );
-  } catch (thrown) {
-    throw asTooLargeToTell(thrown, asked);
+  } catch (error) {
+    throw explainTooLarge(error, request);
   }
 }
 
-async function askMerger({ bus, call }: Deps, asked: ExplainRequest) {
-  return await bus.request(mergerExplain, asked, call).catch((thrown) => {
-    throw asTooLargeToTell(thrown, asked);
+async function fetchExplanation({ bus, call }: Deps, request: ExplainRequest) {
+  return await bus.request(mergerExplain, request, call).catch((error) => {
+    throw explainTooLarge(error, request);
   });
 }
 
@@ -156,57 +169,69 @@ async function readValues(
   keys: readonly Key[],
   marks: ReadonlyMap<string, VersionMark>,
 ): Promise<Map<string, Value>> {
-  const wanted = keys.flatMap(({ winner }) => {
+  const marksToRead = keys.flatMap(({ winner }) => {
     const mark = winner.change === undefined ? marks.get(winner.pid ?? '') : undefined;
     return mark === undefined || mark.isSecret || mark.purged ? [] : [mark];
   });
   const values = new Map<string, Value>();
-  let room: number = LIMITS.natsPayloadBytes;
-  for (let from = 0; from < wanted.length; from += READ_AT_ONCE) {
-    const part = wanted.slice(from, from + READ_AT_ONCE);
-    const found = await Promise.all(part.map(({ pid, tick }) => store.getVersion(pid, tick)));
-    for (const version of found) {
+  let remainingBytes: number = LIMITS.natsPayloadBytes;
+  for (let offset = 0; offset < marksToRead.length; offset += READ_CONCURRENCY) {
+    const batch = marksToRead.slice(offset, offset + READ_CONCURRENCY);
+    const versions = await Promise.all(batch.map(({ pid, tick }) => store.getVersion(pid, tick)));
+    for (const version of versions) {
       if (version === undefined || version.purged) {
         throw new ColonnadeError(
           'conflict',
           'the history was purged or trimmed during this request: try again',
         );
       }
-      room -= canonicalBytes(version.value).length;
+      remainingBytes -= canonicalBytes(version.value).length;
       values.set(version.pid, version.value);
     }
-    if (room < 0) throw asTooLargeToTell(new ColonnadeError('too_large', 'the values of the past'), {});
+    if (remainingBytes < 0)
+      throw explainTooLarge(new ColonnadeError('too_large', 'the values of the past'), {});
   }
   return values;
 }
 
 /** Masks secrets again, so that a bug in the merger cannot make this API reveal them. */
-function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], asked: ExplainRequest): Key {
+function toDisplayKey(
+  key: Key,
+  stored: Value,
+  changes: readonly SupposedChange[],
+  request: ExplainRequest,
+): Key {
   const { change } = key.winner;
-  const supposed = change === undefined ? undefined : changes[change];
-  if (asked.omit_values === true) return { ...key, value: null };
-  if (key.is_secret || supposed?.is_secret === true) return { ...key, value: SECRET_MASK };
-  return { ...key, value: supposed === undefined ? stored : (supposed.value ?? null) };
+  const unsaved = change === undefined ? undefined : changes[change];
+  if (request.omit_values === true) return { ...key, value: null };
+  if (key.is_secret || unsaved?.is_secret === true) return { ...key, value: SECRET_MASK };
+  return { ...key, value: unsaved === undefined ? stored : (unsaved.value ?? null) };
 }
 
 /**
  * Explains the error when a merged pillar exceeds the bus's message limit. The status is not 413, because the request
  * itself is not too large.
  */
-function asTooLargeToTell(
-  thrown: unknown,
+function explainTooLarge(
+  error: unknown,
   { past, omit_values }: Pick<ExplainRequest, 'past' | 'omit_values'>,
 ): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large' || isOverMaxPayload(thrown))
-    return thrown;
+  if (!(error instanceof ColonnadeError) || error.code !== 'too_large' || isOverMaxPayload(error))
+    return error;
   const limit = `${LIMITS.natsPayloadBytes / 1024 / 1024} MiB`;
-  const some = 'for some of its environments with pillarenv';
-  const pillar = `the explanation of this minion's pillar is over ${limit}`;
-  const [field, why] =
+  const envHint = 'for some of its environments with pillarenv';
+  const problem = `the explanation of this minion's pillar is over ${limit}`;
+  const [field, reason] =
     past !== undefined
-      ? ['at', `${pillar}: ask ${some}`]
+      ? ['at', `${problem}: ask ${envHint}`]
       : omit_values === true
-        ? ['pillarenv', `${pillar} even without values (${thrown.message}): ask ${some}, or list the pillars`]
-        : ['values', `${pillar}: ask with values=omit, or ${some}, and fetch large values separately by pid`];
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field, cause: thrown });
+        ? [
+            'pillarenv',
+            `${problem} even without values (${error.message}): ask ${envHint}, or list the pillars`,
+          ]
+        : [
+            'values',
+            `${problem}: ask with values=omit, or ${envHint}, and fetch large values separately by pid`,
+          ];
+  return new ColonnadeError('unprocessable', `${field}: ${reason}`, { field, cause: error });
 }

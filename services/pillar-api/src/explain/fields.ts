@@ -24,17 +24,17 @@ import {
   writeReference,
 } from '@colonnade/value/outline';
 
-type Find = (name: string) => LayeredKey | undefined;
+type FindKey = (name: string) => LayeredKey | undefined;
 type Target = NonNullable<ExplainedField['refers_to']>[number];
-type Targets = { find: Find; describe: (reference: Reference) => Target };
+type TargetLookup = { find: FindKey; describe: (reference: Reference) => Target };
 
 /** Looks up the targets of one minion's references, tracing each target only once. */
-export function targetsOf(find: Find): Targets {
-  const known = new Map<string, Target>();
+export function targetsOf(find: FindKey): TargetLookup {
+  const cache = new Map<string, Target>();
   const describe = (reference: Reference): Target => {
     const path = writeReference(reference.name, reference.keys);
-    const target = known.get(path) ?? { name: reference.name, path, from: originsOf(reference, find) };
-    known.set(path, target);
+    const target = cache.get(path) ?? { name: reference.name, path, from: findOrigins(reference, find) };
+    cache.set(path, target);
     return target;
   };
   return { find, describe };
@@ -46,98 +46,103 @@ export function targetsOf(find: Find): Targets {
 export function describeFields(
   key: LayeredKey,
   resolution: Resolution,
-  faults: readonly Fault[],
-  targets: Targets,
+  problems: readonly Fault[],
+  targets: TargetLookup,
 ): ExplainedField[] {
   const { layers, strategy } = key;
-  const everyEnv = layers.map(({ pillarenv }) => pillarenv);
-  const reasons = new Map(faults.map(({ path, reason }) => [writePath(path), reason]));
+  const allEnvs = layers.map(({ pillarenv }) => pillarenv);
+  const reasons = new Map(problems.map(({ path, reason }) => [writePath(path), reason]));
   if (
     layers.some(isWholeSecret) ||
-    (reasons.has('') && !isMarker(outlineOfLayer(layers.at(-1) as PillarRecord)))
+    (reasons.has('') && !isMarker(getLayerOutline(layers.at(-1) as PillarRecord)))
   ) {
     const broken = [...reasons].map(([path, fault]) => ({
       path,
       value: null,
       is_secret: false,
-      from: everyEnv,
+      from: allEnvs,
       fault,
     }));
     return reasons.has('')
       ? broken
-      : [{ path: '', value: SECRET_MASK, is_secret: true, from: everyEnv }, ...broken];
+      : [{ path: '', value: SECRET_MASK, is_secret: true, from: allEnvs }, ...broken];
   }
-  const parts = layers.map((layer) => ({ origin: layer.pillarenv, value: outlineOfLayer(layer), layer }));
+  const contributions = layers.map((layer) => ({
+    origin: layer.pillarenv,
+    value: getLayerOutline(layer),
+    layer,
+  }));
   const owners = new Map(
-    parts.flatMap(({ value, layer }) =>
+    contributions.flatMap(({ value, layer }) =>
       markersIn(value).map(({ marker, path }) => [marker, { layer, path }] as const),
     ),
   );
   const merged = mergeValues(
-    parts.map(({ value }) => value),
+    contributions.map(({ value }) => value),
     strategy,
     isMarker,
   );
   const resolved = resolution.isMarked ? resolution.value : outlineOf(resolution.value);
 
   function* describe(steps: readonly Step[], from: string[]): Generator<ExplainedField> {
-    const written = valueAt(merged, steps);
+    const rawValue = getValueAt(merged, steps);
     const path = writePath(steps);
-    const owner = isMarker(written) && !isScalarTag(tagOf(written)) ? owners.get(written) : undefined;
-    if (!isMarker(written) && markersIn(written).some(({ tag }) => !isScalarTag(tag))) {
-      const inner = Array.isArray(written) ? written.keys() : keysOf(Object(written));
-      for (const step of inner) yield* describe([...steps, step], from);
+    const owner = isMarker(rawValue) && !isScalarTag(tagOf(rawValue)) ? owners.get(rawValue) : undefined;
+    if (!isMarker(rawValue) && markersIn(rawValue).some(({ tag }) => !isScalarTag(tag))) {
+      const childSteps = Array.isArray(rawValue) ? rawValue.keys() : keysOf(Object(rawValue));
+      for (const step of childSteps) yield* describe([...steps, step], from);
       return;
     }
-    const delivered = valueAt(resolved, steps);
+    const delivered = getValueAt(resolved, steps);
     const value = mask(delivered);
     const field = { path, value, is_secret: value !== delivered, from, fault: reasons.get(path) };
     if (owner === undefined) yield field;
-    else yield { ...field, ...describeMarker(written as ValueObject, owner.layer, owner.path, targets) };
+    else yield { ...field, ...describeMarker(rawValue as ValueObject, owner.layer, owner.path, targets) };
   }
-  return traceMerge(parts, strategy, isMarker).flatMap(({ path, from }) => [...describe(path, from)]);
+  return traceMerge(contributions, strategy, isMarker).flatMap(({ path, from }) => [...describe(path, from)]);
 }
 
 function describeMarker(
   marker: ValueObject,
   layer: PillarRecord,
   path: readonly Step[],
-  { find, describe }: Targets,
+  { find, describe }: TargetLookup,
 ): Partial<ExplainedField> {
   const targets = referencesOf(marker).map(describe);
-  const own = tagOf(marker) === '!generate' ? find(generatedNameOf(marker) ?? '')?.layers[0] : undefined;
+  const generatedLayer =
+    tagOf(marker) === '!generate' ? find(generatedNameOf(marker) ?? '')?.layers[0] : undefined;
   return {
     from: [layer.pillarenv],
     marker,
     ...(layer.pid !== '' && { pid: layer.pid, field: writePath(path) }),
-    ...(own !== undefined && { generated_pid: own.pid }),
+    ...(generatedLayer !== undefined && { generated_pid: generatedLayer.pid }),
     ...(targets.length > 0 && { refers_to: targets }),
   };
 }
 
 /** Returns the environments that contribute to a reference's target. */
-function originsOf({ name, keys }: Reference, find: Find): string[] {
+function findOrigins({ name, keys }: Reference, find: FindKey): string[] {
   const { layers = [], strategy = 'whole' } = find(name) ?? {};
-  const parts = layers.flatMap((layer) => {
-    const found = isWholeSecret(layer) ? undefined : findField(outlineOfLayer(layer), keys);
-    return found === undefined ? [] : [{ origin: layer.pillarenv, value: found.value }];
+  const contributions = layers.flatMap((layer) => {
+    const field = isWholeSecret(layer) ? undefined : findField(getLayerOutline(layer), keys);
+    return field === undefined ? [] : [{ origin: layer.pillarenv, value: field.value }];
   });
   // The path leads through a marker or into a whole secret.
-  if (parts.length < 2)
-    return parts[0] ? [parts[0].origin] : layers.slice(-1).map(({ pillarenv }) => pillarenv);
-  return [...new Set(traceMerge(parts, strategy, isMarker).flatMap(({ from }) => from))];
+  if (contributions.length < 2)
+    return contributions[0] ? [contributions[0].origin] : layers.slice(-1).map(({ pillarenv }) => pillarenv);
+  return [...new Set(traceMerge(contributions, strategy, isMarker).flatMap(({ from }) => from))];
 }
 
 const plainOutlines = new WeakMap<PillarRecord, Value>();
 
-function outlineOfLayer(layer: PillarRecord): Value {
+function getLayerOutline(layer: PillarRecord): Value {
   const stored = readOutline(layer.value);
   if (stored !== undefined) return stored.value;
   return plainOutlines.get(layer) ?? plainOutlines.set(layer, outlineOf(layer.value)).get(layer) ?? null;
 }
 
-function valueAt(value: Value, steps: readonly Step[]): Value {
-  return steps.reduce<Value>((at, step) => (at as Record<Step, Value> | null)?.[step] ?? null, value);
+function getValueAt(value: Value, steps: readonly Step[]): Value {
+  return steps.reduce<Value>((node, step) => (node as Record<Step, Value> | null)?.[step] ?? null, value);
 }
 
 /** Returns the same object if it contains no secrets, so callers can compare by identity. */

@@ -8,9 +8,9 @@ type MinionQuery = {
   pillarenv: string;
   collections?: string[] | undefined;
 };
-type Picked = { what: string; state: State<{ tick: number }> };
+type PickedState = { what: string; state: State<{ tick: number }> };
 
-type PlaceThen = {
+type PastPlacement = {
   /** Undefined if nothing has changed since then, or if the minion did not exist. */
   former: FormerPlace | undefined;
   /** The next change to each record. When a time is converted to a tick, the result precedes all of these. */
@@ -25,16 +25,16 @@ type PlaceThen = {
  */
 export async function readPlaceThen(
   store: Pick<EstateStore, 'readStates'>,
-  asked: MinionQuery,
+  query: MinionQuery,
   at: number | string,
-): Promise<PlaceThen> {
-  const picked: Picked[] = [];
-  const lost: string[] = [];
-  const pick = <R extends { tick: number }>(what: string, states: readonly State<R>[]): R | undefined => {
+): Promise<PastPlacement> {
+  const picked: PickedState[] = [];
+  const missingNotes: string[] = [];
+  const pick = <R extends { tick: number }>(label: string, states: readonly State<R>[]): R | undefined => {
     const state = states.find(
       ({ end }) => end === undefined || (typeof at === 'number' ? end.tick > at : end.atMs > Date.parse(at)),
     );
-    if (state !== undefined) picked.push({ what, state });
+    if (state !== undefined) picked.push({ what: label, state });
     return state?.record;
   };
   const tree = new Map<string, CollectionRecord | undefined>();
@@ -43,41 +43,45 @@ export async function readPlaceThen(
    * @returns the ID, or undefined if the collection is unknown or is its own ancestor, which a gap in the history can
    * cause
    */
-  const climb = async (id: string | undefined): Promise<string | undefined> => {
+  const addWithAncestors = async (id: string | undefined): Promise<string | undefined> => {
     if (id === undefined || tree.has(id)) return id && tree.get(id)?.id;
     tree.set(id, undefined);
     const record = pick(`collection ${id}`, await store.readStates('collections', id));
-    if (record === undefined) lost.push(`collection ${id} has no history for that moment, so it is left out`);
-    else tree.set(id, { ...record, parentId: await climb(record.parentId) });
+    if (record === undefined)
+      missingNotes.push(`collection ${id} has no history for that moment, so it is left out`);
+    else tree.set(id, { ...record, parentId: await addWithAncestors(record.parentId) });
     return record?.id;
   };
 
-  const key = `${asked.master}/${asked.minion_id}`;
+  const key = `${query.master}/${query.minion_id}`;
   const minion = pick(`minion ${key}`, await store.readStates('minions', key));
   if (minion === undefined) return { former: undefined, ends: [], gapsAt: () => [] };
-  for (const id of asked.collections ?? minion.collections) await climb(id);
+  for (const id of query.collections ?? minion.collections) await addWithAncestors(id);
   const master =
-    asked.pillarenv === AUTO_ENV
+    query.pillarenv === AUTO_ENV
       ? undefined
-      : pick(`master ${asked.master}`, await store.readStates('masters', asked.master));
-  const ends = picked.flatMap(({ state: { end } }) =>
+      : pick(`master ${query.master}`, await store.readStates('masters', query.master));
+  const nextChanges = picked.flatMap(({ state: { end } }) =>
     end ? [{ tick: end.tick, updatedAtMs: end.atMs }] : [],
   );
   const former: FormerPlace = {
     collections: minion.collections.filter((id) => tree.get(id) !== undefined),
     ...(minion.byRule && { by_rule: [...minion.byRule] }),
     tree: [...tree.values()]
-      .filter((one) => one !== undefined)
+      .filter((collection) => collection !== undefined)
       .map(({ id, parentId, owner }) => ({ id, owner, ...(parentId && { parent_id: parentId }) })),
     ...(master && { envs: [...master.envs] }),
   };
   return {
-    former: ends.length + lost.length === 0 ? undefined : former,
-    ends,
-    gapsAt: (tick) => [...picked.filter(({ state }) => state.record.tick > tick).map(gapText), ...lost],
+    former: nextChanges.length + missingNotes.length === 0 ? undefined : former,
+    ends: nextChanges,
+    gapsAt: (tick) => [
+      ...picked.filter(({ state }) => state.record.tick > tick).map(describeGap),
+      ...missingNotes,
+    ],
   };
 }
 
-function gapText({ what, state }: Picked): string {
+function describeGap({ what, state }: PickedState): string {
   return `${what} has no history for that moment, so its state at clock ${state.record.tick} is used`;
 }

@@ -13,11 +13,11 @@ type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
  */
 export async function describeLayers(
   store: Store & Pick<EstateStore, 'readReasons'>,
-  explained: Explained,
+  explanation: Explained,
   omitValues: boolean,
 ): Promise<Explained> {
-  const find = await openVersions(store, explained);
-  let room: number = LIMITS.natsPayloadBytes;
+  const find = await openVersions(store, explanation);
+  let remainingBytes: number = LIMITS.natsPayloadBytes;
   const describe = async (origin: Origin): Promise<Origin> => {
     const pillar = origin.pid === null || origin.change !== undefined ? undefined : await find(origin.pid);
     if (pillar === undefined) return origin;
@@ -25,13 +25,13 @@ export async function describeLayers(
     const described = { ...origin, version, by, at: viewTime(pillar.updatedAtMs), is_secret };
     if (omitValues || pillar.purged === true) return described;
     const value = shownValue(pillar);
-    room -= canonicalBytes(shownContent(pillar)).length;
-    if (room >= 0) return { ...described, value, ...outlineFields(pillar) };
-    const why = `values: the layers exceed ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: retry with values=omit`;
-    throw new ColonnadeError('unprocessable', why, { field: 'values' });
+    remainingBytes -= canonicalBytes(shownContent(pillar)).length;
+    if (remainingBytes >= 0) return { ...described, value, ...outlineFields(pillar) };
+    const message = `values: the layers exceed ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: retry with values=omit`;
+    throw new ColonnadeError('unprocessable', message, { field: 'values' });
   };
   const keys: Explained['keys'] = [];
-  for (const key of explained.keys) {
+  for (const key of explanation.keys) {
     const winner = await describe(key.winner);
     keys.push({ ...key, winner, overrode: await Promise.all(key.overrode.map(describe)) });
   }
@@ -42,7 +42,7 @@ export async function describeLayers(
     return reason === undefined ? origin : { ...origin, reason };
   };
   return {
-    ...explained,
+    ...explanation,
     keys: keys.map((key) => ({
       ...key,
       winner: withReason(key.winner),
@@ -56,8 +56,8 @@ export async function describeLayers(
  * snapshot, and the rest are read individually.
  */
 export async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
-  const now = await pickSnapshot(store, { scopes });
-  const pillars = new Map([...now.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
+  const snapshot = await pickSnapshot(store, { scopes });
+  const pillars = new Map([...snapshot.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {
     const pillar = pillars.get(pid);
     if (pillar !== undefined && pillar.tick <= at) return pillar;

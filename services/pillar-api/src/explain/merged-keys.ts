@@ -15,7 +15,7 @@ import type { SupposedChange } from './supposed-changes.ts';
 type Key = Explained['keys'][number];
 type Store = Pick<EstateStore, 'getPillar' | 'getVersion'>;
 /** One environment's contribution to a key. `value` is undefined if it is secret or purged. */
-type Part = { origin: string; isSecret: boolean; value: Value | undefined };
+type Contribution = { origin: string; isSecret: boolean; value: Value | undefined };
 
 /**
  * Fills in the keys that the minion's merge options cover. The merger has picked their records, but it doesn't know past
@@ -24,55 +24,67 @@ type Part = { origin: string; isSecret: boolean; value: Value | undefined };
  */
 export async function explainMergedKeys(
   store: Store,
-  answer: Explained,
+  explanation: Explained,
   changes: readonly SupposedChange[],
   omitValues: boolean,
 ): Promise<Explained> {
-  const options = answer.keys.find(({ name }) => name === MERGE_OPTIONS);
-  if (options === undefined) return answer;
-  const partsOf = ({ winner, overrode }: Key) =>
-    Promise.all([...overrode.toReversed(), winner].map((one) => readPart(store, one, changes, answer.clock)));
-  const strategies = readMergeOptions((await partsOf(options)).map(requireValue));
+  const options = explanation.keys.find(({ name }) => name === MERGE_OPTIONS);
+  if (options === undefined) return explanation;
+  const readContributions = ({ winner, overrode }: Key) =>
+    Promise.all(
+      [...overrode.toReversed(), winner].map((origin) =>
+        readContribution(store, origin, changes, explanation.clock),
+      ),
+    );
+  const strategies = readMergeOptions((await readContributions(options)).map(requireValue));
   const keys: Key[] = [];
-  let room: number = LIMITS.natsPayloadBytes;
-  for (const key of answer.keys) {
+  let remainingBytes: number = LIMITS.natsPayloadBytes;
+  for (const key of explanation.keys) {
     const merge = key === options ? 'deep' : strategyOf(key.name, strategies(key.name));
     const isMerged = merge !== 'whole' && key.overrode.length > 0;
-    const shown = isMerged ? mergedKey(key, await partsOf(key), merge, omitValues) : key;
-    room -= canonicalBytes(shown.value).length;
-    if (room < 0) throw new ColonnadeError('too_large', 'the merged values');
-    keys.push(shown);
+    const explainedKey = isMerged
+      ? buildMergedKey(key, await readContributions(key), merge, omitValues)
+      : key;
+    remainingBytes -= canonicalBytes(explainedKey.value).length;
+    if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the merged values');
+    keys.push(explainedKey);
   }
-  return { ...answer, keys };
+  return { ...explanation, keys };
 }
 
-function mergedKey(key: Key, parts: readonly Part[], merge: MergeStrategy, omitValue: boolean): Key {
-  const merged = { ...key, merge, is_secret: parts.some(({ isSecret }) => isSecret) };
+function buildMergedKey(
+  key: Key,
+  contributions: readonly Contribution[],
+  merge: MergeStrategy,
+  omitValue: boolean,
+): Key {
+  const merged = { ...key, merge, is_secret: contributions.some(({ isSecret }) => isSecret) };
   if (omitValue) return merged;
-  const paths = traceMerge(parts, merge);
+  const paths = traceMerge(contributions, merge);
   if (merged.is_secret) return { ...merged, paths, value: SECRET_MASK };
-  if (parts.some(({ value }) => value === undefined)) return { ...merged, paths, value: null, purged: true };
-  return { ...merged, paths, value: mergeValues(parts.map(requireValue), merge) };
+  if (contributions.some(({ value }) => value === undefined))
+    return { ...merged, paths, value: null, purged: true };
+  return { ...merged, paths, value: mergeValues(contributions.map(requireValue), merge) };
 }
 
-function requireValue({ value }: Part): Value {
+function requireValue({ value }: Contribution): Value {
   if (value !== undefined) return value;
   throw new ColonnadeError('conflict', `the history of ${MERGE_OPTIONS} was purged: ask for a later moment`);
 }
 
-async function readPart(
+async function readContribution(
   store: Store,
   { pid, pillarenv: origin, change, version }: Key['winner'],
   changes: readonly SupposedChange[],
   clock: number,
-): Promise<Part> {
+): Promise<Contribution> {
   const unsaved = change === undefined ? undefined : changes[change];
   if (unsaved !== undefined) return { origin, isSecret: unsaved.is_secret, value: unsaved.value };
-  const found = await (version === undefined
+  const pillar = await (version === undefined
     ? store.getPillar(pid ?? '')
     : store.getVersion(pid ?? '', version));
-  if (found === undefined || found.tick > clock)
+  if (pillar === undefined || pillar.tick > clock)
     throw new ColonnadeError('unavailable', 'a pillar changed during this request: try again');
-  const isHidden = found.isSecret || ('purged' in found && found.purged);
-  return { origin, isSecret: found.isSecret, value: isHidden ? undefined : found.value };
+  const isHidden = pillar.isSecret || ('purged' in pillar && pillar.purged);
+  return { origin, isSecret: pillar.isSecret, value: isHidden ? undefined : pillar.value };
 }

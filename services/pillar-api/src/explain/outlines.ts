@@ -25,7 +25,7 @@ type Key = Explained['keys'][number];
 type Store = Parameters<typeof openVersions>[0] & Pick<EstateStore, 'getInventory'>;
 
 /** An explanation stops resolving references once this many are broken. */
-const MOST_FAULTS = 200;
+const MAX_PROBLEMS = 200;
 
 /**
  * Adds `hidden` and `fields` to the keys that have an outline, without decrypting anything. Per-minion generated values
@@ -34,28 +34,30 @@ const MOST_FAULTS = 200;
  */
 export async function explainOutlines(
   store: Store,
-  answer: Explained,
+  explanation: Explained,
   changes: readonly SupposedChange[],
   omitValues: boolean,
 ): Promise<Explained> {
-  if (!answer.keys.some(({ is_secret }) => is_secret)) return answer;
-  const layered = await readLayers(store, answer, changes);
+  if (!explanation.keys.some(({ is_secret }) => is_secret)) return explanation;
+  const layered = await readLayers(store, explanation, changes);
   const outlined = [...layered.values()].filter(isOutlined);
-  if (outlined.length === 0) return answer;
+  if (outlined.length === 0) return explanation;
   const find = (name: string) => layered.get(name);
   // Resolve visible keys first, so that hidden ones don't use up the limit on added data.
   const names = outlined
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)))
     .map(({ name }) => name);
   const usesGrains = !omitValues && grainPathsOf(outlined).length > 0;
-  const grains = grainsOf(usesGrains ? await store.getInventory(answer.master, answer.minion_id) : undefined);
+  const grains = grainsOf(
+    usesGrains ? await store.getInventory(explanation.master, explanation.minion_id) : undefined,
+  );
   const resolveAll = (supposesGenerated: boolean) => {
-    const facts = factsOf(answer.master, answer.minion_id);
+    const facts = factsOf(explanation.master, explanation.minion_id);
     const { resolve, faults } = createResolver(find, {
       facts,
       grains,
       supposesGenerated,
-      mostFaults: MOST_FAULTS,
+      mostFaults: MAX_PROBLEMS,
     });
     return { resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])), faults };
   };
@@ -63,33 +65,33 @@ export async function explainOutlines(
   if (resolved.faults.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
 
   const targets = targetsOf(find);
-  let room: number = LIMITS.natsPayloadBytes;
-  const keys = answer.keys.flatMap((key): Key[] => {
-    const one = find(key.name);
-    if (one === undefined || !isOutlined(one)) return [key];
-    if (one.layers.every(({ value }) => readOutline(value)?.generated)) return [];
+  let remainingBytes: number = LIMITS.natsPayloadBytes;
+  const keys = explanation.keys.flatMap((key): Key[] => {
+    const layeredKey = find(key.name);
+    if (layeredKey === undefined || !isOutlined(layeredKey)) return [key];
+    if (layeredKey.layers.every(({ value }) => readOutline(value)?.generated)) return [];
     const resolution = resolved.resolutions.get(key.name);
-    if (resolution === undefined) return [{ ...key, hidden: isHidden(one) }];
-    room -= canonicalBytes(resolution.value).length;
-    if (room < 0) throw new ColonnadeError('too_large', 'the resolved values');
-    const faults = resolved.faults.filter(({ name }) => name === key.name);
-    const fields = describeFields(one, resolution, faults, targets);
-    if (!isStopName(key.name)) return [{ ...key, hidden: isHidden(one), fields }];
+    if (resolution === undefined) return [{ ...key, hidden: isHidden(layeredKey) }];
+    remainingBytes -= canonicalBytes(resolution.value).length;
+    if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the resolved values');
+    const problems = resolved.faults.filter(({ name }) => name === key.name);
+    const fields = describeFields(layeredKey, resolution, problems, targets);
+    if (!isStopName(key.name)) return [{ ...key, hidden: isHidden(layeredKey), fields }];
     // A stop refers to nothing that anyone could look up, and a lifted one has no effect.
     const stops = fields.filter(({ fault }) => fault).map(({ refers_to: _, ...field }) => field);
-    return stops.length === 0 ? [] : [{ ...key, hidden: isHidden(one), fields: stops }];
+    return stops.length === 0 ? [] : [{ ...key, hidden: isHidden(layeredKey), fields: stops }];
   });
-  return { ...answer, keys };
+  return { ...explanation, keys };
 }
 
 /** Reads the records behind each key. Purged values and unsaved secrets are treated as whole secrets. */
 async function readLayers(
   store: Store,
-  answer: Explained,
+  explanation: Explained,
   changes: readonly SupposedChange[],
 ): Promise<Map<string, LayeredKey>> {
-  const findVersion = await openVersions(store, answer);
-  const recordOf = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
+  const findVersion = await openVersions(store, explanation);
+  const readRecord = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
     const change = origin.change === undefined ? undefined : changes[origin.change];
     if (change !== undefined) {
       const place = { tgtType: origin.tgt_type, tgtId: origin.tgt_id, pillarenv: origin.pillarenv, name };
@@ -100,16 +102,16 @@ async function readLayers(
         value: change.outline ?? change.value ?? null,
       };
     }
-    const found = await findVersion(origin.pid ?? '');
-    if (found === undefined)
+    const version = await findVersion(origin.pid ?? '');
+    if (version === undefined)
       throw new ColonnadeError('unavailable', 'a pillar changed during this request: try again');
-    return found.purged ? { ...found, isSecret: true } : found;
+    return version.purged ? { ...version, isSecret: true } : version;
   };
   const layered = new Map<string, LayeredKey>();
-  for (const { name, merge, winner, overrode } of answer.keys) {
+  for (const { name, merge, winner, overrode } of explanation.keys) {
     if (name === MERGE_OPTIONS) continue;
     const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];
-    const layers = await Promise.all(origins.map((origin) => recordOf(name, origin)));
+    const layers = await Promise.all(origins.map((origin) => readRecord(name, origin)));
     layered.set(name, { name, strategy: merge ?? 'whole', layers });
   }
   return layered;

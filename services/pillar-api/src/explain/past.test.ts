@@ -4,7 +4,7 @@ import type { VersionMark } from '@colonnade/estate-store';
 import { openPast } from './past.ts';
 
 type Draft = Partial<VersionMark> & Pick<VersionMark, 'op' | 'tick'>;
-const marksOf = (pid: string, ...versions: Draft[]): VersionMark[] =>
+const buildMarks = (pid: string, ...versions: Draft[]): VersionMark[] =>
   versions.map((version) => ({
     pid,
     name: pid,
@@ -18,12 +18,12 @@ const marksOf = (pid: string, ...versions: Draft[]): VersionMark[] =>
   }));
 
 const FLOOR = { tick: 2, atMs: 2000 };
-function storeOf(scopes: Record<string, VersionMark[]>, lives: string[] = []) {
-  const asked: string[] = [];
-  const readClock = () => ({ incarnation: lives.shift() ?? 'one', tick: 9 });
+function createFakeStore(scopes: Record<string, VersionMark[]>, incarnations: string[] = []) {
+  const queriedScopes: string[] = [];
+  const readClock = () => ({ incarnation: incarnations.shift() ?? 'one', tick: 9 });
   const store: Parameters<typeof openPast>[0] = {
     async listScopePids(scope) {
-      asked.push(scope);
+      queriedScopes.push(scope);
       return scopes[scope]?.map(({ pid }) => pid) ?? [];
     },
     readScopePage: async (scope) => ({
@@ -37,41 +37,44 @@ function storeOf(scopes: Record<string, VersionMark[]>, lives: string[] = []) {
       return { clock: readClock(), tick: later?.sort((a, b) => a.tick - b.tick)[0]?.tick };
     },
   };
-  return { ...store, asked };
+  return { ...store, asked: queriedScopes };
 }
-const pidsOf = (marks: readonly VersionMark[]) => marks.map(({ pid, tick }) => [pid, tick]);
+const toPidTicks = (marks: readonly VersionMark[]) => marks.map(({ pid, tick }) => [pid, tick]);
 
 test('a time resolves to one clock for all scopes, whichever of them changed first', async () => {
-  const away = { pillarenv: 'other' };
-  const moved = marksOf('moved', { op: 'create', tick: 3 }, { op: 'move', tick: 6, ...away });
-  const store = storeOf({
-    base: [...moved, ...marksOf('gone', { op: 'create', tick: 3 }, { op: 'delete', tick: 5 })],
-    other: [...moved, ...marksOf('late', { op: 'create', tick: 7, ...away })],
+  const otherScope = { pillarenv: 'other' };
+  const moved = buildMarks('moved', { op: 'create', tick: 3 }, { op: 'move', tick: 6, ...otherScope });
+  const store = createFakeStore({
+    base: [...moved, ...buildMarks('gone', { op: 'create', tick: 3 }, { op: 'delete', tick: 5 })],
+    other: [...moved, ...buildMarks('late', { op: 'create', tick: 7, ...otherScope })],
   });
-  const told = async (at: number | string) => {
+  const readAt = async (at: number | string) => {
     const past = await openPast(store, at, ['base', 'other']);
-    return [past.tick, pidsOf(await past.scope('base')), pidsOf(await past.scope('other'))];
+    return [past.tick, toPidTicks(await past.scope('base')), toPidTicks(await past.scope('other'))];
   };
   const before = ['moved', 3];
-  assert.deepEqual(await told(4), [4, [before, ['gone', 3]], []]);
-  assert.deepEqual(await told('1970-01-01T00:00:05.999Z'), [5, [before], []]);
-  assert.deepEqual(await told('1970-01-01T00:00:06.000Z'), [6, [], [['moved', 6]]]);
-  assert.deepEqual((await told('1970-01-01T00:01:00.000Z'))[0], 9);
+  assert.deepEqual(await readAt(4), [4, [before, ['gone', 3]], []]);
+  assert.deepEqual(await readAt('1970-01-01T00:00:05.999Z'), [5, [before], []]);
+  assert.deepEqual(await readAt('1970-01-01T00:00:06.000Z'), [6, [], [['moved', 6]]]);
+  assert.deepEqual((await readAt('1970-01-01T00:01:00.000Z'))[0], 9);
   assert.equal(store.asked.length, 8, 'each scope is read once');
-  await assert.rejects(told(1), { code: 'conflict', message: /only to clock 2, 1970-01-01T00:00:02/u });
+  await assert.rejects(readAt(1), { code: 'conflict', message: /only to clock 2, 1970-01-01T00:00:02/u });
 });
 
 test('after trimming, the oldest available clock is the first one with a complete history', async () => {
   const base = [
-    ...marksOf('a', { op: 'update', tick: 4 }, { op: 'update', tick: 8 }),
-    ...marksOf('b', { op: 'create', tick: 3 }),
+    ...buildMarks('a', { op: 'update', tick: 4 }, { op: 'update', tick: 8 }),
+    ...buildMarks('b', { op: 'create', tick: 3 }),
   ];
-  const store = storeOf({ base, also: marksOf('c', { op: 'update', tick: 7, pillarenv: 'also' }) });
-  const gone = { code: 'conflict', message: /only to clock 4,/u };
-  await assert.rejects(openPast(store, 3, ['base']), gone);
-  await assert.rejects(openPast(store, '1970-01-01T00:00:03.999Z', ['base']), gone);
+  const store = createFakeStore({
+    base,
+    also: buildMarks('c', { op: 'update', tick: 7, pillarenv: 'also' }),
+  });
+  const trimmedError = { code: 'conflict', message: /only to clock 4,/u };
+  await assert.rejects(openPast(store, 3, ['base']), trimmedError);
+  await assert.rejects(openPast(store, '1970-01-01T00:00:03.999Z', ['base']), trimmedError);
   const past = await openPast(store, 4, ['base']);
-  assert.deepEqual(pidsOf(await past.scope('base')), [
+  assert.deepEqual(toPidTicks(await past.scope('base')), [
     ['a', 4],
     ['b', 3],
   ]);
@@ -79,6 +82,6 @@ test('after trimming, the oldest available clock is the first one with a complet
 });
 
 test('fails if the estate is restored between reads', async () => {
-  const store = storeOf({ base: [], other: [] }, ['one', 'two']);
+  const store = createFakeStore({ base: [], other: [] }, ['one', 'two']);
   await assert.rejects(openPast(store, 4, ['base', 'other']), { code: 'unavailable' });
 });

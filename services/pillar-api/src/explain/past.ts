@@ -16,13 +16,13 @@ export type Past = {
 };
 
 type Store = Pick<EstateStore, 'findScopeChange' | 'listScopePids' | 'readScopePage'>;
-type Known = { floor: HistoryFloor; marks: readonly VersionMark[] };
+type LoadedScope = { floor: HistoryFloor; marks: readonly VersionMark[] };
 
 /**
  * Opens a view of scopes at a single past clock. Purged pillars never appear.
  * @param pillarenvs the scopes used to convert a time to a clock, which is the tick before their first change after
  * that time
- * @param others changes to other records, which affect that conversion in the same way
+ * @param otherChanges changes to other records, which affect that conversion in the same way
  * @throws ColonnadeError `unprocessable` (a future moment) | `conflict` (retention has removed
  * those versions; the message gives the oldest clock) | `unavailable`
  */
@@ -30,30 +30,36 @@ export async function openPast(
   store: Store,
   at: z.output<typeof zScopeRestore>['at'],
   pillarenvs: readonly string[],
-  others: readonly Pick<VersionMark, 'tick' | 'updatedAtMs'>[] = [],
+  otherChanges: readonly Pick<VersionMark, 'tick' | 'updatedAtMs'>[] = [],
 ): Promise<Past> {
   const nowMs = Date.now();
   const { clock } = await readHead(store);
-  const when = typeof at === 'number' ? { tick: at } : { timeMs: Date.parse(at) };
-  const later = when.timeMs === undefined ? [] : await findNextChanges(store, pillarenvs, when.timeMs);
-  const history = { marks: [...later, ...others], now: clock.tick, nowMs };
-  const tick = tickAt(when, { ...history, floor: { tick: -Infinity, atMs: -Infinity } });
-  const known = new Map<string, Known>();
-  const load = async (scopes: readonly string[], moment: typeof when) => {
-    for (const scope of scopes) known.set(scope, await readScope(store, scope, tick));
+  const requestedMoment = typeof at === 'number' ? { tick: at } : { timeMs: Date.parse(at) };
+  const nextChanges =
+    requestedMoment.timeMs === undefined
+      ? []
+      : await findNextChanges(store, pillarenvs, requestedMoment.timeMs);
+  const history = { marks: [...nextChanges, ...otherChanges], now: clock.tick, nowMs };
+  const tick = tickAt(requestedMoment, { ...history, floor: { tick: -Infinity, atMs: -Infinity } });
+  const loadedScopes = new Map<string, LoadedScope>();
+  const load = async (scopes: readonly string[], moment: typeof requestedMoment) => {
+    for (const scope of scopes) loadedScopes.set(scope, await readScope(store, scope, tick));
     // Read the floor last, because retention may have removed a deleted pillar in the meantime.
     const head = await readHead(store);
     if (head.clock.incarnation !== clock.incarnation)
       throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
-    const floor = lastOf([head.historyFloor, ...Array.from(known.values(), (one) => one.floor)]);
-    for (const one of [moment, { tick }]) tickAt(one, { ...history, floor });
+    const floor = findLatestFloor([
+      head.historyFloor,
+      ...Array.from(loadedScopes.values(), (loaded) => loaded.floor),
+    ]);
+    for (const candidate of [moment, { tick }]) tickAt(candidate, { ...history, floor });
   };
-  await load(pillarenvs, when);
+  await load(pillarenvs, requestedMoment);
   return {
     tick,
     async scope(pillarenv) {
-      if (!known.has(pillarenv)) await load([pillarenv], { tick });
-      return known.get(pillarenv)?.marks ?? [];
+      if (!loadedScopes.has(pillarenv)) await load([pillarenv], { tick });
+      return loadedScopes.get(pillarenv)?.marks ?? [];
     },
   };
 }
@@ -63,37 +69,41 @@ function readHead(store: Store): Promise<{ clock: Clock; historyFloor: HistoryFl
 }
 
 async function findNextChanges(store: Store, pillarenvs: readonly string[], afterMs: number) {
-  const found = await Array.fromAsync(pillarenvs, (one) =>
-    store.findScopeChange(one, { pids: undefined, afterMs }),
+  const changes = await Array.fromAsync(pillarenvs, (pillarenv) =>
+    store.findScopeChange(pillarenv, { pids: undefined, afterMs }),
   );
-  return found.flatMap(({ tick }) => (tick === undefined ? [] : { tick, updatedAtMs: afterMs + 1 }));
+  return changes.flatMap(({ tick }) => (tick === undefined ? [] : { tick, updatedAtMs: afterMs + 1 }));
 }
 
 /** Reads only the scope's current pillars and those that have changed since, whatever came before. */
-async function readScope(store: Store, pillarenv: string, at: number): Promise<Known> {
+async function readScope(store: Store, pillarenv: string, at: number): Promise<LoadedScope> {
   const marks: VersionMark[] = [];
   for await (const pids of inPieces(await store.listScopePids(pillarenv, at)))
     marks.push(
       ...(await store.readScopePage(pillarenv, { pids, at, after: undefined, limit: pids.length })).marks,
     );
-  return { marks: standingAt(at, pillarenv, marks), floor: lastOf(trimmedOf(marks)) };
+  return { marks: findVersionsAt(at, pillarenv, marks), floor: findLatestFloor(findTrimmedFloors(marks)) };
 }
 
 /** Returns the oldest known clock of each pillar whose first versions were removed by retention. */
-function trimmedOf(marks: readonly VersionMark[]): HistoryFloor[] {
+function findTrimmedFloors(marks: readonly VersionMark[]): HistoryFloor[] {
   const firsts = [...Map.groupBy(marks, ({ pid }) => pid).values()].map(([first]) => first as VersionMark);
   const trimmed = firsts.filter(({ op }) => op !== 'create');
   return trimmed.map(({ tick, updatedAtMs }) => ({ tick, atMs: updatedAtMs }));
 }
 
-function lastOf(floors: readonly HistoryFloor[]): HistoryFloor {
-  const later = (a: HistoryFloor, b: HistoryFloor) => (b.tick > a.tick ? b : a);
-  return floors.reduce(later, { tick: 0, atMs: 0 });
+function findLatestFloor(floors: readonly HistoryFloor[]): HistoryFloor {
+  const pickLater = (a: HistoryFloor, b: HistoryFloor) => (b.tick > a.tick ? b : a);
+  return floors.reduce(pickLater, { tick: 0, atMs: 0 });
 }
 
-function standingAt(tick: number, pillarenv: string, marks: readonly VersionMark[]): VersionMark[] {
+function findVersionsAt(tick: number, pillarenv: string, marks: readonly VersionMark[]): VersionMark[] {
   return [...Map.groupBy(marks, ({ pid }) => pid).values()].flatMap((versions) => {
-    const then = versions.findLast((version) => version.tick <= tick);
-    return then === undefined || then.op === 'delete' || then.pillarenv !== pillarenv ? [] : [then];
+    const versionAtTick = versions.findLast((version) => version.tick <= tick);
+    return versionAtTick === undefined ||
+      versionAtTick.op === 'delete' ||
+      versionAtTick.pillarenv !== pillarenv
+      ? []
+      : [versionAtTick];
   });
 }

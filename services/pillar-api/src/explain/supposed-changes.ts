@@ -37,16 +37,16 @@ export async function supposeChanges(
   changes: readonly PreviewChange[],
   user: string,
 ): Promise<readonly SupposedChange[]> {
-  const supposed = new Map<string, SupposedChange>();
+  const resolvedByKey = new Map<string, SupposedChange>();
   for (const [index, change] of changes.entries()) {
-    const one = await suppose(store, find, change, user).catch((thrown) => {
-      throw atChange(index, thrown);
+    const resolved = await resolveChange(store, find, change, user).catch((error) => {
+      throw withChangeIndex(index, error);
     });
-    const key = [one.tgt_type, one.tgt_id, one.pillarenv, one.name].join('\0');
-    if (supposed.has(key)) throw atChange(index, refuse('name', 'this pillar is changed twice'));
-    supposed.set(key, one);
+    const key = [resolved.tgt_type, resolved.tgt_id, resolved.pillarenv, resolved.name].join('\0');
+    if (resolvedByKey.has(key)) throw withChangeIndex(index, refuse('name', 'this pillar is changed twice'));
+    resolvedByKey.set(key, resolved);
   }
-  return [...supposed.values()];
+  return [...resolvedByKey.values()];
 }
 
 /** Returns the mutations that would save these changes, with placeholders for their secrets. */
@@ -56,12 +56,12 @@ export async function mutationsOf(
 ): Promise<Mutation[]> {
   const mutations: Mutation[] = [];
   for (const { op, tgt_type: tgtType, tgt_id: tgtId, pillarenv, name, ...content } of changes) {
-    const written = { value: content.outline ?? content.value ?? null, isSecret: content.is_secret };
+    const valueFields = { value: content.outline ?? content.value ?? null, isSecret: content.is_secret };
     const { pid, tick: expectTick } = (await store.findPillar(tgtType, tgtId, name, pillarenv)) ?? {};
-    const record = { pid: randomUUID(), tgtType, tgtId, pillarenv, name, ...written };
+    const record = { pid: randomUUID(), tgtType, tgtId, pillarenv, name, ...valueFields };
     if (op === 'delete') mutations.push({ kind: 'pillar.delete', pid: pid ?? record.pid, expectTick });
     else if (pid === undefined) mutations.push({ kind: 'pillar.create', record });
-    else mutations.push({ kind: 'pillar.update', pid, expectTick, ...written });
+    else mutations.push({ kind: 'pillar.update', pid, expectTick, ...valueFields });
   }
   return mutations;
 }
@@ -77,7 +77,7 @@ export async function requireCollections(
   }
 }
 
-async function suppose(
+async function resolveChange(
   store: Lookup,
   find: FindPillar,
   change: PreviewChange,
@@ -99,7 +99,12 @@ async function suppose(
     checkSent(sent);
     const plain = hidden ? undefined : plainOf(sent);
     if (plain !== undefined)
-      return suppose(store, find, { ...change, outline: undefined, value: plain, is_secret: false }, user);
+      return resolveChange(
+        store,
+        find,
+        { ...change, outline: undefined, value: plain, is_secret: false },
+        user,
+      );
     requireOutlinePlace({ ...target, name });
     const outline = joinOutline({ [ENC_MARKER]: null }, { value: withoutSecrets(sent), hidden });
     return { ...place, is_secret: true, value: undefined, outline };
@@ -114,15 +119,18 @@ async function suppose(
 
 /** Strips secret fields, along with any state that the client sent for generated values. */
 function withoutSecrets(sent: Value): Value {
-  return mapMarkers(withoutState(sent), (found) => {
-    if (found.tag === '!generate') readRecipe(found);
-    return found.tag === '!secret' ? markerOf(found.tag, null) : found.marker;
+  return mapMarkers(withoutState(sent), (located) => {
+    if (located.tag === '!generate') readRecipe(located);
+    return located.tag === '!secret' ? markerOf(located.tag, null) : located.marker;
   });
 }
 
 /** Prefixes an error with the index of the change that caused it. */
-function atChange(index: number, thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;
-  const at = `changes.${index}.`;
-  return new ColonnadeError(thrown.code, at + thrown.message, { field: at + thrown.field, cause: thrown });
+function withChangeIndex(index: number, error: unknown): unknown {
+  if (!(error instanceof ColonnadeError) || error.field === undefined) return error;
+  const prefix = `changes.${index}.`;
+  return new ColonnadeError(error.code, prefix + error.message, {
+    field: prefix + error.field,
+    cause: error,
+  });
 }

@@ -18,16 +18,17 @@ export async function placeAfterMove(
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   if ((await store.getCollection(movedId)) === undefined)
     throw refuse('moved.collection_id', 'no such collection', missing('collection'));
-  const above = parentId === null ? [] : await store.getBranch(parentId);
-  if (parentId !== null && above.length === 0)
+  const ancestors = parentId === null ? [] : await store.getBranch(parentId);
+  if (parentId !== null && ancestors.length === 0)
     throw refuse('moved.parent_id', 'no such collection', missing('collection'));
-  if (above.some(({ id }) => id === movedId))
+  if (ancestors.some(({ id }) => id === movedId))
     throw refuse('moved.parent_id', 'a collection cannot be moved below itself');
-  const records = new Map(above.map((one) => [one.id, one]));
-  for (const id of minion.collections) for (const one of await store.getBranch(id)) records.set(one.id, one);
-  const tree = [...records.values()].map((one) => {
-    const parent = one.id === movedId ? parentId : one.parentId;
-    return { id: one.id, owner: one.owner, ...(parent && { parent_id: parent }) };
+  const records = new Map(ancestors.map((collection) => [collection.id, collection]));
+  for (const id of minion.collections)
+    for (const collection of await store.getBranch(id)) records.set(collection.id, collection);
+  const tree = [...records.values()].map((collection) => {
+    const parent = collection.id === movedId ? parentId : collection.parentId;
+    return { id: collection.id, owner: collection.owner, ...(parent && { parent_id: parent }) };
   });
   return {
     collections: [...minion.collections],

@@ -4,7 +4,7 @@ import { everyRow } from '../estate/estate.ts';
 import { type Finding, secretsOf, type Why } from './secrets.ts';
 
 /** Takes the reasons for each field that has left its pillar, by ID, and returns those fields that still exist. */
-export type FindMoved = (former: ReadonlyMap<string, Iterable<Why>>) => Promise<Finding[]>;
+export type FindMoved = (removedFields: ReadonlyMap<string, Iterable<Why>>) => Promise<Finding[]>;
 
 type Holders = Map<string, Omit<Finding, 'why'>[]>;
 type Store = Pick<EstateStore, 'listOutlines'>;
@@ -12,11 +12,11 @@ type Store = Pick<EstateStore, 'listOutlines'>;
 /** The outlines are read at most once, when they are first needed. */
 export function createMovedFinder(store: Store): FindMoved {
   let holders: Holders | undefined;
-  return async (former) => {
-    if (former.size === 0) return [];
+  return async (removedFields) => {
+    if (removedFields.size === 0) return [];
     holders ??= await readHolders(store);
-    return [...former].flatMap(([id, why]) =>
-      (holders?.get(id) ?? []).map((holder) => ({ ...holder, why: [...why] })),
+    return [...removedFields].flatMap(([id, reasons]) =>
+      (holders?.get(id) ?? []).map((holder) => ({ ...holder, why: [...reasons] })),
     );
   };
 }

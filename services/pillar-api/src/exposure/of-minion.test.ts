@@ -7,10 +7,10 @@ import type { Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { findForMinion } from './of-minion.ts';
 
-const WHOLE = { $enc: { kid: 'k', ct_b64: 'x' } };
+const WHOLE_SECRET = { $enc: { kid: 'k', ct_b64: 'x' } };
 const SEALED = { '!sealed': 'a'.repeat(12) };
-const outline = (value: Value, hidden: boolean) => joinOutline(WHOLE, { value, hidden });
-const placeOf = (name: string, pillarenv: string) =>
+const outline = (value: Value, hidden: boolean) => joinOutline(WHOLE_SECRET, { value, hidden });
+const buildLocation = (name: string, pillarenv: string) =>
   ({ tgtType: 'root', tgtId: 'root', name, pillarenv }) as const;
 const WEB = { master: 'm', id: 'web' };
 const REGISTER: Mutation[] = [
@@ -29,19 +29,19 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   const write = async (mutation: Mutation) =>
     (await store.write({ by: 'ann', atMs: 0, events: [], mutations: [mutation] })).clock.tick;
   const create = (pid: string, value: Value, env = 'base') =>
-    write({ kind: 'pillar.create', record: { pid, ...placeOf(pid, env), value, isSecret: true } });
+    write({ kind: 'pillar.create', record: { pid, ...buildLocation(pid, env), value, isSecret: true } });
   const update = (pid: string, value: Value) =>
     write({ kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: true });
   const remove = (pid: string) => write({ kind: 'pillar.delete', pid, expectTick: undefined });
   for (const mutation of REGISTER) await write(mutation);
 
-  const expectTick = await create('moved', WHOLE);
+  const expectTick = await create('moved', WHOLE_SECRET);
   await write({
     kind: 'pillar.move',
     pid: 'moved',
     expectTick,
-    place: placeOf('moved', 'other'),
-    value: WHOLE,
+    place: buildLocation('moved', 'other'),
+    value: WHOLE_SECRET,
   });
   await create('hid', outline(SEALED, true));
   await update('hid', outline(SEALED, false));
@@ -50,12 +50,12 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   await create('source', outline({ '!ref': 'nothing' }, false));
   await update('source', outline({ '!secret-ref': 'target' }, false));
   await remove('source');
-  await create('stays', WHOLE);
-  await update('stays', WHOLE);
+  await create('stays', WHOLE_SECRET);
+  await update('stays', WHOLE_SECRET);
   await create('unused', outline(SEALED, true));
   await update('unused', outline({ key: SEALED }, true));
-  await create('foreign', WHOLE, 'other');
-  await create('deleted', WHOLE);
+  await create('foreign', WHOLE_SECRET, 'other');
+  await create('deleted', WHOLE_SECRET);
   await remove('deleted');
   const left = { '!sealed': 'b'.repeat(12) };
   const other = { '!sealed': 'c'.repeat(12) };
@@ -80,7 +80,7 @@ test("the secrets of a minion's tasks are found without a query for each task", 
   await using dir = await tempDir('exposure');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
   const task = { templateId: 't', minions: [WEB], collections: [], expiresAtMs: undefined };
-  const secretOf = (id: string): Mutation => ({
+  const createTaskSecret = (id: string): Mutation => ({
     kind: 'pillar.create',
     record: {
       pid: id,
@@ -88,7 +88,7 @@ test("the secrets of a minion's tasks are found without a query for each task", 
       tgtType: 'task',
       tgtId: id,
       pillarenv: taskEnv(id),
-      value: WHOLE,
+      value: WHOLE_SECRET,
       isSecret: true,
     },
   });
@@ -99,7 +99,7 @@ test("the secrets of a minion's tasks are found without a query for each task", 
       { length: 300 },
       (_, i): Mutation => ({ kind: 'task.create', record: { ...task, id: `k${i}` } }),
     ),
-    ...['k0', 'k1', 'k99'].map(secretOf),
+    ...['k0', 'k1', 'k99'].map(createTaskSecret),
   ];
   const end: Mutation = { kind: 'task.setState', id: 'k1', expectTick: undefined, state: 'succeeded' };
   for (const batch of [mutations, [end]])

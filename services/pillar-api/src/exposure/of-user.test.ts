@@ -9,14 +9,14 @@ import { findForUser } from './of-user.ts';
 import { traceReveals } from './proposed.ts';
 import type { Finding } from './secrets.ts';
 
-const idOf = (key: string) => key.repeat(12);
-const contentOf = (keys: string) => {
-  const value = Object.fromEntries([...keys].map((key) => [key, { '!sealed': idOf(key) }]));
+const toFieldId = (key: string) => key.repeat(12);
+const buildContent = (keys: string) => {
+  const value = Object.fromEntries([...keys].map((key) => [key, { '!sealed': toFieldId(key) }]));
   return keys === ''
     ? { value: {}, isSecret: false }
     : { value: joinOutline({ $enc: { kid: 'k', ct_b64: 'x' } }, { value, hidden: false }), isSecret: true };
 };
-const show = (findings: readonly Finding[]) =>
+const formatFindings = (findings: readonly Finding[]) =>
   findings.map(({ pillar, secret, why }) => `${pillar.name}:${secret.field} ${why}`).sort();
 
 test('a field that moves to another pillar stays listed, whatever becomes of its first pillar', async () => {
@@ -27,9 +27,9 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
     store.write({ by, atMs: ++atMs, events: [], mutations: [mutation] });
   const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
   const create = (by: string, pid: string, keys: string) =>
-    write(by, { kind: 'pillar.create', record: { pid, name: pid, ...place, ...contentOf(keys) } });
+    write(by, { kind: 'pillar.create', record: { pid, name: pid, ...place, ...buildContent(keys) } });
   const update = (pid: string, keys: string) =>
-    write('bob', { kind: 'pillar.update', pid, expectTick: undefined, ...contentOf(keys) });
+    write('bob', { kind: 'pillar.update', pid, expectTick: undefined, ...buildContent(keys) });
   // This pillar is read first, so the user is already known when the search reaches the others.
   await create('ada', 'first', '');
   await create('ada', 'secret', 'ab');
@@ -42,10 +42,15 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
 
   const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
   const { findings } = await findForUser({ store, bus, call: startCall(600_000) }, 'ada', undefined);
-  assert.deepEqual(show(findings), ['secret:b wrote', 'target:a wrote', 'target:c wrote', 'target:d wrote']);
+  assert.deepEqual(formatFindings(findings), [
+    'secret:b wrote',
+    'target:a wrote',
+    'target:c wrote',
+    'target:d wrote',
+  ]);
 
-  const reveal = { at: '2026-01-01T00:00:00Z', uri: '/', revealed: { clock: 1, fields: [idOf('e')] } };
-  const parts = { store, findMoved: createMovedFinder(store) };
-  const revealed = await traceReveals(parts, 'purged', new Set(['eve']), [reveal as never]);
-  assert.deepEqual(show(revealed), ['target:e revealed']);
+  const reveal = { at: '2026-01-01T00:00:00Z', uri: '/', revealed: { clock: 1, fields: [toFieldId('e')] } };
+  const deps = { store, findMoved: createMovedFinder(store) };
+  const revealed = await traceReveals(deps, 'purged', new Set(['eve']), [reveal as never]);
+  assert.deepEqual(formatFindings(revealed), ['target:e revealed']);
 });

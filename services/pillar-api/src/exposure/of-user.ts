@@ -37,12 +37,12 @@ type Stage = (search: Search) => Promise<string | undefined>;
 
 const TARGETS = ['root', 'collection', 'minion', 'task', 'task_tpl'] as const;
 /** The number of pillars or audit records per step. Each may require a history read. */
-const STEP = 100;
+const STEP_SIZE = 100;
 /** Names that are known only from the audit log are stored in the cursor, whose length is limited. */
-const CARRIED_BYTES = 400;
-const NAMES_SHOWN = 20;
+const MAX_CARRIED_BYTES = 400;
+const MAX_LISTED_NAMES = 20;
 
-const READ: Record<Place['stage'], Stage> = {
+const STAGE_READERS: Record<Place['stage'], Stage> = {
   tokens: readCreatedTokens,
   reveals: readReveals,
   unseals: readUnseals,
@@ -57,39 +57,39 @@ const READ: Record<Place['stage'], Stage> = {
  * @throws ColonnadeError `unprocessable` for an invalid cursor | `unavailable`
  */
 export async function findForUser(deps: Deps, user: string, cursor: string | undefined): Promise<Found> {
-  const keptMs = remainingMs(deps.call) / 2;
-  const place = readPlace(cursor);
-  const found: Search['found'] = { findings: [], limits: [] };
+  const reservedMs = remainingMs(deps.call) / 2;
+  const position = readPlace(cursor);
+  const results: Search['found'] = { findings: [], limits: [] };
   const search = {
     ...deps,
     user,
     tokens: await deps.store.listTokens(),
     names: new Set<string>(),
     findMoved: createMovedFinder(deps.store),
-    place,
-    found,
+    place: position,
+    found: results,
   };
-  for (const name of [user, ...place.carried]) follow(search, name);
-  const pageUpTo = (next: string | undefined) => ({
-    findings: joinFindings(found.findings),
-    limits: [...new Set(found.limits)],
+  for (const name of [user, ...position.carried]) addAliases(search, name);
+  const buildPage = (next: string | undefined) => ({
+    findings: joinFindings(results.findings),
+    limits: [...new Set(results.limits)],
     next,
   });
   do {
-    place.after = await READ[place.stage](search);
-    if (place.after !== undefined) continue;
+    position.after = await STAGE_READERS[position.stage](search);
+    if (position.after !== undefined) continue;
     // The log is read newest first, so a name that was found late may have created tokens in records already passed.
-    const stage = place.hasGrown ? place.stage : STAGES[STAGES.indexOf(place.stage) + 1];
-    if (stage === undefined) return pageUpTo(undefined);
-    Object.assign(place, { stage, hasGrown: false });
-  } while (remainingMs(deps.call) >= keptMs && found.findings.length < LIMITS.pageRows);
-  return pageUpTo(writePlace(place));
+    const stage = position.hasGrown ? position.stage : STAGES[STAGES.indexOf(position.stage) + 1];
+    if (stage === undefined) return buildPage(undefined);
+    Object.assign(position, { stage, hasGrown: false });
+  } while (remainingMs(deps.call) >= reservedMs && results.findings.length < LIMITS.pageRows);
+  return buildPage(writePlace(position));
 }
 
-function follow({ tokens, names, place }: Search, name: string): void {
+function addAliases({ tokens, names, place }: Search, name: string): void {
   const person = tracePerson(name, tokens);
   const credentials = [...person.signIns, ...person.apiTokens];
-  for (const one of [name, ...person.names, ...credentials.map(({ sub }) => sub)]) names.add(one);
+  for (const alias of [name, ...person.names, ...credentials.map(({ sub }) => sub)]) names.add(alias);
   place.isKnown ||= credentials.length > 0;
 }
 
@@ -102,20 +102,20 @@ async function readCreatedTokens(search: Search): Promise<string | undefined> {
     kind: 'change',
     with_notes: true,
   });
-  for (const { user: maker, uid, notes } of page?.items.toReversed() ?? []) {
+  for (const { user: creator, uid, notes } of page?.items.toReversed() ?? []) {
     const name = tokens.find(({ id }) => id === uid)?.sub ?? /^user: (.+)$/u.exec(notes?.summary ?? '')?.[1];
-    place.isKnown ||= name === user || maker === user;
-    if (!names.has(maker) || (name !== undefined && names.has(name))) continue;
+    place.isKnown ||= name === user || creator === user;
+    if (!names.has(creator) || (name !== undefined && names.has(name))) continue;
     if (name === undefined)
-      found.limits.push(`${maker} created the token ${uid}, whose name is no longer known.`);
-    else if (Buffer.byteLength(JSON.stringify([...place.carried, name])) > CARRIED_BYTES)
+      found.limits.push(`${creator} created the token ${uid}, whose name is no longer known.`);
+    else if (Buffer.byteLength(JSON.stringify([...place.carried, name])) > MAX_CARRIED_BYTES)
       found.limits.push(
-        `${maker} created a token for ${name}, which is not included: run exposure for that user too.`,
+        `${creator} created a token for ${name}, which is not included: run exposure for that user too.`,
       );
     else {
       place.carried.push(name);
       place.hasGrown = true;
-      follow(search, name);
+      addAliases(search, name);
     }
   }
   return page?.next;
@@ -129,8 +129,8 @@ async function readReveals(search: Search): Promise<string | undefined> {
     ...(names.size === 1 && { user }),
   });
   if (page === undefined) return undefined;
-  const shown = page.items.filter((entry) => entry.status === 200 && names.has(entry.user));
-  for (const [pid, entries] of Map.groupBy(shown, ({ uid }) => uid))
+  const reveals = page.items.filter((entry) => entry.status === 200 && names.has(entry.user));
+  for (const [pid, entries] of Map.groupBy(reveals, ({ uid }) => uid))
     found.findings.push(...(await traceReveals(search, pid, names, entries)));
   if (page.next === undefined)
     found.limits.push(`The audit log goes back to ${page.oldest ?? 'the start of its oldest file'}.`);
@@ -146,24 +146,27 @@ async function readUnseals(search: Search): Promise<string | undefined> {
   const stored = page?.items.filter(({ status, notes }) => status === 202 && !notes?.summary) ?? [];
   for (const [pid, entries] of Map.groupBy(stored, ({ uid }) => uid)) {
     const reveals = entries.map(({ at }): Reveal => ({ atMs: Date.parse(at), why: 'was-plain' }));
-    await trace(search, await search.store.listVersions(pid), reveals);
+    await tracePillar(search, await search.store.listVersions(pid), reveals);
   }
   return page?.next;
 }
 
 async function readHistories(search: Search): Promise<string | undefined> {
   const { store, names, place, found } = search;
-  const { rows, next } = await store.listPillars({ tgtTypes: TARGETS }, { after: place.after, limit: STEP });
+  const { rows, next } = await store.listPillars(
+    { tgtTypes: TARGETS },
+    { after: place.after, limit: STEP_SIZE },
+  );
   const outlined = new Set(await store.keepOutlined(rows.map(({ pid }) => pid)));
   for (const pillar of rows) {
-    const hasPast = mayHaveLostFields(pillar) && pillar.updatedAtMs !== pillar.createdAtMs;
+    const hasPast = couldHaveLostFields(pillar) && pillar.updatedAtMs !== pillar.createdAtMs;
     // A history without secret fields can only show that the user exists.
-    const isTelling = hasPast && (outlined.has(pillar.pid) || !place.isKnown);
-    const versions = pillar.isSecret || isTelling ? await store.listVersions(pillar.pid) : [];
+    const needsHistory = hasPast && (outlined.has(pillar.pid) || !place.isKnown);
+    const versions = pillar.isSecret || needsHistory ? await store.listVersions(pillar.pid) : [];
     place.isKnown ||= [pillar, ...versions].some(
-      (one) => names.has(one.updatedBy) || names.has(one.createdBy),
+      (version) => names.has(version.updatedBy) || names.has(version.createdBy),
     );
-    await trace(search, versions);
+    await tracePillar(search, versions);
     if (pillar.isSecret && versions[0]?.op !== 'create')
       found.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
   }
@@ -172,19 +175,23 @@ async function readHistories(search: Search): Promise<string | undefined> {
 
 async function readDeleted(search: Search): Promise<string | undefined> {
   const { store, place } = search;
-  const { rows, next } = await store.listDeleted({}, { after: place.after, limit: STEP });
-  const pids = await store.keepOutlined(rows.filter(mayHaveLostFields).map(({ pid }) => pid));
-  for (const pid of pids.toSorted()) await trace(search, await store.listVersions(pid));
+  const { rows, next } = await store.listDeleted({}, { after: place.after, limit: STEP_SIZE });
+  const pids = await store.keepOutlined(rows.filter(couldHaveLostFields).map(({ pid }) => pid));
+  for (const pid of pids.toSorted()) await tracePillar(search, await store.listVersions(pid));
   return next;
 }
 
 /** Only the pillars that a repository's files describe can lose a field to another pillar. */
-function mayHaveLostFields(pillar: PillarRecord): boolean {
+function couldHaveLostFields(pillar: PillarRecord): boolean {
   return pillar.tgtType !== 'task' && pillar.tgtType !== 'task_tpl' && !isGenerated(pillar);
 }
 
 /** Adds the secrets of one pillar that the user may know, including those that are in another pillar now. */
-async function trace(search: Search, versions: readonly PillarVersion[], reveals: readonly Reveal[] = []) {
+async function tracePillar(
+  search: Search,
+  versions: readonly PillarVersion[],
+  reveals: readonly Reveal[] = [],
+) {
   const { store, names, findMoved, found } = search;
   search.offered ??= await readOffers(store, names);
   found.findings.push(...traceUser(versions, names, reveals, search.offered));
@@ -192,17 +199,19 @@ async function trace(search: Search, versions: readonly PillarVersion[], reveals
 }
 
 async function readProposals({ store, user, names, place, found }: Search): Promise<undefined> {
-  const open = await readOpenProposals(store);
-  for (const proposal of open) found.findings.push(...(await findShown(store, proposal)));
-  const own = open.filter(({ author }) => author.tokens.some(({ sub }) => names.has(sub)));
-  for (const proposal of own) found.findings.push(...(await traceProposal(store, proposal, names)));
-  place.isKnown ||= own.length > 0;
-  if (own.length > 0)
-    found.limits.push(`These proposals by the user are still open: ${some(own.map(({ id }) => id))}.`);
-  const others = [...names].filter((name) => name !== user);
-  if (others.length > 0)
+  const openProposals = await readOpenProposals(store);
+  for (const proposal of openProposals) found.findings.push(...(await findShown(store, proposal)));
+  const ownProposals = openProposals.filter(({ author }) => author.tokens.some(({ sub }) => names.has(sub)));
+  for (const proposal of ownProposals) found.findings.push(...(await traceProposal(store, proposal, names)));
+  place.isKnown ||= ownProposals.length > 0;
+  if (ownProposals.length > 0)
     found.limits.push(
-      `The list includes the user's other names and the tokens they created: ${some(others)}.`,
+      `These proposals by the user are still open: ${formatNames(ownProposals.map(({ id }) => id))}.`,
+    );
+  const otherNames = [...names].filter((name) => name !== user);
+  if (otherNames.length > 0)
+    found.limits.push(
+      `The list includes the user's other names and the tokens they created: ${formatNames(otherNames)}.`,
     );
 }
 
@@ -217,8 +226,8 @@ async function warnIfUnknown(search: Search): Promise<string | undefined> {
   const advice =
     similar === undefined ? 'Check the name with "colonnade token list"' : `Did you mean ${similar}?`;
   const unsearched = page === undefined ? ' (the audit log cannot be searched)' : '';
-  const why = `no token, pillar, proposal or audit record names the user ${user}${unsearched}`;
-  found.limits.push(`Warning: ${why}. ${advice}`);
+  const reason = `no token, pillar, proposal or audit record names the user ${user}${unsearched}`;
+  found.limits.push(`Warning: ${reason}. ${advice}`);
   return undefined;
 }
 
@@ -228,17 +237,17 @@ async function readAudit(
   filter: Partial<AuditSearch>,
 ): Promise<AuditPage | undefined> {
   try {
-    const page = await searchAudit(bus, { limit: STEP, ...filter, ...(after && { after }) }, call);
+    const page = await searchAudit(bus, { limit: STEP_SIZE, ...filter, ...(after && { after }) }, call);
     found.limits.push(...limitsOfAudit(page));
     return page;
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError && ['conflict', 'not_found'].includes(thrown.code))) throw thrown;
-    found.limits.push(`Revealed secrets could not be listed: ${thrown.message}.`);
+  } catch (error) {
+    if (!(error instanceof ColonnadeError && ['conflict', 'not_found'].includes(error.code))) throw error;
+    found.limits.push(`Revealed secrets could not be listed: ${error.message}.`);
     return undefined;
   }
 }
 
-function some(words: readonly string[]): string {
-  const more = words.length > NAMES_SHOWN ? [`and ${words.length - NAMES_SHOWN} more`] : [];
-  return [...words.slice(0, NAMES_SHOWN), ...more].join(', ');
+function formatNames(names: readonly string[]): string {
+  const overflow = names.length > MAX_LISTED_NAMES ? [`and ${names.length - MAX_LISTED_NAMES} more`] : [];
+  return [...names.slice(0, MAX_LISTED_NAMES), ...overflow].join(', ');
 }

@@ -15,23 +15,23 @@ export type Past = {
   now: Map<string, PillarRecord | undefined>;
 };
 
-const AT_ONCE = 250;
+const PAGE_SIZE = 250;
 
 /**
  * Reads the only histories that can add to a minion's secrets: those of secrets that the scopes no longer deliver, and
  * those with outlines, whose fields and references can lead to other pillars.
- * @param listed the pids that the scopes deliver now
+ * @param deliveredPids the pids that the scopes deliver now
  */
 export async function readPast(
   store: Store,
   pillarenvs: ReadonlySet<string>,
-  listed: ReadonlySet<string>,
+  deliveredPids: ReadonlySet<string>,
 ): Promise<Past> {
   const past: Past = { stood: new Map(), now: new Map() };
   for await (const marks of readChanged(store, pillarenvs)) {
     const outlined = new Set(await store.keepOutlined(marks.map(({ pid }) => pid)));
     for (const { pid, op, isSecret } of marks) {
-      const isWithdrawn = isSecret && op !== 'delete' && !listed.has(pid);
+      const isWithdrawn = isSecret && op !== 'delete' && !deliveredPids.has(pid);
       if (past.now.has(pid) || !(isWithdrawn || outlined.has(pid))) continue;
       await addVersions(past, readVersions(store, pid), pillarenvs);
       past.now.set(pid, await store.getPillar(pid));
@@ -45,7 +45,7 @@ async function* readChanged(store: Store, pillarenvs: Iterable<string>): AsyncGe
   for (const pillarenv of pillarenvs) {
     let after: string | undefined;
     do {
-      const page = { pids: undefined, at: Number.MAX_SAFE_INTEGER, after, limit: AT_ONCE };
+      const page = { pids: undefined, at: Number.MAX_SAFE_INTEGER, after, limit: PAGE_SIZE };
       const { marks, next } = await store.readScopePage(pillarenv, page);
       yield marks.filter(({ pid }, i) => marks[i - 1]?.pid === pid);
       after = await setImmediate(next);
@@ -56,9 +56,9 @@ async function* readChanged(store: Store, pillarenvs: Iterable<string>): AsyncGe
 async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVersion> {
   let after: number | undefined;
   do {
-    const versions = await store.listVersions(pid, { after, limit: AT_ONCE });
+    const versions = await store.listVersions(pid, { after, limit: PAGE_SIZE });
     yield* versions;
-    after = await setImmediate(versions[AT_ONCE - 1]?.tick);
+    after = await setImmediate(versions[PAGE_SIZE - 1]?.tick);
   } while (after !== undefined);
 }
 
@@ -67,14 +67,14 @@ async function addVersions(
   versions: AsyncIterable<PillarVersion>,
   pillarenvs: ReadonlySet<string>,
 ): Promise<void> {
-  const alike = new Map<string, Set<string>>();
+  const idsByKey = new Map<string, Set<string>>();
   for await (const version of versions) {
     if (!pillarenvs.has(version.pillarenv)) continue;
     const { hidden, generated, refersTo = [] } = readOutline(version.value) ?? {};
     const key = JSON.stringify([version.name, hidden, generated, ...refersTo]);
-    const ids = alike.get(key) ?? new Set();
-    if (!alike.has(key)) stood.set(version, ids);
-    alike.set(key, ids);
+    const ids = idsByKey.get(key) ?? new Set();
+    if (!idsByKey.has(key)) stood.set(version, ids);
+    idsByKey.set(key, ids);
     for (const id of fieldIdsOf(version)) ids.add(id);
   }
 }

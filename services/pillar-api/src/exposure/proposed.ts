@@ -23,7 +23,7 @@ export type ProposalStore = Pick<
 type RevealEntry = AuditEntry & { revealed?: Omit<Reveal, 'atMs'> | undefined };
 
 /** The clock of a version that has only been proposed. */
-const UNWRITTEN = Number.MAX_SAFE_INTEGER;
+const UNWRITTEN_TICK = Number.MAX_SAFE_INTEGER;
 
 /** Returns the secrets that were offered to a repository's files, in proposals of any state. */
 export async function readOffers(store: ProposalStore, names: ReadonlySet<string>): Promise<Offers> {
@@ -45,16 +45,16 @@ export async function traceProposal(
   names: ReadonlySet<string>,
   revealed?: { pid: string; fields: Reveal['fields'] },
 ): Promise<Finding[]> {
-  const reveals = revealed ? [{ atMs: 0, clock: UNWRITTEN, fields: revealed.fields }] : [];
+  const reveals = revealed ? [{ atMs: 0, clock: UNWRITTEN_TICK, fields: revealed.fields }] : [];
   const updatedBy = author.tokens.find(({ sub }) => names.has(sub))?.sub ?? '';
   const findings: Finding[] = [];
   for await (const { versions, before, after } of readWrites(store, id, revealed?.pid)) {
     const proposed = { ...after, updatedBy };
-    const stored = new Set(fieldIdsOf(before));
+    const storedIds = new Set(fieldIdsOf(before));
     const isRewritten = before === undefined || ciphertextOf(before) !== ciphertextOf(proposed);
     for (const finding of traceUser([...versions, proposed], names, reveals)) {
       const { ids } = finding.secret;
-      const isNew = ids.length === 0 ? isRewritten : ids.some((one) => !stored.has(one));
+      const isNew = ids.length === 0 ? isRewritten : ids.some((fieldId) => !storedIds.has(fieldId));
       if (isNew) findings.push({ ...finding, proposal: id });
     }
   }
@@ -69,7 +69,9 @@ export async function findShown(store: ProposalStore, { id }: Proposal): Promise
     const unsealed = unsealedIds(pillar, after);
     for (const secret of secretsOf(pillar)) {
       const isShown =
-        secret.ids.length === 0 ? !isWholeSecret(after) : secret.ids.some((one) => unsealed.includes(one));
+        secret.ids.length === 0
+          ? !isWholeSecret(after)
+          : secret.ids.some((fieldId) => unsealed.includes(fieldId));
       if (isShown) findings.push({ pillar, secret, why: ['was-plain'] });
     }
   }
@@ -87,7 +89,11 @@ async function* readWrites(store: ProposalStore, id: string, onlyPid?: string) {
     const draft = pillarAfter(mutation, before);
     const op = mutation.kind.slice('pillar.'.length);
     if (draft)
-      yield { versions, before, after: { ...draft, op, tick: UNWRITTEN, purged: false } as PillarVersion };
+      yield {
+        versions,
+        before,
+        after: { ...draft, op, tick: UNWRITTEN_TICK, purged: false } as PillarVersion,
+      };
   }
 }
 
@@ -104,25 +110,27 @@ export async function traceReveals(
   for (const { at, uri, revealed } of entries) {
     const [atMs, fields] = [Date.parse(at), revealed?.fields];
     // The search shortens long URIs, which may cut off the proposal.
-    const isCut = uri.length >= LIMITS.auditSearchChars;
-    const id = isCut ? '' : new URLSearchParams(uri.split('?')[1]).get('proposal');
+    const isTruncated = uri.length >= LIMITS.auditSearchChars;
+    const id = isTruncated ? '' : new URLSearchParams(uri.split('?')[1]).get('proposal');
     if (id === null) {
       reveals.push({ atMs, ...revealed });
       continue;
     }
     // A proposal may hold the stored secret unchanged, as when it only moves the pillar.
     reveals.push({ atMs, fields });
-    const record = isCut ? undefined : await store.getProposal(id);
+    const record = isTruncated ? undefined : await store.getProposal(id);
     if (record?.state === 'open')
       findings.push(...(await traceProposal(store, readProposal(record), names, { pid, fields })));
     // Without the proposal, any version that was written during its lifetime may be the revealed one.
-    const mayBeIts = ({ tick, updatedAtMs }: PillarVersion) =>
+    const couldBeFromProposal = ({ tick, updatedAtMs }: PillarVersion) =>
       record ? tick === record.tick : Math.abs(updatedAtMs - atMs) <= LIMITS.proposalMs;
     // An apply of files stores a proposed secret without applying the proposal.
-    const offered = new Set(record && readProposal(record).sealed?.fields.map((one) => one.id));
-    const tookIts = (one: PillarVersion) =>
-      offered.size > 0 && sealedIds(one).some((it) => offered.has(it.id));
-    for (const { tick } of versions.filter((one) => mayBeIts(one) || tookIts(one)))
+    const offeredIds = new Set(record && readProposal(record).sealed?.fields.map((field) => field.id));
+    const hasOfferedSecret = (version: PillarVersion) =>
+      offeredIds.size > 0 && sealedIds(version).some((sealed) => offeredIds.has(sealed.id));
+    for (const { tick } of versions.filter(
+      (version) => couldBeFromProposal(version) || hasOfferedSecret(version),
+    ))
       reveals.push({ atMs, clock: tick, fields });
   }
   findings.push(...traceUser(versions, names, reveals));

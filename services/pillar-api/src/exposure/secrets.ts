@@ -32,10 +32,12 @@ export function limitsOfAudit(page: {
   complete_until?: string | undefined;
   missing_files?: number | undefined;
 }): string[] {
-  const { unverified, complete_until: reach } = page;
+  const { unverified, complete_until: completeUntil } = page;
   return [
     ...(unverified > 0 ? ['Some lines of the audit log failed the hash chain check and were skipped.'] : []),
-    ...(reach === undefined ? [] : [`The audit log is behind, so requests after ${reach} may be missing.`]),
+    ...(completeUntil === undefined
+      ? []
+      : [`The audit log is behind, so requests after ${completeUntil} may be missing.`]),
     ...(page.missing_files ? [`${describeMissingAuditFiles(page.missing_files)}.`] : []),
   ];
 }
@@ -62,9 +64,9 @@ export function joinFindings(findings: readonly Finding[]): Finding[] {
     findings,
     ({ pillar, secret, proposal }) => `${proposal} ${pillar.pid} ${secret.field}`,
   );
-  return [...groups.values()].map((same) => ({
-    ...(same[0] as Finding),
-    why: [...new Set(same.flatMap(({ why }) => why))],
+  return [...groups.values()].map((group) => ({
+    ...(group[0] as Finding),
+    why: [...new Set(group.flatMap(({ why }) => why))],
   }));
 }
 
@@ -73,15 +75,15 @@ export async function viewFindings(
   store: Pick<EstateStore, 'listOutlines'>,
   findings: readonly Finding[],
 ): Promise<Exposed[]> {
-  const isOwn = ({ pillar }: Finding) => readOutline(pillar.value)?.generated === true;
-  const recipes = findings.some(isOwn) ? await readRecipes(store) : undefined;
+  const isPerMinion = ({ pillar }: Finding) => readOutline(pillar.value)?.generated === true;
+  const recipes = findings.some(isPerMinion) ? await readRecipes(store) : undefined;
   return findings.map((finding) => {
     const { pillar, secret, why, proposal } = finding;
     const { pid, tgtType: tgt_type, tgtId: tgt_id, pillarenv, name } = pillar;
-    const words = isOwn(finding)
-      ? rotateOwn(pillar, recipes?.get(name))
-      : commandFor(secret.isGenerated, placeOf(pillar), secret.field);
-    const command = proposal ? `colonnade proposal close ${proposal}` : commandLine(words);
+    const args = isPerMinion(finding)
+      ? buildMinionRotateCommand(pillar, recipes?.get(name))
+      : buildReplaceCommand(secret.isGenerated, toPillarArgs(pillar), secret.field);
+    const command = proposal ? `colonnade proposal close ${proposal}` : commandLine(args);
     return { pid, tgt_type, tgt_id, pillarenv, name, field: secret.field, why: [...why], command, proposal };
   });
 }
@@ -101,16 +103,20 @@ async function readRecipes(store: Pick<EstateStore, 'listOutlines'>): Promise<Ma
 }
 
 /** Returns no command if the recipe is gone, because minions no longer receive the value. */
-function rotateOwn({ pillarenv }: PillarRecord, recipe: Recipe | undefined): string[] {
+function buildMinionRotateCommand({ pillarenv }: PillarRecord, recipe: Recipe | undefined): string[] {
   const env = parseEnv(pillarenv);
   if (recipe === undefined || env.kind !== 'minion') return [];
   // A command takes --minion only once.
-  const place = recipe.pillar.tgtType === 'minion' ? [recipe.pillar.pid] : placeOf(recipe.pillar);
-  return commandFor(true, [...place, '--minion', `${env.master}/${env.minionId}`], recipe.field);
+  const pillarArgs = recipe.pillar.tgtType === 'minion' ? [recipe.pillar.pid] : toPillarArgs(recipe.pillar);
+  return buildReplaceCommand(
+    true,
+    [...pillarArgs, '--minion', `${env.master}/${env.minionId}`],
+    recipe.field,
+  );
 }
 
-function commandFor(isGenerated: boolean, place: readonly string[], field: string): string[] {
-  const rest = [...place, ...(field === '' ? [] : ['--field', field])];
+function buildReplaceCommand(isGenerated: boolean, pillarArgs: readonly string[], field: string): string[] {
+  const rest = [...pillarArgs, ...(field === '' ? [] : ['--field', field])];
   return [
     'colonnade',
     'pillar',
@@ -119,7 +125,7 @@ function commandFor(isGenerated: boolean, place: readonly string[], field: strin
 }
 
 /** Returns the CLI arguments that identify a pillar. A name that looks like an option is replaced by the pid. */
-function placeOf({ pid, name, tgtType, tgtId, pillarenv }: PillarRecord): string[] {
+function toPillarArgs({ pid, name, tgtType, tgtId, pillarenv }: PillarRecord): string[] {
   const env = parseEnv(pillarenv);
   if (name.startsWith('-')) return [pid];
   if (tgtType === 'root') return pillarenv === 'base' ? [name, '--base'] : [name, '--env', pillarenv];

@@ -19,27 +19,27 @@ export type Reveal = {
 export type Offers = ReadonlyMap<string, { isOwn: boolean; atMs: number }>;
 
 /** The reasons a user may know a plaintext. Versions with the same plaintext share one set. */
-type Known = Set<Why>;
+type Reasons = Set<Why>;
 
 /**
  * Returns a pillar's current secrets that the user may know.
  * @param versions oldest first
  * @param names every name that the user has acted under
- * @param offered a secret from a proposal is known to its author, and not to the person who applied the files
+ * @param offers a secret from a proposal is known to its author, and not to the person who applied the files
  */
 export function traceUser(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
-  offered: Offers = new Map(),
+  offers: Offers = new Map(),
 ): Finding[] {
   const pillar = versions.at(-1);
   if (pillar === undefined || pillar.op === 'delete') return [];
-  const { fields, whole } = traceVersions(versions, names, reveals, offered);
-  const whyOf = ({ ids }: Secret) =>
+  const { fields, whole } = traceVersions(versions, names, reveals, offers);
+  const getReasons = ({ ids }: Secret) =>
     ids.length === 0 ? whole : new Set(ids.flatMap((id) => [...(fields.get(id) ?? [])]));
   return secretsOf(pillar)
-    .map((secret) => ({ pillar, secret, why: [...whyOf(secret)] }))
+    .map((secret) => ({ pillar, secret, why: [...getReasons(secret)] }))
     .filter(({ why }) => why.length > 0);
 }
 
@@ -48,15 +48,15 @@ export function traceFormerFields(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
-  offered: Offers = new Map(),
-): Map<string, Known> {
-  const { fields } = traceVersions(versions, names, reveals, offered);
+  offers: Offers = new Map(),
+): Map<string, Reasons> {
+  const { fields } = traceVersions(versions, names, reveals, offers);
   // The audit log still names a revealed field after its versions are gone.
-  for (const id of reveals.flatMap((one) => one.fields ?? []))
+  for (const id of reveals.flatMap((reveal) => reveal.fields ?? []))
     if (!fields.has(id)) fields.set(id, new Set(['revealed']));
   const last = versions.at(-1);
   const current = new Set(last?.op === 'delete' ? [] : fieldIdsOf(last));
-  return new Map([...fields].filter(([id, known]) => known.size > 0 && !current.has(id)));
+  return new Map([...fields].filter(([id, reasons]) => reasons.size > 0 && !current.has(id)));
 }
 
 /** Returns the reasons for every field that the pillar ever had, and for its last whole secret. */
@@ -64,50 +64,62 @@ function traceVersions(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
-  offered: Offers,
-): { fields: Map<string, Known>; whole: Known } {
-  const byVersion = Map.groupBy(reveals, (reveal) => versionShown(versions, reveal));
+  offers: Offers,
+): { fields: Map<string, Reasons>; whole: Reasons } {
+  const byVersion = Map.groupBy(reveals, (reveal) => findRevealedVersion(versions, reveal));
   const revealedIds = new Set(reveals.flatMap(({ fields }) => fields ?? []));
-  const fields = new Map<string, Known>();
-  const wholes = new Map<unknown, Known>();
-  let whole: Known = new Set();
+  const fields = new Map<string, Reasons>();
+  const reasonsByCiphertext = new Map<unknown, Reasons>();
+  let wholeReasons: Reasons = new Set();
   for (const [i, version] of versions.entries()) {
     const before = versions[i - 1];
-    const wrote: Why[] = isAuthor(version, before, names) ? ['wrote'] : [];
-    const wroteSecret = (id = ''): Why[] => {
-      const offer = offered.get(id);
-      return offer?.isOwn === false && offer.atMs <= version.updatedAtMs ? [] : wrote;
+    const authorReasons: Why[] = isAuthor(version, before, names) ? ['wrote'] : [];
+    const getAuthorReasons = (id = ''): Why[] => {
+      const offer = offers.get(id);
+      return offer?.isOwn === false && offer.atMs <= version.updatedAtMs ? [] : authorReasons;
     };
-    const shown = (byVersion.get(version) ?? []).flatMap((one): Why[] =>
-      one.fields ? [] : [one.why ?? 'revealed'],
+    const revealReasons = (byVersion.get(version) ?? []).flatMap((reveal): Why[] =>
+      reveal.fields ? [] : [reveal.why ?? 'revealed'],
     );
     if (version.isSecret && (version.purged || isWholeSecret(version))) {
       const key = ciphertextOf(version) ?? version;
-      const id = offered.size > 0 ? sealedIds(version)[0]?.id : undefined;
-      whole = wholes.get(key) ?? knownOfWhole(version, before, { last: whole, all: wholes }, wroteSecret(id));
-      wholes.set(key, whole);
-      if (offered.get(id ?? '')?.isOwn) whole.add('wrote');
-      for (const why of shown) whole.add(why);
+      const id = offers.size > 0 ? sealedIds(version)[0]?.id : undefined;
+      wholeReasons =
+        reasonsByCiphertext.get(key) ??
+        computeWholeSecretReasons(
+          version,
+          before,
+          { last: wholeReasons, all: reasonsByCiphertext },
+          getAuthorReasons(id),
+        );
+      reasonsByCiphertext.set(key, wholeReasons);
+      if (offers.get(id ?? '')?.isOwn) wholeReasons.add('wrote');
+      for (const reason of revealReasons) wholeReasons.add(reason);
       continue;
     }
     // Mark an unsealed secret as exposed, because a restore can make the same plaintext secret again.
-    if (before && isWholeSecret(before) && !version.isSecret) whole.add('was-plain');
+    if (before && isWholeSecret(before) && !version.isSecret) wholeReasons.add('was-plain');
     for (const id of unsealedIds(before, version)) fields.get(id)?.add('was-plain');
     // There is no way to tell which fields the purged versions had.
-    const wasShown = before?.purged === true && [...wholes.values()].some((known) => known.has('revealed'));
+    const wasRevealed =
+      before?.purged === true && [...reasonsByCiphertext.values()].some((reasons) => reasons.has('revealed'));
     for (const { ids, isGenerated } of secretsOf(version)) {
       for (const id of ids) {
-        const known =
+        const reasons =
           fields.get(id) ??
-          new Set(isGenerated ? [] : [...wroteSecret(id), ...inherited(before, whole, wrote)]);
-        fields.set(id, known);
-        for (const why of shown) known.add(why);
-        if (offered.get(id)?.isOwn) known.add('wrote');
-        if (wasShown || revealedIds.has(id)) known.add('revealed');
+          new Set(
+            isGenerated
+              ? []
+              : [...getAuthorReasons(id), ...getInheritedReasons(before, wholeReasons, authorReasons)],
+          );
+        fields.set(id, reasons);
+        for (const reason of revealReasons) reasons.add(reason);
+        if (offers.get(id)?.isOwn) reasons.add('wrote');
+        if (wasRevealed || revealedIds.has(id)) reasons.add('revealed');
       }
     }
   }
-  return { fields, whole };
+  return { fields, whole: wholeReasons };
 }
 
 /** Returns the IDs of the secret fields that this version replaces with plain values. */
@@ -115,8 +127,8 @@ export function unsealedIds(before: PillarVersion | undefined, version: PillarVe
   if (before === undefined || version.purged) return [];
   const outline = readOutline(version.value)?.value ?? outlineOf(version.value);
   return secretsOf(before).flatMap(({ field, ids }) => {
-    const now = findField(outline, parsePath(field));
-    return now === undefined || markersIn(now.value).length > 0 ? [] : ids;
+    const current = findField(outline, parsePath(field));
+    return current === undefined || markersIn(current.value).length > 0 ? [] : ids;
   });
 }
 
@@ -124,14 +136,14 @@ export function unsealedIds(before: PillarVersion | undefined, version: PillarVe
  * Returns the version that a reveal showed. If that version has been removed, it returns the oldest remaining one,
  * which may hold the same secrets.
  */
-function versionShown(
+function findRevealedVersion(
   versions: readonly PillarVersion[],
   { clock, atMs }: Reveal,
 ): PillarVersion | undefined {
-  const then = versions.findLast((one) =>
-    clock === undefined ? one.updatedAtMs <= atMs : one.tick <= clock,
+  const revealed = versions.findLast((version) =>
+    clock === undefined ? version.updatedAtMs <= atMs : version.tick <= clock,
   );
-  return then ?? versions[0];
+  return revealed ?? versions[0];
 }
 
 /**
@@ -155,25 +167,29 @@ export function ciphertextOf({ value }: PillarVersion): string | undefined {
  * Returns the reasons a user may know a whole secret whose ciphertext has changed. A restore re-encrypts, so its value
  * could be any earlier one.
  */
-function knownOfWhole(
+function computeWholeSecretReasons(
   { op }: PillarVersion,
   before: PillarVersion | undefined,
-  { last, all }: { last: Known; all: ReadonlyMap<unknown, Known> },
-  wrote: readonly Why[],
-): Known {
-  if (before === undefined) return new Set(wrote);
-  if (!before.isSecret) return new Set([...wrote, 'was-plain']);
+  { last, all }: { last: Reasons; all: ReadonlyMap<unknown, Reasons> },
+  authorReasons: readonly Why[],
+): Reasons {
+  if (before === undefined) return new Set(authorReasons);
+  if (!before.isSecret) return new Set([...authorReasons, 'was-plain']);
   if (op === 'move' || op === 'delete') return last;
-  return new Set(op === 'restore' ? [...all.values()].flatMap((known) => [...known]) : wrote);
+  return new Set(op === 'restore' ? [...all.values()].flatMap((reasons) => [...reasons]) : authorReasons);
 }
 
 /**
  * Returns the reasons that a new secret field inherits from the previous version. If that version was purged, the field
  * may have been plain in it.
  */
-function inherited(before: PillarVersion | undefined, whole: Known, wrote: readonly Why[]): Why[] {
+function getInheritedReasons(
+  before: PillarVersion | undefined,
+  wholeReasons: Reasons,
+  authorReasons: readonly Why[],
+): Why[] {
   if (before?.purged) return [before.isSecret ? 'purged' : 'was-plain'];
   if (before === undefined || !isWholeSecret(before)) return [];
   // The author had to reveal the whole secret to split it.
-  return [...whole, ...(wrote.length > 0 ? (['revealed'] as const) : [])];
+  return [...wholeReasons, ...(authorReasons.length > 0 ? (['revealed'] as const) : [])];
 }

@@ -4,7 +4,7 @@ import { z } from 'zod';
 /** The stages of the search for a user's secrets, in order. */
 export const STAGES = ['tokens', 'reveals', 'unseals', 'pillars', 'deleted', 'proposals', 'records'] as const;
 
-const zPlace = z.object({
+const zUserCursor = z.object({
   stage: z.enum(STAGES),
   after: z.string().optional(),
   /** The names of tokens that the user created and that only the audit log remembers. */
@@ -14,10 +14,10 @@ const zPlace = z.object({
   /** Whether any record so far has named the user. */
   isKnown: z.boolean(),
 });
-export type Place = z.infer<typeof zPlace>;
+export type Place = z.infer<typeof zUserCursor>;
 
-export function writePlace(place: Place): string {
-  return JSON.stringify(place);
+export function writePlace(cursor: Place): string {
+  return JSON.stringify(cursor);
 }
 
 /** @throws ColonnadeError `unprocessable` */
@@ -26,7 +26,7 @@ export function readPlace(cursor: string | undefined): Place {
   // A cursor from 0.3.0 restarts the search. That is allowed, because a secret may appear on several pages.
   if (cursor === undefined || /^(?:audit|pillars):/u.test(cursor)) return start;
   try {
-    return zPlace.parse(JSON.parse(cursor));
+    return zUserCursor.parse(JSON.parse(cursor));
   } catch (cause) {
     throw new ColonnadeError('unprocessable', 'cursor: does not belong to this list', {
       field: 'cursor',

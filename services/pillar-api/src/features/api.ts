@@ -13,16 +13,16 @@ import { addUpkeep } from './upkeep.ts';
 
 export type ApiFeature = ReturnType<typeof addApi>;
 
-/** Adds everything that a process with the `events` role leaves out. */
-export function addApi(base: Base, events: EventsFeature) {
+/** Adds everything that a process with the `eventsFeature` role leaves out. */
+export function addApi(base: Base, eventsFeature: EventsFeature) {
   const estate = addEstate(base);
   const routes = allRoutes({
     ...base,
     ...base.signInSetup,
     ...estate,
-    ...events,
+    ...eventsFeature,
     ...addUpkeep(base, estate),
-    ...addHealth(base, estate, events),
+    ...addHealth(base, estate, eventsFeature),
     idempotency: createIdempotency(base.store, base.kms),
   });
   return { ...estate, routes, busRoutes: listBusRoutes(base, estate) };

@@ -33,14 +33,14 @@ export type Base = Awaited<ReturnType<typeof openBase>>;
 /** Opens the store, the bus and the other things that every role needs. Features add their resources to `stack`. */
 export async function openBase(stack: AsyncDisposableStack, config: PillarApiConfig, logger: Logger) {
   const metrics = createMetrics(SERVICE.name);
-  const events = createEvents(logger, metrics);
-  const signInSetup = readSignInSetup(config, events.issuerFailed);
+  const telemetry = createEvents(logger, metrics);
+  const signInSetup = readSignInSetup(config, telemetry.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(watchWrites(await openStore(config, logger), metrics));
   const dateGuard = stack.use(await startDateGuard(rememberInStore(store), logger));
   stack.use(needAtRestart(() => (store.file ? [store.file] : [])));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
-  const bootstrap = { store, file: config.bootstrapTokenFile, events };
+  const bootstrap = { store, file: config.bootstrapTokenFile, events: telemetry };
   await registerFirstAdmin(bootstrap);
   const bus = stack.use(await connectService(SERVICE.name, config, logger, metrics));
   stack.use(
@@ -58,15 +58,28 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
   const jobs = createJobList(metrics);
   jobs.add(
     identityJobs({
-      events,
+      events: telemetry,
       registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
       recordRetired: () => recordRetired(auditor, retired),
     }),
   );
-  const opened = { stack, config, logger, metrics, events, store, bus, auditor, watch, kms, health, jobs };
+  const resources = {
+    stack,
+    config,
+    logger,
+    metrics,
+    events: telemetry,
+    store,
+    bus,
+    auditor,
+    watch,
+    kms,
+    health,
+    jobs,
+  };
   return {
-    ...opened,
-    ...watchFitness(opened),
+    ...resources,
+    ...watchFitness(resources),
     dateGuard,
     signInSetup,
     isRetired,
@@ -77,17 +90,17 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
 }
 
 function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
-  const place = placeOf(config);
-  const fault = place.kind === 'sqlite' ? findSqliteFault() : undefined;
-  if (fault !== undefined) logger.warn({}, fault);
-  return openEstateStore(place, {
+  const location = placeOf(config);
+  const problem = location.kind === 'sqlite' ? findSqliteFault() : undefined;
+  if (problem !== undefined) logger.warn({}, problem);
+  return openEstateStore(location, {
     newIncarnation: config.storeRestored,
     onMigrate: (schema) => logger.info({ schema }, 'migrating the store'),
     onWarning: (warning) => logger.warn({}, warning),
   });
 }
 
-type FitnessParts = {
+type FitnessDeps = {
   stack: AsyncDisposableStack;
   config: PillarApiConfig;
   logger: Logger;
@@ -96,9 +109,9 @@ type FitnessParts = {
   health: Health;
 };
 
-function watchFitness({ stack, config, logger, store, bus, health }: FitnessParts) {
+function watchFitness({ stack, config, logger, store, bus, health }: FitnessDeps) {
   /** Filled in once the process answers requests on the bus. */
-  const onBus: { served?: ServedService } = {};
+  const busState: { served?: ServedService } = {};
   const fitness = stack.use(
     startFitness({
       service: SERVICE.name,
@@ -106,7 +119,7 @@ function watchFitness({ stack, config, logger, store, bus, health }: FitnessPart
       hostName: config.hostName,
       channel: bus.peers,
       checks: { store: () => store.ping(), ...busChecks(bus) },
-      canTakeOver: () => onBus.served !== undefined,
+      canTakeOver: () => busState.served !== undefined,
       health,
       logger,
     }),
@@ -116,5 +129,5 @@ function watchFitness({ stack, config, logger, store, bus, health }: FitnessPart
     store,
     () => fitness.standsDown() || (fitness.isUnfit() && !bus.isConnected()),
   );
-  return { fitness, jobStore, onBus };
+  return { fitness, jobStore, onBus: busState };
 }

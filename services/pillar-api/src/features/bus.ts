@@ -7,7 +7,7 @@ import { type Base, SERVICE } from './base.ts';
 /** Answers the other services. Without `api`, the process only answers pings and reports its vitals. */
 export async function serveBus(base: Base, api: ApiFeature | undefined): Promise<void> {
   const { stack, config, store, bus, events, health, fitness, signInSetup, onBus } = base;
-  const readOwn = withIssuerVitals(
+  const readOwnVitals = withIssuerVitals(
     signInSetup.signInSettings,
     withReadiness(
       health,
@@ -15,7 +15,7 @@ export async function serveBus(base: Base, api: ApiFeature | undefined): Promise
     ),
     signInSetup.issuerFaults,
   );
-  const readVitals = async () => ({ ...(await readOwn()), ...base.dateGuard.vitals() });
+  const readVitals = async () => ({ ...(await readOwnVitals()), ...base.dateGuard.vitals() });
   onBus.served = stack.use(
     await bus.serve({ ...SERVICE, readVitals, fitness, onHandled: events.busHandled }, api?.busRoutes ?? []),
   );

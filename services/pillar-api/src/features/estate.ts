@@ -40,7 +40,7 @@ export function addEstate(base: Base) {
     references,
     lifecycle,
     compatibility: config.compatibility,
-    createGate: (parts) => createGate({ ...parts, config, hasOlderApi: createOlderApiCheck(bus) }),
+    createGate: (deps) => createGate({ ...deps, config, hasOlderApi: createOlderApiCheck(bus) }),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     checkSyntax: createSyntaxCheck(bus),
     describeWrite: (change, outcome) =>
@@ -65,9 +65,9 @@ export function addEstate(base: Base) {
   const memberships = createMembershipRepair(estate, events.membershipsSettled);
   const generator = createGenerator(store, { estate, kms, auditor }, base.dateGuard);
   const identities = createTaskIdentities({ store, kms, taskStates, events });
-  const parts = { estate, schemas, references, lifecycle, changes, generator, identities };
-  jobs.add(estateJobs({ ...base, ...parts, store: jobStore, relay, taskStates, memberships }));
-  return parts;
+  const feature = { estate, schemas, references, lifecycle, changes, generator, identities };
+  jobs.add(estateJobs({ ...base, ...feature, store: jobStore, relay, taskStates, memberships }));
+  return feature;
 }
 
 async function checkOutbox(store: EstateStore, outboxMaxAgeMs: number): Promise<void> {

@@ -14,18 +14,18 @@ export function addEvents(base: Base) {
   // Events have their own thread, so that a burst of them cannot crowd out the schemas of pillars.
   const eventSchemas = stack.use(createSchemas({ maxWaiting: 2048, maxWaitingOfOne: 512, batchSize: 64 }));
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
-  const room: Room = createRoom({
+  const capacity: Room = createRoom({
     bus,
-    readInboxes: (ends) => subscriptions.readReaders(ends),
+    readInboxes: (streamEnds) => subscriptions.readReaders(streamEnds),
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const parts = { room, eventSchemas, eventRates, pace: createPace() };
-  const subscriptions = stack.use(createSubscriptions(config, { ...base, ...parts }));
+  const deps = { room: capacity, eventSchemas, eventRates, pace: createPace() };
+  const subscriptions = stack.use(createSubscriptions(config, { ...base, ...deps }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
-  jobs.add(eventJobs({ ...base, room, store: jobStore, subscriptions, wakeDelivery }));
+  jobs.add(eventJobs({ ...base, room: capacity, store: jobStore, subscriptions, wakeDelivery }));
   return {
-    ...parts,
+    ...deps,
     subscriptions,
     async stop(): Promise<void> {
       const stopping = [jobs.stop('connectExchange'), jobs.stop('deliverEvents')];

@@ -21,9 +21,9 @@ export function addDenialLimit({ stack, config, auditor, events, jobs }: Base): 
   const denials = stack.use(
     createDenialLimit({
       perMinute: config.denialsPerMinute,
-      report: (what) =>
-        recordSuppressed(auditor, SERVICE.name, what).catch((error) =>
-          events.suppressedUnrecorded({ total: what.total, error }),
+      report: (summary) =>
+        recordSuppressed(auditor, SERVICE.name, summary).catch((error) =>
+          events.suppressedUnrecorded({ total: summary.total, error }),
         ),
     }),
   );
@@ -31,10 +31,10 @@ export function addDenialLimit({ stack, config, auditor, events, jobs }: Base): 
   return denials;
 }
 
-type Served = { events: EventsFeature; api: ApiFeature | undefined; denials: DenialLimit };
+type HttpFeatures = { events: EventsFeature; api: ApiFeature | undefined; denials: DenialLimit };
 
 /** @returns the URL that the server listens on */
-export async function serveHttp(base: Base, { events, api, denials }: Served): Promise<string> {
+export async function serveHttp(base: Base, { events, api, denials }: HttpFeatures): Promise<string> {
   const { stack, config, store, kms, keys, oidc, rates, auditor, watch, health, metrics, isRetired } = base;
   const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
   const publicUrl = base.signInSetup.signInSettings?.url;

@@ -14,15 +14,15 @@ type Store = Pick<
 
 /** Yields all slots in groups: either the shared slots of one pillar, or the per-minion slots of a page of minions. */
 export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
-  let hasOwn = false;
+  let hasPerMinion = false;
   for await (const pillar of everyRow((page) => store.listOutlines(page))) {
     const sources = sourcesIn(pillar);
     const shared = sources.filter(({ recipe }) => recipe.per === undefined);
-    hasOwn ||= shared.length < sources.length;
+    hasPerMinion ||= shared.length < sources.length;
     if (sources.length > 0) yield shared.map(sharedSlot);
   }
-  if (!hasOwn) return;
-  const find = await openFinder(store);
+  if (!hasPerMinion) return;
+  const find = await createSlotFinder(store);
   let after: string | undefined;
   do {
     const { rows, next } = await store.listMinions({}, { after, limit: LIMITS.batchPillars });
@@ -33,18 +33,20 @@ export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
 
 /**
  * Yields the per-minion slots of these minions in groups. An unregistered minion has none.
- * @param asked names of `generated/ID` pillars to treat as needed
+ * @param neededNames names of `generated/ID` pillars to treat as needed
  */
 export async function* findSlotsOf(
   store: Store,
   minions: readonly MinionKey[],
-  asked?: readonly string[],
+  neededNames?: readonly string[],
 ): AsyncGenerator<Slot[]> {
-  const find = await openFinder(store);
-  for (let at = 0; at < minions.length; at += LIMITS.batchPillars) {
-    const found = await pickSnapshot(store, { minions: minions.slice(at, at + LIMITS.batchPillars) });
-    const registered = [...found.minions.values()].filter((minion) => minion !== undefined);
-    yield await find(registered, asked);
+  const find = await createSlotFinder(store);
+  for (let offset = 0; offset < minions.length; offset += LIMITS.batchPillars) {
+    const snapshot = await pickSnapshot(store, {
+      minions: minions.slice(offset, offset + LIMITS.batchPillars),
+    });
+    const registered = [...snapshot.minions.values()].filter((minion) => minion !== undefined);
+    yield await find(registered, neededNames);
   }
 }
 
@@ -71,49 +73,60 @@ export async function readOwnPillars(
  * A minion has a slot for each recipe in its scopes, in any of its master's environments. A recipe that is overridden
  * for the minion is neither generated nor renewed. Shared scopes are read only once.
  */
-async function openFinder(store: Store) {
+async function createSlotFinder(store: Store) {
   const { tree } = indexCollections(await store.listCollections());
-  const envsOf = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
-  const scopes = new Map<string, ReturnType<typeof scopeOf>>();
-  const viewsOf = (minion: MinionRecord) => {
+  const envsByMaster = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
+  const scopes = new Map<string, ReturnType<typeof indexScope>>();
+  const listViews = (minion: MinionRecord) => {
     // Skip collections that are newer than the tree. Writing that membership triggers another pass.
-    const known = { ...minion, collections: minion.collections.filter((id) => tree.get(id) !== undefined) };
-    const pillarenvs = [AUTO_ENV, ...(envsOf.get(minion.master) ?? []).map((env) => `${AUTO_ENV},${env}`)];
-    return pillarenvs.map((pillarenv) => resolveScopes(pillarenv, known, tree).scopes);
+    const knownMinion = {
+      ...minion,
+      collections: minion.collections.filter((id) => tree.get(id) !== undefined),
+    };
+    const pillarenvs = [
+      AUTO_ENV,
+      ...(envsByMaster.get(minion.master) ?? []).map((env) => `${AUTO_ENV},${env}`),
+    ];
+    return pillarenvs.map((pillarenv) => resolveScopes(pillarenv, knownMinion, tree).scopes);
   };
-  const pillarsOf = (scope: string) => scopes.get(scope)?.pillars ?? [];
+  const getPillars = (scope: string) => scopes.get(scope)?.pillars ?? [];
 
-  return async (minions: readonly MinionRecord[], asked?: readonly string[]): Promise<Slot[]> => {
-    const all = minions.map((minion) => ({ minion, views: viewsOf(minion) }));
-    const unread = [...new Set(all.flatMap(({ views }) => views.flat()))].filter((one) => !scopes.has(one));
-    const read = await pickSnapshot(store, { scopes: unread });
-    for (const scope of unread) scopes.set(scope, scopeOf(read.scopes.get(scope) ?? []));
-    return all.flatMap(({ minion, views }) => {
+  return async (minions: readonly MinionRecord[], neededNames?: readonly string[]): Promise<Slot[]> => {
+    const entries = minions.map((minion) => ({ minion, views: listViews(minion) }));
+    const unread = [...new Set(entries.flatMap(({ views }) => views.flat()))].filter(
+      (scope) => !scopes.has(scope),
+    );
+    const snapshot = await pickSnapshot(store, { scopes: unread });
+    for (const scope of unread) scopes.set(scope, indexScope(snapshot.scopes.get(scope) ?? []));
+    return entries.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
-      const own = scopes.get(ownScope)?.byName ?? new Map();
+      const ownPillars = scopes.get(ownScope)?.byName ?? new Map();
       // An import can copy a recipe along with its ID. The most specific copy wins.
-      const found = sources.map((source) => ownSlot(source, minion, own));
-      const slots = [...new Map(found.map((slot) => [slot.place.name, slot])).values()];
-      const hasRival = ({ name, pid }: PillarRecord) =>
+      const candidates = sources.map((source) => ownSlot(source, minion, ownPillars));
+      const slots = [...new Map(candidates.map((slot) => [slot.place.name, slot])).values()];
+      const hasOtherLayer = ({ name, pid }: PillarRecord) =>
         views.flat().some((scope) =>
           scopes
             .get(scope)
             ?.byName.get(name)
-            ?.some((one) => one.pid !== pid),
+            ?.some((other) => other.pid !== pid),
         );
-      const sure = new Set(
-        slots.filter(({ stored, source }) => stored !== undefined && !hasRival(source.pillar)),
+      const certainSlots = new Set(
+        slots.filter(({ stored, source }) => stored !== undefined && !hasOtherLayer(source.pillar)),
       );
       const needed =
-        asked ?? (sure.size === slots.length ? [] : views.flatMap((view) => namesNeededBy(view, pillarsOf)));
+        neededNames ??
+        (certainSlots.size === slots.length
+          ? []
+          : views.flatMap((view) => listNeededNames(view, getPillars)));
       scopes.delete(ownScope);
-      return slots.filter((slot) => sure.has(slot) || needed.includes(slot.place.name));
+      return slots.filter((slot) => certainSlots.has(slot) || needed.includes(slot.place.name));
     });
   };
 }
 
-function scopeOf(pillars: readonly PillarRecord[]) {
+function indexScope(pillars: readonly PillarRecord[]) {
   return {
     pillars,
     byName: Map.groupBy(pillars, ({ name }) => name),
@@ -122,13 +135,13 @@ function scopeOf(pillars: readonly PillarRecord[]) {
 }
 
 /** Returns the names that a merge of these scopes refers to, or none if the merge fails. */
-function namesNeededBy(scopes: readonly string[], pillarsOf: (scope: string) => readonly PillarRecord[]) {
+function listNeededNames(scopes: readonly string[], getPillars: (scope: string) => readonly PillarRecord[]) {
   try {
-    return neededKeys(layeredKeys(mergeScopes(scopes, pillarsOf)))
+    return neededKeys(layeredKeys(mergeScopes(scopes, getPillars)))
       .flatMap(({ layers }) => layers)
       .flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])]);
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return [];
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return [];
+    throw error;
   }
 }

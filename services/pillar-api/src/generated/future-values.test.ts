@@ -5,25 +5,25 @@ import { createFutureSchedule } from './future-values.ts';
 import type { Slot } from './slots.ts';
 
 const DAY_MS = 86_400_000;
-const madeOn = (day: number, recipe: object): Slot =>
+const buildSlot = (day: number, recipe: object): Slot =>
   ({ held: withState({}, { made_at: new Date(day * DAY_MS).toISOString() }), source: { recipe } }) as Slot;
 
 test('a password from the future is due within one period, on the same day after a restart', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const start = () => createFutureSchedule({ isSetBack: () => false });
-  const slot = madeOn(400, { type: 'password', every: '90d' });
+  const slot = buildSlot(400, { type: 'password', every: '90d' });
   const dueMs = start();
   assert.equal(dueMs(slot), 40 * DAY_MS);
   t.mock.timers.tick(39 * DAY_MS);
   assert.equal(start()(slot), 40 * DAY_MS);
   t.mock.timers.tick(2 * DAY_MS);
   assert.equal(dueMs(slot), 40 * DAY_MS);
-  assert.equal(dueMs(madeOn(400, { type: 'password' })), Infinity);
+  assert.equal(dueMs(buildSlot(400, { type: 'password' })), Infinity);
 });
 
 test('a certificate from the future is due at once, unless the date was set back', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
-  const slot = madeOn(400, { type: 'certificate' });
+  const slot = buildSlot(400, { type: 'certificate' });
   assert.equal(createFutureSchedule({ isSetBack: () => false })(slot), 0);
   assert.equal(createFutureSchedule({ isSetBack: () => true })(slot), Infinity);
 });

@@ -15,18 +15,18 @@ export const HARMLESS_LEAD_MS = 300_000;
  */
 export function createFutureSchedule(date: Pick<DateWatch, 'isSetBack'>): FutureSchedule {
   /** When this process first saw each future `made_at`. */
-  const noticed = new Map<number, number>();
+  const firstSeenMs = new Map<number, number>();
   return ({ held, source: { recipe } }) => {
-    const [nowMs, madeMs = 0] = [Date.now(), timeIn(held, 'made_at')];
-    if (madeMs - nowMs <= HARMLESS_LEAD_MS) {
-      noticed.delete(madeMs);
+    const [nowMs, createdMs = 0] = [Date.now(), timeIn(held, 'made_at')];
+    if (createdMs - nowMs <= HARMLESS_LEAD_MS) {
+      firstSeenMs.delete(createdMs);
       return Infinity;
     }
     if (recipe.type === 'certificate') return date.isSetBack() ? Infinity : 0;
     if (recipe.every === undefined) return Infinity;
-    const sinceMs = Math.min(noticed.get(madeMs) ?? nowMs, nowMs);
-    noticed.set(madeMs, sinceMs);
+    const sinceMs = Math.min(firstSeenMs.get(createdMs) ?? nowMs, nowMs);
+    firstSeenMs.set(createdMs, sinceMs);
     const everyMs = durationMs(recipe.every);
-    return sinceMs + ((madeMs - sinceMs) % everyMs || everyMs);
+    return sinceMs + ((createdMs - sinceMs) % everyMs || everyMs);
   };
 }

@@ -11,19 +11,19 @@ const NO_SLOT =
   'it is generated only for a registered minion, from a recipe in its own collections or environments';
 
 /** The bus endpoint that a merger calls to generate a minion's missing values. It never replaces a value. */
-export function generateRoute(parts: MakeParts & { estate: Estate; keys: KeySet; auditor: Auditor }): Route {
-  const { store } = parts.estate;
-  const checkMaster = createMasterCheck(store, parts.keys);
+export function generateRoute(deps: MakeParts & { estate: Estate; keys: KeySet; auditor: Auditor }): Route {
+  const { store } = deps.estate;
+  const checkMaster = createMasterCheck(store, deps.keys);
   return route(estateGenerate, async ({ token, master, minion_id: id, names }, call) => {
     await checkMaster(token, master);
     const slots = (await Array.fromAsync(findSlotsOf(store, [{ master, id }], names))).flat();
     const refused = names
       .filter((name) => !slots.some(({ place }) => place.name === name))
       .map((name) => ({ name, reason: NO_SLOT }));
-    const lacking = slots.filter(({ stored }) => stored === undefined);
-    while (lacking.length > 0) {
-      const some = lacking.splice(0, LIMITS.batchPillars);
-      for (const [{ place }, error] of await generateAudited(parts, some, call, masterSubject(master))) {
+    const missing = slots.filter(({ stored }) => stored === undefined);
+    while (missing.length > 0) {
+      const batch = missing.splice(0, LIMITS.batchPillars);
+      for (const [{ place }, error] of await generateAudited(deps, batch, call, masterSubject(master))) {
         if (error.retryable) throw error;
         if (!isRaced(error)) refused.push({ name: place.name, reason: error.message });
       }

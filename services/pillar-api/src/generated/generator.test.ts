@@ -20,7 +20,7 @@ test('after a write to a collection or minion, the generator looks only at the m
   ]);
   const snapshot = t.mock.method(estate.store, 'snapshot');
   const generator = createGenerator(estate.store, {} as PassParts, { isSetBack: () => false });
-  const lookedAtAfter = async (...mutations: Mutation[]) => {
+  const listScannedAfter = async (...mutations: Mutation[]) => {
     if (mutations.length > 0) await estate.write(mutations);
     generator.notice(mutations);
     snapshot.mock.resetCalls();
@@ -30,14 +30,14 @@ test('after a write to a collection or minion, the generator looks only at the m
     return scopes.flatMap((scope) => /^minion_id:(.)/u.exec(scope)?.[1] ?? []).join();
   };
   const copy = (scope: string) => create(scope, 'copy', { '!ref': 'word' });
-  const own = copy('b.example');
-  assert.equal(await lookedAtAfter(), 'a,b');
-  assert.equal(await lookedAtAfter(copy('eu')), 'a');
-  assert.equal(await lookedAtAfter(own), 'b');
+  const ownCopy = copy('b.example');
+  assert.equal(await listScannedAfter(), 'a,b');
+  assert.equal(await listScannedAfter(copy('eu')), 'a');
+  assert.equal(await listScannedAfter(ownCopy), 'b');
   assert.equal(
-    await lookedAtAfter({ kind: 'pillar.delete', pid: own.record.pid, expectTick: undefined }),
+    await listScannedAfter({ kind: 'pillar.delete', pid: ownCopy.record.pid, expectTick: undefined }),
     'b',
   );
-  assert.equal(await lookedAtAfter(create('idle', 'other', recipe())), '');
-  assert.equal(await lookedAtAfter(copy('base')), 'a,b');
+  assert.equal(await listScannedAfter(create('idle', 'other', recipe())), '');
+  assert.equal(await listScannedAfter(copy('base')), 'a,b');
 });

@@ -33,7 +33,7 @@ const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
  */
 const REST_FACTOR = 4;
 /** These keep the vitals within one message. */
-const MOST_OVERDUE = 200;
+const MAX_OVERDUE = 200;
 const EXAMPLE_CHARS = 600;
 
 /** Returns the date at which the monotonic clock was zero, which changes only when the date is set. */
@@ -41,7 +41,7 @@ const readOrigin = (): number => Date.now() - performance.now();
 
 export function createGenerator(
   store: Estate['store'],
-  parts: PassParts,
+  deps: PassParts,
   date: Pick<DateWatch, 'isSetBack'>,
 ): Generator {
   const futureDueMs = createFutureSchedule(date);
@@ -53,119 +53,120 @@ export function createGenerator(
   let nextMs = 0;
   /** These two are on the monotonic clock. */
   let restUntilMs = 0;
-  let againAtMs = 0;
+  let nextPassAtMs = 0;
   /** The highest `readOrigin()` since the last pass began. Values may be from the future once it has fallen. */
   let originMs = readOrigin();
   let failedPasses = 0;
-  let notices = 0;
-  let last: Pass | undefined;
+  let requestCount = 0;
+  let lastPass: Pass | undefined;
   let lastAtMs: number | undefined;
-  const askAt = (atMs: number): void => {
-    notices += 1;
+  const scheduleAt = (atMs: number): void => {
+    requestCount += 1;
     nextMs = Math.min(nextMs, atMs);
   };
   const isPassDue = (): boolean => {
     originMs = Math.max(originMs, readOrigin());
     if (performance.now() < restUntilMs) return false;
     return (
-      Date.now() >= nextMs || performance.now() >= againAtMs || originMs - readOrigin() > HARMLESS_LEAD_MS
+      Date.now() >= nextMs || performance.now() >= nextPassAtMs || originMs - readOrigin() > HARMLESS_LEAD_MS
     );
   };
-  const startOver = (): void => {
+  const resetSchedule = (): void => {
     minions.clear();
     pids.clear();
     nextMs = Infinity;
-    againAtMs = performance.now() + PERIOD_MS;
+    nextPassAtMs = performance.now() + PERIOD_MS;
     originMs = readOrigin();
   };
 
-  const askFor = (mutation: Mutation): void => {
-    const pid = pidWithinScope(mutation);
+  const scheduleForMutation = (mutation: Mutation): void => {
+    const pid = getSingleScopePid(mutation);
     // Only a full pass can tell the health check that a failure is over.
-    if (pid === undefined || !last?.hasRecipes || last.isUnfinished) askAt(0);
+    if (pid === undefined || !lastPass?.hasRecipes || lastPass.isUnfinished) scheduleAt(0);
     else pids.add(pid);
-    notices += 1;
+    requestCount += 1;
   };
 
-  const noticeOne = (mutation: Mutation): void => {
+  const handleMutation = (mutation: Mutation): void => {
     const fields = 'record' in mutation ? mutation.record : mutation;
     if (mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled') {
       minions.add(keyOf(fields as MinionKey));
-      notices += 1;
+      requestCount += 1;
     }
     const outline = 'value' in fields ? readOutline(fields.value) : undefined;
     const recipes = markersIn(outline?.value ?? null).filter(({ tag }) => tag === '!generate');
     for (const { marker } of recipes) {
       const { per, every, type } = recipeOf(marker);
       if (per === undefined && mutation.kind !== 'pillar.restore')
-        askAt(scheduledMs(marker, every as string));
+        scheduleAt(scheduledMs(marker, every as string));
       // The health check learns of CAs from a full pass.
-      else if (type === 'certificate') askAt(0);
-      else askFor(mutation);
+      else if (type === 'certificate') scheduleAt(0);
+      else scheduleForMutation(mutation);
     }
     // A new reference, a deleted override or a moved collection can make a recipe apply to more minions.
-    const mayUncover = outline
+    const canExtendRecipe = outline
       ? !outline.generated
       : /^(?:pillar\.delete|collection\.(?!rule)|master\.)/u.test(mutation.kind);
-    if (mayUncover && last?.hasRecipes) askFor(mutation);
+    if (canExtendRecipe && lastPass?.hasRecipes) scheduleForMutation(mutation);
   };
 
-  const passOverAll = async (round: Round): Promise<void> => {
-    startOver();
+  const runFullPass = async (round: Round): Promise<void> => {
+    resetSchedule();
     const startedMs = performance.now();
-    last = await runPass(findAllSlots(store), parts, round, futureDueMs);
+    lastPass = await runPass(findAllSlots(store), deps, round, futureDueMs);
     lastAtMs = performance.now();
-    const searchMs = lastAtMs - startedMs - last.makingMs;
+    const searchMs = lastAtMs - startedMs - lastPass.makingMs;
     // A search that took this long was frozen, not busy.
     restUntilMs = searchMs > PERIOD_MS ? 0 : lastAtMs + REST_FACTOR * searchMs;
-    failedPasses = last.isUnfinished ? failedPasses + 1 : 0;
-    askAt(last.nextMs);
-    if (last.isUnfinished) againAtMs = Math.min(againAtMs, lastAtMs + backoffMs(failedPasses, RETRY));
+    failedPasses = lastPass.isUnfinished ? failedPasses + 1 : 0;
+    scheduleAt(lastPass.nextMs);
+    if (lastPass.isUnfinished)
+      nextPassAtMs = Math.min(nextPassAtMs, lastAtMs + backoffMs(failedPasses, RETRY));
   };
-  const passOverMinions = async (round: Round): Promise<void> => {
-    const [changed, written] = [new Set(minions), [...pids]];
+  const runMinionPass = async (round: Round): Promise<void> => {
+    const [changed, writtenPids] = [new Set(minions), [...pids]];
     minions.clear();
     pids.clear();
-    for (const pid of written) {
+    for (const pid of writtenPids) {
       const keys = await findReceivers(store, pid);
-      if (keys === undefined) askAt(0);
+      if (keys === undefined) scheduleAt(0);
       for (const key of keys ?? []) changed.add(key);
     }
     const pass = await runPass(
       findSlotsOf(store, Array.from(changed, splitMinionKey)),
-      parts,
+      deps,
       round,
       futureDueMs,
     );
     // Only a full pass reports to the health check, so request one after a failure.
-    askAt(pass.isUnfinished ? 0 : pass.nextMs);
+    scheduleAt(pass.isUnfinished ? 0 : pass.nextMs);
   };
 
   return {
     notice(mutations) {
-      for (const mutation of mutations) noticeOne(mutation);
+      for (const mutation of mutations) handleMutation(mutation);
     },
-    ask: () => askAt(0),
+    ask: () => scheduleAt(0),
     async isDue() {
       if (minions.size + pids.size === 0 && !isPassDue()) return false;
-      const seen = notices;
+      const countBefore = requestCount;
       const { rows } = await store.listOutlines({ after: undefined, limit: 1 });
       if (rows.length > 0) return true;
       // Don't take the lease for an estate without outlines.
-      if (seen === notices) startOver();
-      last = undefined;
+      if (countBefore === requestCount) resetSchedule();
+      lastPass = undefined;
       lastAtMs = performance.now();
       return false;
     },
     async run(round) {
       try {
-        await (isPassDue() ? passOverAll(round) : passOverMinions(round));
-      } catch (thrown) {
-        askAt(0);
-        throw thrown;
+        await (isPassDue() ? runFullPass(round) : runMinionPass(round));
+      } catch (error) {
+        scheduleAt(0);
+        throw error;
       }
     },
-    lastPass: () => (lastAtMs === undefined ? undefined : summarize(last, performance.now() - lastAtMs)),
+    lastPass: () => (lastAtMs === undefined ? undefined : summarize(lastPass, performance.now() - lastAtMs)),
   };
 }
 
@@ -173,7 +174,7 @@ function summarize(pass: Pass | undefined, ageMs: number): Vitals['generated'] {
   const overdue = [...(pass?.overdue ?? [])].sort(([, a], [, b]) => Number(b.isUrgent) - Number(a.isUrgent));
   return {
     age_ms: Math.round(ageMs),
-    overdue: overdue.slice(0, MOST_OVERDUE).map(([about, { count, example, isUrgent }]) => ({
+    overdue: overdue.slice(0, MAX_OVERDUE).map(([about, { count, example, isUrgent }]) => ({
       about,
       count,
       example: clipText(example, EXAMPLE_CHARS),
@@ -184,7 +185,7 @@ function summarize(pass: Pass | undefined, ageMs: number): Vitals['generated'] {
 }
 
 /** Returns the pillar of a mutation that touches only one scope. A move or a restore may touch two. */
-function pidWithinScope(mutation: Mutation): string | undefined {
+function getSingleScopePid(mutation: Mutation): string | undefined {
   if (mutation.kind === 'pillar.create') return mutation.record.pid;
   return mutation.kind === 'pillar.update' || mutation.kind === 'pillar.delete' ? mutation.pid : undefined;
 }

@@ -28,7 +28,7 @@ export type MakeParts = { estate: Pick<Estate, 'submit' | 'store'>; kms: Pick<Km
 export type Failures = Map<Slot, ColonnadeError>;
 
 /** These codes mean that another writer got there first, or that the pillar or its minion is gone. */
-const RACED: ReadonlySet<ErrorCode> = new Set([
+const RACE_CODES: ReadonlySet<ErrorCode> = new Set([
   'already_exists',
   'precondition_failed',
   'not_found',
@@ -36,11 +36,16 @@ const RACED: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 export function isRaced({ code }: ColonnadeError): boolean {
-  return RACED.has(code);
+  return RACE_CODES.has(code);
 }
 
 /** A pending change to one pillar, whose `markers` have no values yet. */
-type Order = { slots: [Slot, ...Slot[]]; outline: Outline; markers: ValueObject[]; change: PlacedChange };
+type PendingChange = {
+  slots: [Slot, ...Slot[]];
+  outline: Outline;
+  markers: ValueObject[];
+  change: PlacedChange;
+};
 type Draft = { slots: readonly Slot[]; mutation: Mutation };
 
 /**
@@ -49,44 +54,49 @@ type Draft = { slots: readonly Slot[]; mutation: Mutation };
  * @param slots must span at most LIMITS.batchPillars pillars
  * @throws ColonnadeError if crypto-kms or the store does not respond
  */
-async function makeValues(parts: MakeParts, slots: readonly Slot[], call: Call): Promise<Failures> {
-  const failures: Failures = await refuseTakenNames(parts.estate.store, slots);
+async function generateValues(deps: MakeParts, slots: readonly Slot[], call: Call): Promise<Failures> {
+  const failures: Failures = await refuseTakenNames(deps.estate.store, slots);
   const allowed = slots.filter((slot) => !failures.has(slot));
-  const fail = (failed: readonly Slot[], thrown: unknown): [] => {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    for (const slot of failed) failures.set(slot, thrown);
+  const fail = (failed: readonly Slot[], error: unknown): [] => {
+    if (!(error instanceof ColonnadeError)) throw error;
+    for (const slot of failed) failures.set(slot, error);
     return [];
   };
-  const orders = [...Map.groupBy(allowed, ({ place }) => place).values()].flatMap((group) => {
+  const pendingChanges = [...Map.groupBy(allowed, ({ place }) => place).values()].flatMap((group) => {
     try {
-      return orderOf(group as Order['slots'], false);
-    } catch (thrown) {
-      return fail(group, thrown);
+      return buildPendingChange(group as PendingChange['slots'], false);
+    } catch (error) {
+      return fail(group, error);
     }
   });
-  if (orders.length === 0) return failures;
-  const changes = orders.map(({ change }) => change);
-  const results = await parts.kms.tryChangeFields(changes, call);
-  const drafts = orders.flatMap((order, i) => {
+  if (pendingChanges.length === 0) return failures;
+  const changes = pendingChanges.map(({ change }) => change);
+  const results = await deps.kms.tryChangeFields(changes, call);
+  const drafts = pendingChanges.flatMap((pending, i) => {
     try {
       const result = results[i];
       return result === undefined || result instanceof Error
-        ? fail(order.slots, result)
-        : draftOf(order, result);
-    } catch (thrown) {
-      return fail(order.slots, thrown);
+        ? fail(pending.slots, result)
+        : buildDraft(pending, result);
+    } catch (error) {
+      return fail(pending.slots, error);
     }
   });
-  const write = async (some: readonly Draft[]): Promise<void> => {
+  const write = async (batch: readonly Draft[]): Promise<void> => {
     try {
-      const mutations = some.map(({ mutation }) => mutation);
-      const known = some.flatMap(({ slots: [slot] }) => slot?.stored ?? []);
-      await parts.estate.submit({ door: 'automatic', actor: actorNamed(GENERATOR), mutations, known });
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
-      if (some.length === 1) fail(some[0]?.slots ?? [], thrown);
+      const mutations = batch.map(({ mutation }) => mutation);
+      const preloaded = batch.flatMap(({ slots: [slot] }) => slot?.stored ?? []);
+      await deps.estate.submit({
+        door: 'automatic',
+        actor: actorNamed(GENERATOR),
+        mutations,
+        known: preloaded,
+      });
+    } catch (error) {
+      if (!(error instanceof ColonnadeError) || error.retryable) throw error;
+      if (batch.length === 1) fail(batch[0]?.slots ?? [], error);
       // One bad pillar fails the whole batch, so retry them individually.
-      else for (const one of some) await write([one]);
+      else for (const draft of batch) await write([draft]);
     }
   };
   if (drafts.length > 0) await write(drafts);
@@ -105,10 +115,10 @@ export async function draftValue(
 ): Promise<Mutation> {
   const refusal = (await refuseTakenNames(estate.store, [slot])).get(slot);
   if (refusal !== undefined) throw refusal;
-  const order = orderOf([slot], dropsPrevious);
-  const [result] = await kms.tryChangeFields([order.change], call);
+  const pending = buildPendingChange([slot], dropsPrevious);
+  const [result] = await kms.tryChangeFields([pending.change], call);
   if (result === undefined || result instanceof Error) throw result;
-  return draftOf(order, result).mutation;
+  return buildDraft(pending, result).mutation;
 }
 
 /**
@@ -116,22 +126,22 @@ export async function draftValue(
  * @param user the user to name in those records
  */
 export async function generateAudited(
-  parts: MakeParts & { auditor: Auditor },
+  deps: MakeParts & { auditor: Auditor },
   slots: readonly Slot[],
   call: Call,
   user = GENERATOR,
 ): Promise<Failures> {
-  const span = parts.auditor.begin({
+  const span = deps.auditor.begin({
     verb: 'generate',
     requestURI: '/pillars',
     user: { username: user, groups: [GENERATOR] },
     objectRef: { resource: 'pillars', subresource: 'generated' },
   });
   await span.received();
-  const failures = await makeValues(parts, slots, call).catch(async (thrown) => {
-    const { code } = toColonnadeError(thrown);
+  const failures = await generateValues(deps, slots, call).catch(async (error) => {
+    const { code } = toColonnadeError(error);
     await span.complete({ code: PROBLEMS[code].status, reason: code });
-    throw thrown;
+    throw error;
   });
   const annotations = {
     'colonnade/generated': String(slots.length - failures.size),
@@ -141,17 +151,17 @@ export async function generateAudited(
   return failures;
 }
 
-function orderOf(slots: Order['slots'], dropsPrevious: boolean): Order {
+function buildPendingChange(slots: PendingChange['slots'], dropsPrevious: boolean): PendingChange {
   const [{ source, place, stored }] = slots;
-  const isOwn = source.recipe.per === 'minion';
+  const isPerMinion = source.recipe.per === 'minion';
   const markers = slots.map((slot) =>
-    isOwn
-      ? retireValue(ownMarkerOf(slot), dropsPrevious || isMadeBefore(slot, 'dropped_at'))
+    isPerMinion
+      ? retireValue(buildMinionMarker(slot), dropsPrevious || isMadeBefore(slot, 'dropped_at'))
       : retireValue(slot.source.marker, dropsPrevious),
   );
   const { value: before, hidden } = readOutline(source.pillar.value) as Outline;
   const emptied = new Map(slots.map((slot, i) => [slot.source.marker, markers[i]]));
-  const outline = isOwn
+  const outline = isPerMinion
     ? { value: markers[0] ?? null, hidden: true, generated: true }
     : { value: mapMarkers(before, ({ marker }) => emptied.get(marker) ?? marker), hidden };
   const ids = [...new Set(sealedIn(outline.value).map(({ id }) => id))];
@@ -163,13 +173,16 @@ function orderOf(slots: Order['slots'], dropsPrevious: boolean): Order {
 /**
  * Builds the marker for a minion's own pillar from the current recipe (without `per`) and the minion's current value.
  */
-function ownMarkerOf({ source: { marker }, held }: Slot): ValueObject {
+function buildMinionMarker({ source: { marker }, held }: Slot): ValueObject {
   const recipe = objectOf(entriesOf(recipeOf(marker)).filter(([option]) => option !== 'per'));
   const { id, rotated_at } = stateOf(marker) ?? {};
   return changeState(withState(recipe, (held && stateOf(held)) ?? {}), { id, rotated_at });
 }
 
-function draftOf({ slots, outline, markers }: Order, { enc, made }: { enc: Value; made: Value[] }): Draft {
+function buildDraft(
+  { slots, outline, markers }: PendingChange,
+  { enc, made }: { enc: Value; made: Value[] },
+): Draft {
   const [{ place, stored }] = slots;
   const value = joinOutline(enc, { ...outline, value: fillMade(outline.value, markers, made) });
   checkStoredSize(value);

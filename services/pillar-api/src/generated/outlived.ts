@@ -20,7 +20,7 @@ import { timeIn } from './slots.ts';
 export type OutlivedStore = Pick<EstateStore, 'readStates' | 'listVersions'>;
 type Pillar = Pick<PillarDraft, 'name' | 'pillarenv' | 'value'> & { pid?: string | undefined };
 
-const VERSIONS_AT_ONCE = 50;
+const VERSIONS_PER_PAGE = 50;
 
 /**
  * Finds the generated values in a minion's pillar that are older than the last deletion of a minion with that name.
@@ -41,25 +41,27 @@ export async function findOutlived(
   const states = await store.readStates('minions', keyOf({ master: env.master, id: env.minionId }));
   const deletion = states.findLast(({ end }) => end?.isDeleted)?.end;
   if (deletion === undefined) return [];
-  let older = withoutHeld(generated, inUse).filter(
+  let older = excludeValuesInUse(generated, inUse).filter(
     ({ marker }) => (timeIn(marker, 'made_at') ?? 0) < deletion.atMs,
   );
   for (let after = deletion.tick; pillar.pid !== undefined && older.length > 0; ) {
-    const versions = await store.listVersions(pillar.pid, { after, limit: VERSIONS_AT_ONCE });
-    older = withoutHeld(older, versions);
-    if (versions.length < VERSIONS_AT_ONCE) break;
+    const versions = await store.listVersions(pillar.pid, { after, limit: VERSIONS_PER_PAGE });
+    older = excludeValuesInUse(older, versions);
+    if (versions.length < VERSIONS_PER_PAGE) break;
     after = versions.at(-1)?.tick ?? after;
   }
   return older;
 }
 
 /** Drops the generated values that one of these pillars has. */
-function withoutHeld(
+function excludeValuesInUse(
   generated: readonly FoundMarker[],
   pillars: readonly Pick<PillarDraft, 'value'>[],
 ): FoundMarker[] {
-  const held = new Set(pillars.flatMap(({ value }) => readOutline(value)?.sealed ?? []).map(({ id }) => id));
-  return generated.filter(({ marker }) => !sealedIn(marker).every(({ id }) => held.has(id)));
+  const usedIds = new Set(
+    pillars.flatMap(({ value }) => readOutline(value)?.sealed ?? []).map(({ id }) => id),
+  );
+  return generated.filter(({ marker }) => !sealedIn(marker).every(({ id }) => usedIds.has(id)));
 }
 
 /** Returns the outline with only the recipes of these values, so that `planOutline` generates them again. */
@@ -77,7 +79,7 @@ export function warnOfOutlived(name: string, { path }: FoundMarker): string {
 /** Prepares a pillar from the history for a restore. `draft` has only the recipes of its outlived values. */
 export async function planRenewal(store: OutlivedStore, pillar: PillarDraft) {
   const outlived = await findOutlived(store, pillar);
-  const warnings = outlived.map((one) => warnOfOutlived(pillar.name, one));
+  const warnings = outlived.map((marker) => warnOfOutlived(pillar.name, marker));
   const stored = outlived.length === 0 ? undefined : readOutline(pillar.value);
   if (stored === undefined) return { draft: pillar, warnings };
   const plan = planOutline(stored.value, forgetValues(stored.value, outlived));

@@ -41,7 +41,7 @@ const LIST_BUDGET_MS = 5000;
  */
 export async function runPass(
   groups: AsyncIterable<Slot[]>,
-  parts: PassParts,
+  deps: PassParts,
   round: Round,
   futureDueMs: FutureSchedule,
 ): Promise<Pass> {
@@ -55,25 +55,25 @@ export async function runPass(
   };
   // Once an outage is detected, only count the overdue values instead of waiting for each batch to fail.
   let outage: ColonnadeError | undefined;
-  const noteOutage = (thrown: unknown): undefined => {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    outage = thrown;
+  const recordOutage = (error: unknown): undefined => {
+    if (!(error instanceof ColonnadeError)) throw error;
+    outage = error;
     pass.isUnfinished = true;
   };
   let listing: Promise<Authority[] | undefined> | undefined;
-  const bundleOf = async ({ source: { recipe } }: Slot) => {
+  const fetchBundle = async ({ source: { recipe } }: Slot) => {
     if (recipe.type !== 'certificate') return undefined;
-    listing ??= parts.kms.listAuthorities(startCall(LIST_BUDGET_MS)).catch(noteOutage);
+    listing ??= deps.kms.listAuthorities(startCall(LIST_BUDGET_MS)).catch(recordOutage);
     pass.authorities = (await listing) ?? [];
     return pass.authorities.find(({ name }) => name === recipe.ca)?.bundle;
   };
-  const make = async (slots: readonly Slot[]): Promise<Failures> => {
+  const generateBatch = async (slots: readonly Slot[]): Promise<Failures> => {
     round.signal.throwIfAborted();
     round.checkLease();
     const startedMs = performance.now();
     const failures = outage
       ? undefined
-      : await generateAudited(parts, slots, startCall(BATCH_BUDGET_MS)).catch(noteOutage);
+      : await generateAudited(deps, slots, startCall(BATCH_BUDGET_MS)).catch(recordOutage);
     pass.makingMs += performance.now() - startedMs;
     return failures ?? new Map(slots.map((slot) => [slot, outage as ColonnadeError]));
   };
@@ -83,26 +83,26 @@ export async function runPass(
     pass.hasRecipes = true;
     const due: Slot[] = [];
     for (const slot of slots) {
-      const atMs = Math.min(dueAtMs(slot, await bundleOf(slot)), futureDueMs(slot));
+      const atMs = Math.min(dueAtMs(slot, await fetchBundle(slot)), futureDueMs(slot));
       if (atMs <= Date.now()) due.push(slot);
       else pass.nextMs = Math.min(pass.nextMs, atMs);
     }
     while (due.length > 0)
-      for (const [slot, error] of await make(due.splice(0, LIMITS.batchPillars)))
-        noteFailure(pass, slot, error);
+      for (const [slot, error] of await generateBatch(due.splice(0, LIMITS.batchPillars)))
+        recordFailure(pass, slot, error);
   }
   return pass;
 }
 
-function noteFailure(pass: Pass, slot: Slot, error: ColonnadeError): void {
+function recordFailure(pass: Pass, slot: Slot, error: ColonnadeError): void {
   pass.isUnfinished = true;
   if (isRaced(error)) return;
   const about = showSource(slot.source);
-  const known = pass.overdue.get(about);
+  const previous = pass.overdue.get(about);
   const isUrgent = slot.held === undefined || (timeIn(slot.held, 'expires_at') ?? Infinity) <= Date.now();
   pass.overdue.set(about, {
-    count: (known?.count ?? 0) + 1,
-    example: known?.example ?? `${showSlot(slot)}: ${error.message}`,
-    isUrgent: isUrgent || known?.isUrgent === true,
+    count: (previous?.count ?? 0) + 1,
+    example: previous?.example ?? `${showSlot(slot)}: ${error.message}`,
+    isUrgent: isUrgent || previous?.isUrgent === true,
   });
 }

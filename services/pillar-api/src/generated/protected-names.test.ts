@@ -7,39 +7,39 @@ import { indexCollections } from '../estate/collection-index.ts';
 import { findTakenNames } from './protected-names.ts';
 import { certificatesIn } from './slots.ts';
 
-function certificateOf(minionId: string, names: readonly string[]): PillarRecord {
+function buildCertificate(minionId: string, names: readonly string[]): PillarRecord {
   const outline = fromPlain({ '!generate': { type: 'certificate', ca: 'internal', names, state: {} } });
   const value = joinOutline(fromPlain({ $enc: null }), { value: outline, hidden: false });
   return { ...minionTarget(minionId, 'm'), name: 'tls', value, isSecret: true } as PillarRecord;
 }
 
-/** Whether an unprotected minion is refused the name `asked`, while a protected one has `reserved`. */
-async function isTaken(reserved: string, asked: string): Promise<boolean> {
+/** Whether an unprotected minion is refused the name `requested`, while a protected one has `reserved`. */
+async function isTaken(reserved: string, requested: string): Promise<boolean> {
   const store = {
     listMasters: async () => [],
     listMinions: async () => ({ rows: [{ master: 'm', id: 'db', collections: ['prod'] }] }),
-    listOutlines: async () => ({ rows: [certificateOf('db', [reserved])] }),
+    listOutlines: async () => ({ rows: [buildCertificate('db', [reserved])] }),
   } as unknown as Parameters<typeof findTakenNames>[0];
   const fleet = {
     protections: [{ id: 'prod', collection: 'prod', createdTick: 1 } as ProtectionRecord],
     collections: indexCollections([{ id: 'prod', name: 'prod', owner: 'ann' } as CollectionRecord]),
   };
-  const [source = assert.fail('no recipe')] = certificatesIn(certificateOf('lab', [asked]));
+  const [source = assert.fail('no recipe')] = certificatesIn(buildCertificate('lab', [requested]));
   const minion = { master: 'm', id: 'lab', collections: [] };
   return (await findTakenNames(store, fleet, [{ minion, source }])).size > 0;
 }
 
 test('a protection reserves every spelling of a name', async () => {
-  for (const [reserved, asked] of [
+  for (const [reserved, requested] of [
     ['db.example', 'DB.example'],
     ['2001:db8::1', '2001:0DB8:0:0:0:0:0:1'],
     ['64:ff9b::192.0.2.33', '64:ff9b::c000:221'],
     ['192.0.2.1', '::ffff:c000:201'],
   ] as const)
-    assert.ok(await isTaken(reserved, asked), asked);
+    assert.ok(await isTaken(reserved, requested), requested);
 });
 
 test('other addresses stay available', async () => {
-  for (const asked of ['2001:db8::10', '2001:db8:1::', 'fe80::1%eth0'])
-    assert.equal(await isTaken('2001:db8::1', asked), false, asked);
+  for (const requested of ['2001:db8::10', '2001:db8:1::', 'fe80::1%eth0'])
+    assert.equal(await isTaken('2001:db8::1', requested), false, requested);
 });

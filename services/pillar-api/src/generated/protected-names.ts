@@ -36,22 +36,27 @@ export async function findTakenNames<C extends Claim>(
   fleet: Fleet,
   claims: readonly C[],
 ): Promise<Map<C, ColonnadeError>> {
-  const below = fleet.collections.withAllBelow;
-  const covers = fleet.protections
+  const withDescendants = fleet.collections.withAllBelow;
+  const coverages = fleet.protections
     .toSorted((a, b) => a.createdTick - b.createdTick)
-    .map(({ id, collection }) => ({ id, ids: collection === undefined ? undefined : below([collection]) }));
+    .map(({ id, collection }) => ({
+      id,
+      ids: collection === undefined ? undefined : withDescendants([collection]),
+    }));
   const taken = new Map<C, ColonnadeError>();
-  let outside = claims;
-  let ownNamesOf: Awaited<ReturnType<typeof readOwnNames>> | undefined;
-  for (const { id, ids } of covers) {
-    outside = outside.filter(({ minion }) => ids !== undefined && !isIn(ids, minion));
-    if (ids === undefined || outside.length === 0) break;
-    const asked = outside.flatMap((claim) => namesOf(claim).map((name) => ({ claim, name })));
-    const byName = Map.groupBy(asked, ({ name }) => name);
-    ownNamesOf ??= await readOwnNames(store, fleet.collections);
-    for await (const member of membersOf(store, ids, fleet.changed))
-      for (const { claim, name } of ownNamesOf(member).flatMap((own) => byName.get(own) ?? []))
-        taken.set(claim, refusal(name, id));
+  let unprotectedClaims = claims;
+  let listOwnNames: Awaited<ReturnType<typeof createOwnNameLookup>> | undefined;
+  for (const { id, ids } of coverages) {
+    unprotectedClaims = unprotectedClaims.filter(({ minion }) => ids !== undefined && !isMember(ids, minion));
+    if (ids === undefined || unprotectedClaims.length === 0) break;
+    const claimedNames = unprotectedClaims.flatMap((claim) =>
+      listCertificateNames(claim).map((name) => ({ claim, name })),
+    );
+    const byName = Map.groupBy(claimedNames, ({ name }) => name);
+    listOwnNames ??= await createOwnNameLookup(store, fleet.collections);
+    for await (const member of iterateMembers(store, ids, fleet.changed))
+      for (const { claim, name } of listOwnNames(member).flatMap((ownName) => byName.get(ownName) ?? []))
+        taken.set(claim, createNameTakenError(name, id));
   }
   return taken;
 }
@@ -82,22 +87,22 @@ export async function refuseTakenNames(
  * Returns a function that lists the names that identify a minion: those derived from its ID, and those in its own
  * pillars. A fixed name in a shared scope, such as `localhost`, does not belong to any one minion.
  */
-async function readOwnNames(store: Store, { tree }: CollectionIndex) {
+async function createOwnNameLookup(store: Store, { tree }: CollectionIndex) {
   const pillars = await Array.fromAsync(
     everyRow((page) => store.listOutlines(page)),
     certificatesIn,
   );
   const byScope = Map.groupBy(pillars.flat(), ({ pillar }) => pillar.pillarenv);
-  const envsOf = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
+  const envsByMaster = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
   return (minion: Minion): string[] => {
     const branches = minion.collections
       .flatMap(tree.branch)
       .map((id) => collectionEnv(id, tree.get(id)?.owner));
-    const shared = [BASE_ENV, ...(envsOf.get(minion.master) ?? []), ...branches]
+    const shared = [BASE_ENV, ...(envsByMaster.get(minion.master) ?? []), ...branches]
       .flatMap((scope) => byScope.get(scope) ?? [])
-      .flatMap((source) => namesOf({ minion, source }, isFromId));
-    const own = byScope.get(minionEnv(minion.id, minion.master)) ?? [];
-    return [...shared, ...own.flatMap((source) => namesOf({ minion, source }))];
+      .flatMap((source) => listCertificateNames({ minion, source }, isFromId));
+    const ownSources = byScope.get(minionEnv(minion.id, minion.master)) ?? [];
+    return [...shared, ...ownSources.flatMap((source) => listCertificateNames({ minion, source }))];
   };
 }
 
@@ -106,35 +111,45 @@ function isFromId(name: string): boolean {
 }
 
 /** Returns a certificate's names as `CA/name`, in canonical form. A recipe with invalid names has none. */
-function namesOf({ minion, source: { recipe } }: Claim, keeps = (_name: string) => true): string[] {
+function listCertificateNames(
+  { minion, source: { recipe } }: Claim,
+  shouldKeep = (_name: string) => true,
+): string[] {
   if (recipe.type !== 'certificate') return [];
   try {
-    const kept = { ...recipe, ...(recipe.names && { names: recipe.names.filter(keeps) }) };
-    const { names = [minion.id] } = recipeAt(kept, minionTarget(minion.id, minion.master)) as typeof recipe;
-    return names.map((name) => `${recipe.ca}/${canonicalName(name)}`);
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError || thrown instanceof ValueError) return [];
-    throw thrown;
+    const filteredRecipe = { ...recipe, ...(recipe.names && { names: recipe.names.filter(shouldKeep) }) };
+    const { names = [minion.id] } = recipeAt(
+      filteredRecipe,
+      minionTarget(minion.id, minion.master),
+    ) as typeof recipe;
+    return names.map((name) => `${recipe.ca}/${canonicalizeName(name)}`);
+  } catch (error) {
+    if (error instanceof ColonnadeError || error instanceof ValueError) return [];
+    throw error;
   }
 }
 
 /** Gives all spellings of a name the same form. Some clients treat an IPv4-mapped address as the IPv4 address itself. */
-function canonicalName(name: string): string {
+function canonicalizeName(name: string): string {
   if (!isIPv6(name) || name.includes('%')) return name.toLowerCase();
   return new SocketAddress({ address: name, family: 'ipv6' }).address.replace(/^::ffff:(?=\d+\.)/u, '');
 }
 
-async function* membersOf(store: Store, ids: ReadonlySet<string>, changed: Fleet['changed'] = new Map()) {
+async function* iterateMembers(
+  store: Store,
+  ids: ReadonlySet<string>,
+  changed: Fleet['changed'] = new Map(),
+) {
   for await (const minion of everyRow((page) => store.listMinions({ collections: [...ids] }, page)))
     if (!changed.has(keyOf(minion))) yield minion;
-  for (const minion of changed.values()) if (minion !== undefined && isIn(ids, minion)) yield minion;
+  for (const minion of changed.values()) if (minion !== undefined && isMember(ids, minion)) yield minion;
 }
 
-function isIn(ids: ReadonlySet<string>, { collections }: Minion): boolean {
+function isMember(ids: ReadonlySet<string>, { collections }: Minion): boolean {
   return collections.some((id) => ids.has(id));
 }
 
-function refusal(name: string, protection: string): ColonnadeError {
+function createNameTakenError(name: string, protection: string): ColonnadeError {
   const owner = `a minion under the protection ${protection}, and no minion outside it can have it`;
   return new ColonnadeError('conflict', `the certificate name ${name.split('/')[1]} belongs to ${owner}`);
 }

@@ -22,13 +22,13 @@ export async function requireRotatable(
   name: string,
   call: Call,
 ): Promise<number> {
-  const now = (await kms.listAuthorities(call)).find((one) => one.name === name);
-  if (now === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
-  const behind = await findBehind(estate.store, now);
-  if (behind === undefined) return now.step;
+  const authority = (await kms.listAuthorities(call)).find((candidate) => candidate.name === name);
+  if (authority === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
+  const staleSlot = await findStaleCertificate(estate.store, authority);
+  if (staleSlot === undefined) return authority.step;
   generator.ask();
-  const how = 'try again later; "colonnade health" shows certificates that cannot be issued';
-  throw new ColonnadeError('conflict', `the last step has not reached ${showSlot(behind)}: ${how}`);
+  const advice = 'try again later; "colonnade health" shows certificates that cannot be issued';
+  throw new ColonnadeError('conflict', `the last step has not reached ${showSlot(staleSlot)}: ${advice}`);
 }
 
 /**
@@ -38,11 +38,11 @@ export async function requireRotatable(
 export async function rotateAuthority(
   { kms, generator, config }: RotationParts,
   principal: Principal,
-  at: { name: string; step: number },
+  current: { name: string; step: number },
   call: Call,
 ): Promise<Authority> {
   // Restart the deadline, because in a large estate the preceding search can use it up.
-  const next = await kms.rotateAuthority(principal, at, restartCall(config.requestBudgetMs, call));
+  const next = await kms.rotateAuthority(principal, current, restartCall(config.requestBudgetMs, call));
   generator.ask();
   return next;
 }
@@ -60,14 +60,14 @@ export async function findScopesOfAuthority(store: Estate['store'], name: string
  * Finds a certificate that still has an older bundle from this CA, and that the next rotation step would cut off from
  * its peers.
  */
-async function findBehind(store: Estate['store'], { name, bundle }: Authority) {
+async function findStaleCertificate(store: Estate['store'], { name, bundle }: Authority) {
   const isBehind = (slot: Slot) => {
     const { recipe } = slot.source;
     return recipe.type === 'certificate' && recipe.ca === name && hasOtherBundle(slot, bundle);
   };
   for await (const slots of findAllSlots(store)) {
-    const behind = slots.find(isBehind);
-    if (behind !== undefined) return behind;
+    const staleSlot = slots.find(isBehind);
+    if (staleSlot !== undefined) return staleSlot;
   }
   return undefined;
 }

@@ -48,10 +48,15 @@ export function sourcesIn(pillar: PillarRecord): Source[] {
     if (outline === undefined || outline.generated) return [];
     return markersIn(outline.value)
       .filter(({ tag, marker }) => tag === '!generate' && stateOf(marker) !== undefined)
-      .map((found) => ({ pillar, path: found.path, marker: found.marker, recipe: readRecipe(found) }));
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return [];
-    throw thrown;
+      .map((located) => ({
+        pillar,
+        path: located.path,
+        marker: located.marker,
+        recipe: readRecipe(located),
+      }));
+  } catch (error) {
+    if (error instanceof ColonnadeError) return [];
+    throw error;
   }
 }
 
@@ -81,24 +86,25 @@ export function hasOtherNamesAt(pillar: PillarRecord, place: PillarPlace): boole
   if (!isGenerated(pillar)) return false;
   const recipe = readRecipe({ path: [], marker: readOutline(pillar.value)?.value as ValueObject });
   if (recipe.type !== 'certificate') return false;
-  const namesAt = (at: PillarPlace) => String((recipeAt(recipe, at) as typeof recipe).names ?? at.tgtId);
-  return namesAt(pillar) !== namesAt(place);
+  const getNamesAt = (location: PillarPlace) =>
+    String((recipeAt(recipe, location) as typeof recipe).names ?? location.tgtId);
+  return getNamesAt(pillar) !== getNamesAt(place);
 }
 
 export function sharedSlot(source: Source): Slot {
   return { source, place: source.pillar, stored: source.pillar, held: source.marker };
 }
 
-/** @param own the pillars of the minion's own scope, by name */
+/** @param ownPillars the pillars of the minion's own scope, by name */
 export function ownSlot(
   source: Source,
   { master, id }: MinionKey,
-  own: ReadonlyMap<string, readonly PillarRecord[]>,
+  ownPillars: ReadonlyMap<string, readonly PillarRecord[]>,
 ): Slot {
   const name = generatedNameOf(source.marker) ?? '';
-  const stored = own.get(name)?.find(isGenerated);
-  const held = stored && (readOutline(stored.value)?.value as ValueObject);
-  return { source, place: { ...minionTarget(id, master), name }, stored, held };
+  const stored = ownPillars.get(name)?.find(isGenerated);
+  const valueMarker = stored && (readOutline(stored.value)?.value as ValueObject);
+  return { source, place: { ...minionTarget(id, master), name }, stored, held: valueMarker };
 }
 
 /** Reads a timestamp from a marker's state as epoch milliseconds, or undefined if it is missing. */
@@ -108,9 +114,9 @@ export function timeIn(marker: ValueObject | undefined, member: string): number 
 }
 
 /** Returns when a value is due for scheduled rotation or certificate renewal, or Infinity if never. */
-export function scheduledMs(held: ValueObject, every: string | undefined): number {
-  const rotatesMs = every === undefined ? Infinity : (timeIn(held, 'made_at') ?? 0) + durationMs(every);
-  return Math.min(rotatesMs, timeIn(held, 'renew_at') ?? Infinity);
+export function scheduledMs(marker: ValueObject, every: string | undefined): number {
+  const rotatesMs = every === undefined ? Infinity : (timeIn(marker, 'made_at') ?? 0) + durationMs(every);
+  return Math.min(rotatesMs, timeIn(marker, 'renew_at') ?? Infinity);
 }
 
 /**
@@ -148,6 +154,6 @@ export function showSource({ pillar, path }: Source): string {
 /** Like `showSource`, but also names the minion for a per-minion value. */
 export function showSlot({ source, place }: Slot): string {
   const env = parseEnv(place.pillarenv);
-  const isOwn = source.recipe.per === 'minion' && env.kind === 'minion';
-  return `${showSource(source)}${isOwn ? ` for ${env.master}/${env.minionId}` : ''}`;
+  const isPerMinion = source.recipe.per === 'minion' && env.kind === 'minion';
+  return `${showSource(source)}${isPerMinion ? ` for ${env.master}/${env.minionId}` : ''}`;
 }

@@ -18,7 +18,7 @@ import { gatherLocal } from './assemble.ts';
 import { summarizeSecrets, withSecrets } from './file-secrets.ts';
 import { type FileStep, type FilesPlan, type PlanAsk, type PlanParts, planFiles } from './plan.ts';
 
-type ApplyAsk = Omit<PlanAsk, 'repository'> & {
+type ApplyOptions = Omit<PlanAsk, 'repository'> & {
   repository: RepositoryRecord;
   commit: string;
   confirm: string | undefined;
@@ -26,12 +26,12 @@ type ApplyAsk = Omit<PlanAsk, 'repository'> & {
   onApplied(applied: { repository: string; commit: string; by: string; atMs: number }): Promise<void>;
 };
 
-const TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
 /** The store returns these codes when another write lands between the plan and the commit. */
-const RACED: readonly ErrorCode[] = ['precondition_failed', 'not_found', 'conflict'];
+const RACE_CODES: readonly ErrorCode[] = ['precondition_failed', 'not_found', 'conflict'];
 
-const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = {
+const ERROR_CODE_BY_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = {
   invalid: 'unprocessable',
   forbidden: 'forbidden',
   stale: 'precondition_failed',
@@ -47,74 +47,80 @@ const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = 
  * in between.
  * @throws ColonnadeError for the plan's first problem; `precondition_failed` if the plan differs from the confirmed one
  */
-export async function applyFiles(parts: PlanParts, ask: ApplyAsk): Promise<Plan> {
-  const { store } = parts.estate;
-  const reason = currentReason() ?? `Apply ${ask.commit}`;
-  for (let tried = 1; ; tried += 1) {
-    const plan = await planFiles(parts, ask);
+export async function applyFiles(deps: PlanParts, options: ApplyOptions): Promise<Plan> {
+  const { store } = deps.estate;
+  const reason = currentReason() ?? `Apply ${options.commit}`;
+  for (let attempt = 1; ; attempt += 1) {
+    const plan = await planFiles(deps, options);
     annotate({ [AUDIT_DIGEST]: plan.report.digest });
-    checkPlan(plan.report, ask.confirm);
-    if (plan.steps.length === 0 && ask.commit === ask.repository.appliedCommit) return plan.report;
+    assertApplicable(plan.report, options.confirm);
+    if (plan.steps.length === 0 && options.commit === options.repository.appliedCommit) return plan.report;
     const origins = plan.steps.flatMap((step) => step.origins ?? []);
     const secrets = summarizeSecrets(plan.report, origins);
-    const told = withSecrets(reason, origins);
-    if (told !== reason) annotate({ [AUDIT_REASON]: told });
+    const fullReason = withSecrets(reason, origins);
+    if (fullReason !== reason) annotate({ [AUDIT_REASON]: fullReason });
     try {
       const applied = {
-        repository: ask.repository.id,
-        commit: ask.commit,
-        by: ask.principal.sub,
+        repository: options.repository.id,
+        commit: options.commit,
+        by: options.principal.sub,
         atMs: Date.now(),
       };
-      const clock = await write(parts, plan, ask, secrets);
-      await ask.onApplied(applied);
+      const clock = await writePlan(deps, plan, options, secrets);
+      await options.onApplied(applied);
       return { ...plan.report, clock };
-    } catch (thrown) {
-      if (!(thrown instanceof ColonnadeError) || !RACED.includes(thrown.code)) throw thrown;
+    } catch (error) {
+      if (!(error instanceof ColonnadeError) || !RACE_CODES.includes(error.code)) throw error;
       const isRace = (await readChanges(store)).clock.tick !== plan.estate.clock.tick;
-      if (!isRace || thrown.field === 'propose') throw thrown;
+      if (!isRace || error.field === 'propose') throw error;
       // The caller's permissions and the files' ancestry were checked against the repository's earlier state.
-      if ((await store.getRepository(ask.repository.id))?.tick !== ask.repository.tick)
-        throw refuse(
+      if ((await store.getRepository(options.repository.id))?.tick !== options.repository.tick)
+        throw createApplyError(
           'precondition_failed',
           'the repository has changed in the meantime, possibly because of another apply',
         );
-      if (tried === TRIES && thrown.code === 'conflict') throw thrown;
-      if (tried === TRIES)
-        throw refuse('precondition_failed', `the estate kept changing (${thrown.message})`, {
+      if (attempt === MAX_ATTEMPTS && error.code === 'conflict') throw error;
+      if (attempt === MAX_ATTEMPTS)
+        throw createApplyError('precondition_failed', `the estate kept changing (${error.message})`, {
           reason: 'raced',
         });
     }
   }
 }
 
-function checkPlan({ problems: [first], digest }: Plan, confirm: string | undefined): void {
-  if (first !== undefined) throw refuse(REFUSALS[first.code], first.detail);
+function assertApplicable({ problems: [first], digest }: Plan, confirm: string | undefined): void {
+  if (first !== undefined) throw createApplyError(ERROR_CODE_BY_PROBLEM[first.code], first.detail);
   if (confirm !== undefined && confirm !== digest)
-    throw refuse('precondition_failed', 'the files or the estate have changed since the confirmed plan');
+    throw createApplyError(
+      'precondition_failed',
+      'the files or the estate have changed since the confirmed plan',
+    );
 }
 
-function refuse(code: ErrorCode, why: string, options?: ErrorOptions): ColonnadeError {
-  return new ColonnadeError(code, `${why}; nothing was applied`, options);
+function createApplyError(code: ErrorCode, reason: string, options?: ErrorOptions): ColonnadeError {
+  return new ColonnadeError(code, `${reason}; nothing was applied`, options);
 }
 
 /** @returns the clock after the write */
-async function write(
-  parts: PlanParts,
+async function writePlan(
+  deps: PlanParts,
   { estate, steps, report, previewed }: FilesPlan,
-  ask: ApplyAsk,
+  options: ApplyOptions,
   fileSecrets: FileSecrets | undefined,
 ): Promise<number> {
   if (previewed === undefined) throw new ColonnadeError('internal', 'a plan without problems has no outcome');
-  const { repository, commit, signal } = ask;
+  const { repository, commit, signal } = options;
   const comparedTick = estate.clock.tick;
-  const waits = steps.some(({ assembly }) => assembly?.move?.waits);
-  if (waits && ask.actor.way === 'emergency')
-    throw refuse('forbidden', 'even in an emergency, moving a secret needs the permission secret:reveal');
-  const change: Change = waits
-    ? { ...previewed.change, actor: { ...ask.actor, way: 'propose' } }
+  const needsProposal = steps.some(({ assembly }) => assembly?.move?.waits);
+  if (needsProposal && options.actor.way === 'emergency')
+    throw createApplyError(
+      'forbidden',
+      'even in an emergency, moving a secret needs the permission secret:reveal',
+    );
+  const change: Change = needsProposal
+    ? { ...previewed.change, actor: { ...options.actor, way: 'propose' } }
     : previewed.change;
-  const staging = createStaging(parts, ask.principal);
+  const staging = createStaging(deps, options.principal);
   try {
     const applied = {
       kind: 'repository.applied',
@@ -126,29 +132,29 @@ async function write(
     // A plan's effects depend on the scopes that minions share.
     const unchanged = { kind: 'scope.requireSharedUnchanged', since: estate.clock.tick } as const;
     await staging.addQuiet(steps.length === 0 ? [applied] : [applied, unchanged]);
-    await forEachBatch(steps, parts.maxMib, async (some) => {
-      for (const step of some as FileStep[]) await assemble(parts, ask, step, waits);
-      await staging.add(some);
+    await forEachBatch(steps, deps.maxMib, async (batch) => {
+      for (const step of batch as FileStep[]) await assembleSecrets(deps, options, step, needsProposal);
+      await staging.add(batch);
       signal.throwIfAborted();
     });
     const planned = `${report.digest} ${repository.tick}`;
     const files = { repository, commit, planned, fileSecrets, renames: previewed.renames };
     return (await staging.submit(change, previewed.outcome, files)) ?? comparedTick;
-  } catch (thrown) {
+  } catch (error) {
     await staging.drop();
-    throw thrown;
+    throw error;
   }
 }
 
 /**
  * Collects a pillar's secrets from their origins.
- * @param waits whether the apply becomes a proposal, which leaves all moves to whoever applies it
+ * @param needsProposal whether the apply becomes a proposal, which leaves all moves to whoever applies it
  */
-async function assemble(
+async function assembleSecrets(
   { estate: { store }, kms, newCall }: PlanParts,
-  { principal, actor }: ApplyAsk,
+  { principal, actor }: ApplyOptions,
   step: FileStep,
-  waits: boolean,
+  needsProposal: boolean,
 ): Promise<void> {
   const { planned, assembly } = step;
   if (assembly === undefined || planned.change === undefined) return;
@@ -156,7 +162,7 @@ async function assemble(
   const { change } = planned;
   const move = assembly.move?.step;
   if (move === undefined) return;
-  if (waits) return void Object.assign(change, { deferred: move });
+  if (needsProposal) return void Object.assign(change, { deferred: move });
   if (move.sources.length === 0) return;
   // The moved fields are added to the sealed value, so staging must not seal it again.
   await sealPlanned(kms, principal, [step], newCall);

@@ -38,33 +38,34 @@ type Content = {
 /** @throws ColonnadeError if the pillar is invalid, or the caller may not write it */
 export async function planAssembled(
   { planning, mover, moves }: Comparison,
-  ask: PillarAsk,
+  request: PillarAsk,
   origins: readonly Origin[],
 ): Promise<{ planned: Planned; assembly: Assembly }> {
-  const { file, place, found } = ask;
+  const { file, place, found } = request;
   if (place.name.startsWith(GENERATED_PREFIX)) throw reservedName();
-  const { value, isSecret, details, sources } = planWhole(ask, origins) ?? planFields(ask, origins);
+  const { value, isSecret, details, sources } =
+    planWholeSecret(request, origins) ?? planFields(request, origins);
   const isHere = (pillar: PillarDraft) => pillarAad(pillar) === pillarAad(place);
-  const local = [...sources].flatMap(([one, ids]) => (isHere(one) ? { value: one.value, ids } : []));
-  const foreign = [...sources].flatMap(([one, ids]) =>
-    isHere(one) ? [] : { pid: one.pid, tick: (one as PillarRecord).tick, ids },
+  const local = [...sources].flatMap(([source, ids]) => (isHere(source) ? { value: source.value, ids } : []));
+  const foreign = [...sources].flatMap(([source, ids]) =>
+    isHere(source) ? [] : { pid: source.pid, tick: (source as PillarRecord).tick, ids },
   );
   const isMoved = found !== undefined && !isHere(found);
   const movesSecrets = (isMoved && mayGiveSecret(file.form)) || origins.some(({ op }) => op === 'move');
-  const waits = !(foreign.length > 0 ? mover.mayDecrypt : mover.mayPlace);
+  const needsProposal = !(foreign.length > 0 ? mover.mayDecrypt : mover.mayPlace);
   const move = movesSecrets
     ? ({
         step: { step: 'move', to: place, sources: foreign, carried: listCarried(moves, file, origins) },
-        waits,
+        waits: needsProposal,
       } as const)
     : undefined;
 
-  const deletion = found ? undefined : origins.find((one) => one.op === 'restore');
-  const proposedPid = origins.find((one) => one.op === 'take')?.newPid;
+  const deletion = found ? undefined : origins.find((origin) => origin.op === 'restore');
+  const proposedPid = origins.find((origin) => origin.op === 'take')?.newPid;
   const pid = found?.pid ?? deletion?.source.pid ?? proposedPid ?? randomUUID();
   const record = { pid, ...place, value, isSecret };
   await planning.check({ kind: 'pillar', id: pid, before: found, after: record, deferred: move?.step });
-  const change = changeOf(record, found, deletion?.newestTick);
+  const change = toImportChange(record, found, deletion?.newestTick);
   const planned: Planned = {
     kind: 'pillar',
     key: `${place.pillarenv} ${place.name}`,
@@ -90,28 +91,28 @@ function listCarried(moves: Moves, file: PillarAsk['file'], origins: readonly Or
   return [...secrets, ...references].map(({ path, marker }) => [writePath(path), markerText(marker)]);
 }
 
-function changeOf(
+function toImportChange(
   record: PillarDraft,
-  found: PillarRecord | undefined,
+  existing: PillarRecord | undefined,
   deletedAt: number | undefined,
 ): ImportChange {
   const { pid, value, isSecret, ...place } = record;
-  if (found === undefined)
+  if (existing === undefined)
     return deletedAt === undefined
       ? { kind: 'pillar.create', record }
       : { kind: 'pillar.restore', expectTick: deletedAt, record };
-  const written = { pid, expectTick: found.tick, value, isSecret };
-  return pillarAad(found) === pillarAad(place)
-    ? { kind: 'pillar.update', ...written }
-    : { kind: 'pillar.move', place, ...written };
+  const fields = { pid, expectTick: existing.tick, value, isSecret };
+  return pillarAad(existing) === pillarAad(place)
+    ? { kind: 'pillar.update', ...fields }
+    : { kind: 'pillar.move', place, ...fields };
 }
 
 /** Returns undefined unless the secret is encrypted as a whole. Converting between the two forms needs its plaintext. */
-function planWhole({ file, found }: PillarAsk, origins: readonly Origin[]): Content | undefined {
+function planWholeSecret({ file, found }: PillarAsk, origins: readonly Origin[]): Content | undefined {
   const origin = origins.find(({ source }) => isWholeSecret(source));
   if (origin === undefined && (found === undefined || !isWholeSecret(found))) return undefined;
-  const fits = origin?.op !== 'move' && !file.hidden && (found === undefined || isWholeSecret(found));
-  if (origin === undefined || origin.at.path.length > 0 || !fits)
+  const isCompatible = origin?.op !== 'move' && !file.hidden && (found === undefined || isWholeSecret(found));
+  if (origin === undefined || origin.at.path.length > 0 || !isCompatible)
     throw new FieldError(
       origin?.at.path ?? [],
       'a pillar that is encrypted as a whole cannot become a field, or the reverse; convert it with "colonnade pillar unseal"',
@@ -133,10 +134,10 @@ function planFields({ file: { form, hidden }, place }: PillarAsk, origins: reado
     return { value: plain, isSecret: false, details: {}, sources };
   }
   requireOutlinePlace(place);
-  const wanted = new Set(sealedIn(plan.outline).map(({ id }) => id));
+  const neededIds = new Set(sealedIn(plan.outline).map(({ id }) => id));
   for (const { source, marker } of origins)
     for (const { id } of sealedIn(marker))
-      if (wanted.delete(id)) sources.set(source, [...(sources.get(source) ?? []), id]);
+      if (neededIds.delete(id)) sources.set(source, [...(sources.get(source) ?? []), id]);
   const value = joinOutline({ [ENC_MARKER]: null }, { value: plan.outline, hidden });
   const fields = { context: place, stored: undefined, plan, hidden };
   return { value, isSecret: true, details: { fields }, sources };

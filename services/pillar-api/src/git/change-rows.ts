@@ -27,8 +27,8 @@ const SECRET_TAGS = new Set(['!secret', '!sealed', '!generate', '!secret-ref', '
 /** Returns the rows that fit in a response, with deletions and secrets first. */
 export function showRows(rows: readonly ProposalRow[]): { changes: ProposalRow[]; changes_more: number } {
   const rank = ({ op, secret }: ChangeRow) => (op === 'delete' ? 0 : secret ? 1 : 2);
-  const first = rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.diffChanges);
-  return { changes: withinBytes(first), changes_more: rows.length - first.length };
+  const topRows = rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.diffChanges);
+  return { changes: dropOversizedValues(topRows), changes_more: rows.length - topRows.length };
 }
 
 export function opOf({
@@ -42,32 +42,37 @@ export function opOf({
 }
 
 export function changeRows({ kind, scope, name, before, after, hidden }: Compared): ChangeRow[] {
-  const row = (path: string, sides: Pick<ChangeRow, 'before' | 'after'>): ChangeRow => {
-    const [had, has] = [holdsSecret(sides.before), holdsSecret(sides.after)];
+  const buildRow = (path: string, sides: Pick<ChangeRow, 'before' | 'after'>): ChangeRow => {
+    const [hadSecret, hasSecret] = [containsSecret(sides.before), containsSecret(sides.after)];
     // Mask the old value, since it may be the one that is becoming secret.
-    const shown = has && !had && sides.before !== undefined ? SECRET_MASK : sides.before;
+    const maskedBefore = hasSecret && !hadSecret && sides.before !== undefined ? SECRET_MASK : sides.before;
     return {
       op: opOf(sides),
       kind,
       scope,
       path,
-      before: shown,
+      before: maskedBefore,
       after: sides.after,
-      secret: had || has,
+      secret: hadSecret || hasSecret,
     };
   };
-  const pathOf = (pointer: string) => {
+  const formatPath = (pointer: string) => {
     const steps = stepsOf(pointer, before);
     if (name === undefined) return writePath(steps);
     return (kind === 'schema' ? 'schemas:' : '') + writeReference(name, steps);
   };
-  if (kind === 'minion') return [row('collections', { before, after })];
-  if (before === undefined || after === undefined) return [row(pathOf(''), { before, after })];
+  if (kind === 'minion') return [buildRow('collections', { before, after })];
+  if (before === undefined || after === undefined) return [buildRow(formatPath(''), { before, after })];
   const { changes, more } = diffValues(before, after, isMarker);
-  const rows = more ? [row(pathOf(''), { before, after })] : changes.map((one) => row(pathOf(one.path), one));
+  const rows = more
+    ? [buildRow(formatPath(''), { before, after })]
+    : changes.map((change) => buildRow(formatPath(change.path), change));
   if (hidden === undefined || hidden[0] === hidden[1]) return rows;
   return [
-    { ...row(`${pathOf('')} (hidden)`, { before: hidden[0], after: hidden[1] }), secret: holdsSecret(after) },
+    {
+      ...buildRow(`${formatPath('')} (hidden)`, { before: hidden[0], after: hidden[1] }),
+      secret: containsSecret(after),
+    },
     ...rows,
   ];
 }
@@ -80,7 +85,7 @@ export function moveRow(
   from: { scope: string; name: string },
 ): ProposalRow {
   const path = `${writeReference(name)} (moved from ${from.scope} ${writeReference(from.name)})`;
-  return { op: 'update', kind, scope, path, secret: holdsSecret(before), moved_from: from };
+  return { op: 'update', kind, scope, path, secret: containsSecret(before), moved_from: from };
 }
 
 /** Lists the sources of moves apart from the rows, for readers that reject a row with a new field. */
@@ -97,17 +102,17 @@ export function separateMoves(rows: readonly ProposalRow[]): {
   };
 }
 
-function holdsSecret(form: Value = null): boolean {
+function containsSecret(form: Value = null): boolean {
   return markersIn(form).some(({ tag }) => SECRET_TAGS.has(tag));
 }
 
 /** Rows beyond the size limit lose only their values, so that a few large values cannot crowd out other changes. */
-function withinBytes(rows: readonly ChangeRow[]): ChangeRow[] {
-  let left: number = LIMITS.diffBytes;
+function dropOversizedValues(rows: readonly ChangeRow[]): ChangeRow[] {
+  let remainingBytes: number = LIMITS.diffBytes;
   return rows.map(({ before, after, ...row }) => {
     const bytes = canonicalBytes([before ?? null, after ?? null]).length;
-    if (bytes > left) return row;
-    left -= bytes;
+    if (bytes > remainingBytes) return row;
+    remainingBytes -= bytes;
     return { ...row, before, after };
   });
 }

@@ -29,28 +29,31 @@ export async function compareCollections(
   const parents = parentsOf(tree.values());
   for (const { record } of files) parents.set(record.id, record.parent);
   const levels = new Map(files.map(({ record }) => [record.id, branchOf(parents, record.id).length]));
-  const levelOf = ({ record }: Lined<File>) => levels.get(record.id) ?? 0;
-  for (const { line, record } of files.toSorted((a, b) => levelOf(a) - levelOf(b))) {
+  const getLevel = ({ record }: Lined<File>) => levels.get(record.id) ?? 0;
+  for (const { line, record } of files.toSorted((a, b) => getLevel(a) - getLevel(b))) {
     const scope = { kind: 'collection', id: record.id } as const;
-    const found = estate.collections.get(record.id);
-    const former = estate.collections.get(comparison.moves.collections.get(record.id) ?? '');
-    const next = collectionOf(record, (found ?? tree.get(record.parent ?? '') ?? former)?.owner ?? owner);
+    const existing = estate.collections.get(record.id);
+    const renamedFrom = estate.collections.get(comparison.moves.collections.get(record.id) ?? '');
+    const next = toCollectionRecord(
+      record,
+      (existing ?? tree.get(record.parent ?? '') ?? renamedFrom)?.owner ?? owner,
+    );
     // Add the collection even if it is rejected, so that one mistake doesn't cascade into later records.
-    if (found === undefined || estate.isOwned(scope)) tree.set(record.id, next);
+    if (existing === undefined || estate.isOwned(scope)) tree.set(record.id, next);
     await attempt(comparison, { line, scope }, async () => {
-      checkPlace(parents, next);
-      checkOwned(comparison, found, next, branchOf(parents, record.id));
-      if (found !== undefined && next.owner !== (tree.get(record.parent ?? '')?.owner ?? next.owner))
+      checkParent(parents, next);
+      checkOwned(comparison, existing, next, branchOf(parents, record.id));
+      if (existing !== undefined && next.owner !== (tree.get(record.parent ?? '')?.owner ?? next.owner))
         throw invalid('parent: a collection cannot move into the tree of another owner');
       const { id, name, parent: parent_id, rule = null } = record;
-      const asked = { kind: 'collection', id, name, parent_id, owner: next.owner, rule } as const;
-      const planned = await planRecord(comparison.planning, asked);
+      const importRecord = { kind: 'collection', id, name, parent_id, owner: next.owner, rule } as const;
+      const planned = await planRecord(comparison.planning, importRecord);
       if (planned.change !== undefined)
         comparison.differences.push({
           scope,
           line,
           planned,
-          before: found && collectionForm(found),
+          before: existing && collectionForm(existing),
           after: collectionForm(next),
         });
     });
@@ -59,12 +62,12 @@ export async function compareCollections(
   return tree;
 }
 
-function collectionOf({ id, name, parent, rule }: File, owner: string): CollectionRecord {
-  const ruled = rule === undefined ? {} : { rule: ruleText(rule) };
-  return wholeRecord('collection.put', { id, name, parentId: parent, owner, tick: PLANNED, ...ruled });
+function toCollectionRecord({ id, name, parent, rule }: File, owner: string): CollectionRecord {
+  const ruleField = rule === undefined ? {} : { rule: ruleText(rule) };
+  return wholeRecord('collection.put', { id, name, parentId: parent, owner, tick: PLANNED, ...ruleField });
 }
 
-function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void {
+function checkParent(parents: Parents, { id, parentId }: CollectionRecord): void {
   if (parentId !== undefined && !parents.has(parentId))
     throw invalid(`parent: no file defines the collection ${parentId}`);
   const branch = branchOf(parents, id);
@@ -79,22 +82,22 @@ function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void 
  */
 function checkOwned(
   { estate }: Comparison,
-  found: CollectionRecord | undefined,
+  existing: CollectionRecord | undefined,
   next: CollectionRecord,
-  [id = '', ...above]: readonly string[],
+  [id = '', ...ancestors]: readonly string[],
 ): void {
   if (ownsAll(estate.owns)) return;
-  if (found !== undefined && !estate.isOwned({ kind: 'collection', id })) throw notOwned();
-  const tops = namedIn(estate.owns, 'collection');
-  const isBelowTop = above.some((one) => tops.includes(one));
-  if (!isBelowTop && !tops.includes(id)) throw notOwned();
-  if (!isBelowTop && next.parentId !== found?.parentId)
+  if (existing !== undefined && !estate.isOwned({ kind: 'collection', id })) throw notOwned();
+  const roots = namedIn(estate.owns, 'collection');
+  const isBelowRoot = ancestors.some((ancestor) => roots.includes(ancestor));
+  if (!isBelowRoot && !roots.includes(id)) throw notOwned();
+  if (!isBelowRoot && next.parentId !== existing?.parentId)
     throw needsAll("parent: moving the repository's top collection");
-  if (next.rule !== found?.rule) throw needsAll('rule: changing a rule');
+  if (next.rule !== existing?.rule) throw needsAll('rule: changing a rule');
 }
 
-export function needsAll(what: string): Error {
-  return invalid(`${what} needs a repository that owns the whole estate (--all)`);
+export function needsAll(action: string): Error {
+  return invalid(`${action} needs a repository that owns the whole estate (--all)`);
 }
 
 /** Plans the deletion of owned collections that have no file, children first. */
@@ -105,21 +108,21 @@ export async function deleteCollections(
 ): Promise<void> {
   const { estate } = comparison;
   const parents = parentsOf(estate.collections.values());
-  const levelOf = ({ id }: CollectionRecord) => branchOf(parents, id).length;
-  const gone = [...estate.collections.values()].filter(({ id }) => !tree.has(id));
-  for (const found of gone.sort((a, b) => levelOf(b) - levelOf(a))) {
-    const { id, tick } = found;
+  const getLevel = ({ id }: CollectionRecord) => branchOf(parents, id).length;
+  const removed = [...estate.collections.values()].filter(({ id }) => !tree.has(id));
+  for (const existing of removed.sort((a, b) => getLevel(b) - getLevel(a))) {
+    const { id, tick } = existing;
     const scope = { kind: 'collection', id } as const;
     await attempt(comparison, { scope }, async () => {
-      if (!ownsAll(estate.owns)) await checkUnused(comparison, store, found);
+      if (!ownsAll(estate.owns)) await checkUnused(comparison, store, existing);
       const change = { kind: 'collection.delete', id, expect: tick } as const;
-      const planned = { kind: 'collection', key: id, change, stored: found } as const;
+      const planned = { kind: 'collection', key: id, change, stored: existing } as const;
       await comparison.planning.check(recordOf(planned));
       comparison.differences.push({
         scope,
         line: undefined,
         planned,
-        before: collectionForm(found),
+        before: collectionForm(existing),
         after: undefined,
       });
     });

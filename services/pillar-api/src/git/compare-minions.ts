@@ -14,19 +14,19 @@ type File = FileOf<'minion'>;
 export async function compareMinions(comparison: Comparison, files: readonly Lined<File>[], tree: Tree) {
   const { estate, planning } = comparison;
   const isOwned = createOwnership(estate.owns, tree.values());
-  const foreignOf = (ids: readonly string[]) =>
+  const joinForeignIds = (ids: readonly string[]) =>
     ids.filter((id) => tree.has(id) && !isOwned({ kind: 'collection', id })).join();
-  const filed = new Set(files.map(({ record }) => keyOf(record)));
-  const unfiled = [...estate.minions.values()]
-    .filter((minion) => !filed.has(keyOf(minion)) && namedCollections(minion).length > 0)
+  const keysInFiles = new Set(files.map(({ record }) => keyOf(record)));
+  const minionsWithoutFile = [...estate.minions.values()]
+    .filter((minion) => !keysInFiles.has(keyOf(minion)) && namedCollections(minion).length > 0)
     .map(({ master, id }) => ({
       line: undefined,
       record: { kind: 'minion', master, id, collections: [] } as File,
     }));
-  for (const { line, record } of [...files, ...unfiled]) {
+  for (const { line, record } of [...files, ...minionsWithoutFile]) {
     const scope = scopeOfMinion(record);
-    const found = estate.minions.get(keyOf(record));
-    const before = found && [...namedCollections(found)];
+    const existing = estate.minions.get(keyOf(record));
+    const before = existing && [...namedCollections(existing)];
     const { collections: after } = record;
     await attempt(comparison, { line, scope }, async () => {
       if (!isOwned(scope)) throw notOwned();
@@ -36,7 +36,7 @@ export async function compareMinions(comparison: Comparison, files: readonly Lin
       if (!estate.masters.has(record.master))
         throw invalid('there is no such master; "colonnade master create" creates one');
       if (new Set(after).size < after.length) throw invalid('collections: a collection is listed twice');
-      if (foreignOf(before ?? []) !== foreignOf(after))
+      if (joinForeignIds(before ?? []) !== joinForeignIds(after))
         throw needsAll('collections: changing memberships in collections outside the repository');
       const planned = await planRecord(planning, record);
       if (planned.change !== undefined) planning.lookup.note(planned.change);

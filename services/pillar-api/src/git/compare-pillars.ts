@@ -28,23 +28,23 @@ export async function comparePillars(
 ) {
   const { estate, moves, planning } = comparison;
   const isOwned = createOwnership(estate.owns, tree.values());
-  const unfiled = new Map(estate.pillars);
+  const pillarsWithoutFile = new Map(estate.pillars);
   for (const { line, record } of files) {
     const { scope, name, hidden } = record;
     const moved = moves.pillars.get(placeOf(scope, name));
-    const former = moved ? placeOf(moved.scope, moved.pillar.name) : placeOf(scope, name);
-    const found = estate.pillars.get(former)?.pillar;
-    unfiled.delete(former);
-    const before = found && pillarForm(found);
-    const form = found?.isSecret ? withoutOwnIds(record.form, found) : record.form;
+    const previousKey = moved ? placeOf(moved.scope, moved.pillar.name) : placeOf(scope, name);
+    const existing = estate.pillars.get(previousKey)?.pillar;
+    pillarsWithoutFile.delete(previousKey);
+    const before = existing && pillarForm(existing);
+    const form = existing?.isSecret ? withoutOwnIds(record.form, existing) : record.form;
     if (!moved && before?.hidden === hidden && valuesIdentical(before.form, form)) continue;
     await attempt(comparison, { line, scope, name }, async () => {
       if (!isOwned(scope)) throw notOwned();
       const target = await resolveTarget(planning.lookup, targetOfScope(scope), planning.principal.sub);
       const subject = { scope, pillar: { name, pillarenv: target.pillarenv } };
-      const ask = { file: { ...record, form }, place: { ...target, name }, found };
+      const request = { file: { ...record, form }, place: { ...target, name }, found: existing };
       try {
-        const plan = await planPillar(comparison, ask, moved !== undefined);
+        const plan = await planPillar(comparison, request, moved !== undefined);
         if (plan.planned.change === undefined) return;
         const sides = {
           before: before?.form,
@@ -56,23 +56,23 @@ export async function comparePillars(
           ...plan,
           ...sides,
           line,
-          stored: found,
+          stored: existing,
           movedFrom: moved?.scope,
         });
-      } catch (thrown) {
-        if (!(thrown instanceof MissingSecret) || moved) throw thrown;
+      } catch (error) {
+        if (!(error instanceof MissingSecret) || moved) throw error;
         const drift = await findDrift(store, estate, comparison.baseline, [subject]).next();
-        if (drift.done || (found === undefined && !drift.value.wasMoved)) throw thrown;
+        if (drift.done || (existing === undefined && !drift.value.wasMoved)) throw error;
         const { detail, wasMoved } = drift.value;
         const advice = wasMoved ? '. Run "colonnade pull" first' : '';
         comparison.problems.push({ code: 'drift', line, detail: detail + advice });
       }
     });
   }
-  let leftAlone = 0;
-  for (const { scope, pillar } of unfiled.values()) {
+  let hiddenCount = 0;
+  for (const { scope, pillar } of pillarsWithoutFile.values()) {
     const { form, hidden } = pillarForm(pillar);
-    if (hidden) leftAlone += 1;
+    if (hidden) hiddenCount += 1;
     await attempt(comparison, { scope }, async () => {
       if (hidden && scope.kind === 'collection' && !tree.has(scope.id))
         throw invalid(
@@ -92,35 +92,37 @@ export async function comparePillars(
       });
     });
   }
-  if (leftAlone > 0)
+  if (hiddenCount > 0)
     comparison.notes.push(
-      `The files omit ${quantity(leftAlone, 'hidden pillar')}. Hidden pillars are kept until you run "colonnade pillar delete".`,
+      `The files omit ${quantity(hiddenCount, 'hidden pillar')}. Hidden pillars are kept until you run "colonnade pillar delete".`,
     );
 }
 
 /** Outside a list, naming a stored secret by its ID means the same as `!secret`. */
 function withoutOwnIds(form: Value, stored: PillarRecord): Value {
-  return mapMarkers(form, (at) =>
-    at.tag === '!sealed' && !isInList(at.path) && standsFor(at, fieldAt(secretOutline(stored), at.path))
+  return mapMarkers(form, (located) =>
+    located.tag === '!sealed' &&
+    !isInList(located.path) &&
+    standsFor(located, fieldAt(secretOutline(stored), located.path))
       ? markerOf('!secret', null)
-      : at.marker,
+      : located.marker,
   );
 }
 
 async function planPillar(
   comparison: Comparison,
-  ask: PillarAsk,
+  request: PillarAsk,
   isMoved: boolean,
 ): Promise<Pick<Difference, 'planned' | 'origins' | 'assembly'>> {
-  const { scope, name, form, hidden } = ask.file;
-  const isWhole = ask.found !== undefined && isWholeSecret(ask.found);
+  const { scope, name, form, hidden } = request.file;
+  const isWhole = request.found !== undefined && isWholeSecret(request.found);
   if (isWhole && (hidden || (tagOf(form) !== '!secret' && tagOf(form) !== '!sealed')))
     throw invalid(
       'it is encrypted as a whole, so its value in the file must be just !secret; to change that, run "colonnade pillar unseal"',
     );
-  const origins = await findOrigins(comparison, ask);
+  const origins = await findOrigins(comparison, request);
   if (isMoved || origins.some(({ op }) => op !== 'keep'))
-    return { ...(await planAssembled(comparison, ask, origins)), origins };
+    return { ...(await planAssembled(comparison, request, origins)), origins };
   const record = { kind: 'pillar', ...targetOfScope(scope), name, outline: form, hidden } as const;
   return { planned: await planRecord(comparison.planning, record), origins };
 }

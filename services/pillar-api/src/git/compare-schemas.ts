@@ -19,23 +19,25 @@ export async function compareSchemas(
 ) {
   const { estate, planning, differences } = comparison;
   const isOwned = createOwnership(estate.owns, tree.values());
-  const filed = new Set(files.map(({ record }) => schemaIdOf(placeOf(record))));
-  for (const deletion of [...estate.schemas.values()].filter(({ id }) => !filed.has(id)).map(planDeletion))
+  const idsInFiles = new Set(files.map(({ record }) => schemaIdOf(toSchemaLocation(record))));
+  for (const deletion of [...estate.schemas.values()]
+    .filter(({ id }) => !idsInFiles.has(id))
+    .map(planDeletion))
     await attempt(comparison, deletion, async () => {
       await planning.check(recordOf(deletion.planned));
       differences.push(deletion);
     });
   for (const { line, record } of files) {
     const { scope } = record;
-    const place = placeOf(record);
+    const place = toSchemaLocation(record);
     await attempt(comparison, { line, scope }, async () => {
       if (place.collectionId === undefined && (scope.kind !== 'env' || scope.id !== 'base'))
         throw invalid('only base and collections can have schemas');
       if (!isOwned(scope)) throw notOwned();
-      const asked = { ...record, collection_id: place.collectionId };
-      const planned = await planRecord(planning, asked).catch((thrown: unknown) => {
-        if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unprocessable') throw thrown;
-        throw invalid(`${showPath([], place.name)}: ${thrown.message}`);
+      const importRecord = { ...record, collection_id: place.collectionId };
+      const planned = await planRecord(planning, importRecord).catch((error: unknown) => {
+        if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
+        throw invalid(`${showPath([], place.name)}: ${error.message}`);
       });
       if (planned.change === undefined) return;
       const [before, after] = [planned.before, planned.after].map((form) => form && outlineOf(form));
@@ -44,7 +46,7 @@ export async function compareSchemas(
   }
 }
 
-function placeOf({ scope, name }: FileOf<'schema'>) {
+function toSchemaLocation({ scope, name }: FileOf<'schema'>) {
   return { collectionId: scope.kind === 'collection' ? scope.id : undefined, name };
 }
 

@@ -81,8 +81,8 @@ export class FieldError extends ColonnadeError {
   readonly path: readonly Step[];
   readonly problem: Problem['code'];
 
-  constructor(path: readonly Step[], why: string, problem: Problem['code'] = 'invalid') {
-    super('unprocessable', why);
+  constructor(path: readonly Step[], reason: string, problem: Problem['code'] = 'invalid') {
+    super('unprocessable', reason);
     this.path = path;
     this.problem = problem;
   }
@@ -92,7 +92,7 @@ export class FieldError extends ColonnadeError {
 export class MissingSecret extends FieldError {}
 
 /** The request field that an error starts with, which a file doesn't have. */
-const FIELD = /^(?:outline|value|name): /u;
+const FIELD_PREFIX = /^(?:outline|value|name): /u;
 
 /** Compares one record. A rejection is recorded as a problem rather than thrown, so that the plan can list them all. */
 export async function attempt(
@@ -102,20 +102,22 @@ export async function attempt(
 ): Promise<void> {
   try {
     await compare();
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.retryable || thrown.code === 'internal') throw thrown;
-    const { path = [], problem = thrown.code === 'forbidden' ? 'forbidden' : 'invalid' } =
-      thrown instanceof FieldError ? thrown : {};
-    const why =
-      name === undefined ? thrown.message : `${showPath(path, name)}: ${thrown.message.replace(FIELD, '')}`;
-    problems.push({ code: problem, line, detail: `${nameScope(scope)}: ${why}`, field: writePath(path) });
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.retryable || error.code === 'internal') throw error;
+    const { path = [], problem = error.code === 'forbidden' ? 'forbidden' : 'invalid' } =
+      error instanceof FieldError ? error : {};
+    const reason =
+      name === undefined
+        ? error.message
+        : `${showPath(path, name)}: ${error.message.replace(FIELD_PREFIX, '')}`;
+    problems.push({ code: problem, line, detail: `${nameScope(scope)}: ${reason}`, field: writePath(path) });
   }
 }
 
-export function invalid(why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', why);
+export function invalid(reason: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', reason);
 }
 
-export function notOwned(what = 'this scope'): ColonnadeError {
-  return invalid(`${what} does not belong to the repository; "colonnade repository get" shows its scopes`);
+export function notOwned(subject = 'this scope'): ColonnadeError {
+  return invalid(`${subject} does not belong to the repository; "colonnade repository get" shows its scopes`);
 }

@@ -51,7 +51,7 @@ export type Subject = {
 export type Baseline = { upTo: number; applied: number | undefined };
 
 /** A write that made a record drift. `tick` is missing if the history doesn't show it. */
-type Culprit = {
+type DriftCause = {
   verb: string;
   by?: string | undefined;
   atMs?: number | undefined;
@@ -59,16 +59,16 @@ type Culprit = {
   isMove?: boolean;
 };
 
-const UNKNOWN: readonly Culprit[] = [
+const UNKNOWN_CAUSE: readonly DriftCause[] = [
   { verb: 'possibly changed; the history does not go back to the last pull' },
 ];
-const PIDS_AT_ONCE = 500;
-const VERSIONS_AT_ONCE = 100;
+const PIDS_PER_PAGE = 500;
+const VERSIONS_PER_PAGE = 100;
 /** Earlier writes are only counted, with the names of their authors. */
-const WRITES_LISTED = 5;
+const MAX_LISTED_WRITES = 5;
 
-export function baselineOf(repository: RepositoryRecord | undefined, seen: number): Baseline {
-  return { upTo: Math.max(seen, repository?.comparedTick ?? 0), applied: repository?.appliedTick };
+export function baselineOf(repository: RepositoryRecord | undefined, seenTick: number): Baseline {
+  return { upTo: Math.max(seenTick, repository?.comparedTick ?? 0), applied: repository?.appliedTick };
 }
 
 export function knows({ upTo, applied }: Baseline, tick: number): boolean {
@@ -87,42 +87,51 @@ export async function* findDrift<S extends Subject>(
 ): AsyncGenerator<{ subject: S; detail: string; wasMoved: boolean }> {
   const { changed } = await readChanges(store, { ...estate.clock, tick: baseline.upTo });
   const keys = changed === 'all' ? undefined : new Set<string>(changed);
-  const suspects = subjects.filter((subject) => {
-    const tick = currentOf(estate, subject)?.tick;
+  const candidates = subjects.filter((subject) => {
+    const tick = findCurrentRecord(estate, subject)?.tick;
     if (tick === undefined && subject.schema !== undefined) return true;
-    return tick === undefined ? (keys?.has(changeKeyOf(subject)) ?? true) : !knows(baseline, tick);
+    return tick === undefined ? (keys?.has(toChangeKey(subject)) ?? true) : !knows(baseline, tick);
   });
   let emergencies: Map<number, Proposal> | undefined;
-  for (const [pillarenv, some] of Map.groupBy(suspects, ({ pillar }) => pillar?.pillarenv)) {
-    const names = new Set(some.flatMap(({ pillar }) => pillar?.name ?? []));
-    const past = pillarenv === undefined ? undefined : await readPast(store, baseline, pillarenv, names);
-    for (const subject of some) {
+  for (const [pillarenv, group] of Map.groupBy(candidates, ({ pillar }) => pillar?.pillarenv)) {
+    const names = new Set(group.flatMap(({ pillar }) => pillar?.name ?? []));
+    const past =
+      pillarenv === undefined ? undefined : await readBaselinePillars(store, baseline, pillarenv, names);
+    for (const subject of group) {
       const known = past?.known.get(subject.pillar?.name ?? '');
       if (known && (await wasForeign(store, estate, subject.scope, Math.max(known.tick, baseline.upTo))))
         past?.known.delete(known.name);
-      const culprits = await (past === undefined
-        ? judgeRecord(store, estate, baseline, subject)
-        : judgePillar(store, past, subject, currentOf(estate, subject) as PillarRecord | undefined));
-      if (culprits.length === 0) continue;
+      const causes = await (past === undefined
+        ? findRecordDriftCauses(store, estate, baseline, subject)
+        : findPillarDriftCauses(
+            store,
+            past,
+            subject,
+            findCurrentRecord(estate, subject) as PillarRecord | undefined,
+          ));
+      if (causes.length === 0) continue;
       emergencies ??= await readEmergencies(store);
-      const detail = await describe(store, subject, culprits, emergencies);
-      yield { subject, detail, wasMoved: culprits.some(({ isMove }) => isMove) };
+      const detail = await describeDrift(store, subject, causes, emergencies);
+      yield { subject, detail, wasMoved: causes.some(({ isMove }) => isMove) };
     }
   }
 }
 
-function currentOf(estate: OwnedEstate, { scope, pillar, schema }: Subject): { tick: number } | undefined {
+function findCurrentRecord(
+  estate: OwnedEstate,
+  { scope, pillar, schema }: Subject,
+): { tick: number } | undefined {
   if (schema !== undefined) return estate.schemas.get(schemaIdOf(schema));
   if (pillar !== undefined) return estate.pillars.get(placeOf(scope, pillar.name))?.pillar;
   return scope.kind === 'minion' ? estate.minions.get(keyOf(scope)) : estate.collections.get(scope.id);
 }
 
-function changeKeyOf({ scope, pillar }: Subject): ChangeKey {
+function toChangeKey({ scope, pillar }: Subject): ChangeKey {
   if (pillar !== undefined) return `scope:${pillar.pillarenv}`;
   return scope.kind === 'minion' ? `minion:${scope.master}/${scope.id}` : 'collections';
 }
 
-type Past = {
+type BaselinePillars = {
   upTo: number;
   /** The baseline versions of the pillars that have changed since, keyed by name. */
   known: Map<string, PillarVersion>;
@@ -130,29 +139,29 @@ type Past = {
   hasGap: boolean;
 };
 
-async function readPast(
+async function readBaselinePillars(
   store: Store,
   baseline: Baseline,
   pillarenv: string,
   names: Set<string>,
-): Promise<Past> {
+): Promise<BaselinePillars> {
   const { upTo, applied } = baseline;
-  const past: Past = { upTo, known: new Map(), hasGap: false };
+  const past: BaselinePillars = { upTo, known: new Map(), hasGap: false };
   let after: string | undefined;
   do {
     const page = await store.readScopePage(pillarenv, {
       pids: undefined,
       at: upTo,
       after,
-      limit: PIDS_AT_ONCE,
+      limit: PIDS_PER_PAGE,
     });
     past.hasGap ||= !knows(baseline, page.historyFloor.tick);
     for (const [pid, marks] of Map.groupBy(page.marks, (mark) => mark.pid)) {
       if (marks.every(({ tick }) => tick <= upTo) || !marks.some(({ name }) => names.has(name))) continue;
       const earlier = marks.findLast(({ tick }) => tick <= upTo);
-      const written =
+      const appliedVersion =
         applied !== undefined && applied > upTo ? await store.getVersion(pid, applied) : undefined;
-      const version = written ?? (earlier && (await store.getVersion(pid, earlier.tick)));
+      const version = appliedVersion ?? (earlier && (await store.getVersion(pid, earlier.tick)));
       if (version !== undefined && version.op !== 'delete' && version.pillarenv === pillarenv)
         past.known.set(version.name, version);
       // The pillar's first versions were trimmed, so it may have been here at the baseline.
@@ -163,39 +172,44 @@ async function readPast(
   return past;
 }
 
-async function judgePillar(
+async function findPillarDriftCauses(
   store: Store,
-  past: Past,
+  past: BaselinePillars,
   { pillar: place }: Subject,
-  now: PillarRecord | undefined,
-): Promise<readonly Culprit[]> {
-  const known = past.known.get(place?.name ?? '');
-  if (known === undefined && now === undefined) return past.hasGap ? UNKNOWN : [];
-  if (known !== undefined && now !== undefined && hasSameForm(known, now)) return [];
+  current: PillarRecord | undefined,
+): Promise<readonly DriftCause[]> {
+  const baselineVersion = past.known.get(place?.name ?? '');
+  if (baselineVersion === undefined && current === undefined) return past.hasGap ? UNKNOWN_CAUSE : [];
+  if (baselineVersion !== undefined && current !== undefined && hasSameForm(baselineVersion, current))
+    return [];
   const isHere = ({ op, name, pillarenv }: PillarVersion) =>
     op !== 'delete' && name === place?.name && pillarenv === place.pillarenv;
-  const culprits: Culprit[] = [];
+  const causes: DriftCause[] = [];
   // The pillar may have been deleted or moved away, and another one put in its place.
-  for (const pid of new Set([known?.pid ?? [], now?.pid ?? []].flat())) {
-    let previous = pid === known?.pid ? known : undefined;
-    for await (const version of versionsAfter(store, pid, previous?.tick ?? past.upTo)) {
-      const was = previous !== undefined && isHere(previous) ? previous : undefined;
+  for (const pid of new Set([baselineVersion?.pid ?? [], current?.pid ?? []].flat())) {
+    let previous = pid === baselineVersion?.pid ? baselineVersion : undefined;
+    for await (const version of iterateVersionsAfter(store, pid, previous?.tick ?? past.upTo)) {
+      const previousHere = previous !== undefined && isHere(previous) ? previous : undefined;
       // Rotations also create versions, but they don't cause drift.
-      const differs = was === undefined ? isHere(version) : !isHere(version) || !hasSameForm(was, version);
-      if (differs && known === undefined && culprits.length === 0 && version.op === 'update') return UNKNOWN;
+      const differs =
+        previousHere === undefined
+          ? isHere(version)
+          : !isHere(version) || !hasSameForm(previousHere, version);
+      if (differs && baselineVersion === undefined && causes.length === 0 && version.op === 'update')
+        return UNKNOWN_CAUSE;
       const { updatedBy: by, updatedAtMs: atMs, tick } = version;
       const isSealed = previous?.purged && !version.purged && version.isSecret && version.op === 'update';
       const move = differs ? await describeMove(store, pid, version, isHere(version)) : undefined;
-      if (move !== undefined) culprits.push({ verb: move, by, atMs, tick, isMove: true });
+      if (move !== undefined) causes.push({ verb: move, by, atMs, tick, isMove: true });
       else if (differs)
-        culprits.push({ verb: isSealed ? 'sealed' : verbOfVersion(version, previous), by, atMs, tick });
+        causes.push({ verb: isSealed ? 'sealed' : verbOfVersion(version, previous), by, atMs, tick });
       // A replacement alone is not drift, but it belongs in the list of changes since the pull.
-      else if (was !== undefined && hasNewSecret(was, version))
-        culprits.push({ verb: 'given a new secret', by, atMs, tick });
+      else if (previousHere !== undefined && hasNewSecret(previousHere, version))
+        causes.push({ verb: 'given a new secret', by, atMs, tick });
       previous = version;
     }
   }
-  return culprits.length === 0 ? UNKNOWN : culprits.sort((a, b) => (a.tick ?? 0) - (b.tick ?? 0));
+  return causes.length === 0 ? UNKNOWN_CAUSE : causes.sort((a, b) => (a.tick ?? 0) - (b.tick ?? 0));
 }
 
 /** Says where a pillar came from or went to. Returns undefined if the version left it in its place. */
@@ -206,48 +220,48 @@ async function describeMove(
   hasArrived: boolean,
 ): Promise<string | undefined> {
   if (version.op !== 'move' && version.op !== 'restore') return undefined;
-  const former = await store.getVersionBefore(pid, version.tick);
-  if (former === undefined || former.op === 'delete') return undefined;
-  const [direction, other] = hasArrived ? (['from', former] as const) : (['to', version] as const);
-  const name = former.name === version.name ? undefined : showPath([], other.name);
-  if (former.pillarenv === version.pillarenv) return name && `renamed ${direction} ${name}`;
+  const previous = await store.getVersionBefore(pid, version.tick);
+  if (previous === undefined || previous.op === 'delete') return undefined;
+  const [direction, other] = hasArrived ? (['from', previous] as const) : (['to', version] as const);
+  const name = previous.name === version.name ? undefined : showPath([], other.name);
+  if (previous.pillarenv === version.pillarenv) return name && `renamed ${direction} ${name}`;
   return `moved ${direction} ${name === undefined ? '' : `${name} in `}${nameEnv(other.pillarenv)}`;
 }
 
-async function* versionsAfter(store: Store, pid: string, tick: number): AsyncGenerator<PillarVersion> {
+async function* iterateVersionsAfter(store: Store, pid: string, tick: number): AsyncGenerator<PillarVersion> {
   for (let after: number | undefined = tick; after !== undefined; ) {
-    const page: readonly PillarVersion[] = await store.listVersions(pid, { after, limit: VERSIONS_AT_ONCE });
+    const page: readonly PillarVersion[] = await store.listVersions(pid, { after, limit: VERSIONS_PER_PAGE });
     yield* page;
     after = page.at(-1)?.tick;
   }
 }
 
-function hasSameForm(known: PillarVersion, other: PillarRecord): boolean {
-  if (known.purged) return false;
-  const [left, right] = [pillarForm(known), pillarForm(other)];
+function hasSameForm(version: PillarVersion, other: PillarRecord): boolean {
+  if (version.purged) return false;
+  const [left, right] = [pillarForm(version), pillarForm(other)];
   return left.hidden === right.hidden && valuesIdentical(left.form, right.form);
 }
 
-function hasNewSecret(was: PillarVersion, is: PillarVersion): boolean {
-  const known = new Set(sealedIds(was).map(({ id }) => id));
-  return sealedIds(is).some(({ id }) => !known.has(id));
+function hasNewSecret(before: PillarVersion, after: PillarVersion): boolean {
+  const previousIds = new Set(sealedIds(before).map(({ id }) => id));
+  return sealedIds(after).some(({ id }) => !previousIds.has(id));
 }
 
-function judgeRecord(
+function findRecordDriftCauses(
   store: Store,
   estate: OwnedEstate,
   baseline: Baseline,
   { scope, schema }: Subject,
-): Promise<readonly Culprit[]> {
+): Promise<readonly DriftCause[]> {
   if (schema !== undefined)
-    return judgeStates(store.readStates('schemas', schemaIdOf(schema)), baseline, (one) =>
-      one === undefined ? '' : canonicalText(schemaForm(one)),
+    return findCausesInStates(store.readStates('schemas', schemaIdOf(schema)), baseline, (state) =>
+      state === undefined ? '' : canonicalText(schemaForm(state)),
     );
   if (scope.kind === 'minion')
-    return judgeStates(store.readStates('minions', keyOf(scope)), baseline, (minion) =>
+    return findCausesInStates(store.readStates('minions', keyOf(scope)), baseline, (minion) =>
       minion === undefined ? '' : namedCollections(minion).join(),
     );
-  return judgeStates(readOwnStates(store, estate, baseline, scope.id), baseline, (collection) =>
+  return findCausesInStates(readOwnStates(store, estate, baseline, scope.id), baseline, (collection) =>
     JSON.stringify(collection ? [collection.name, collection.parentId, collection.rule] : null),
   );
 }
@@ -263,35 +277,38 @@ async function readOwnStates(store: Store, estate: OwnedEstate, { upTo }: Baseli
   return [];
 }
 
-/** @param formOf is called with undefined for a record that does not exist */
-async function judgeStates<R extends RecordsWithHistory['minions' | 'collections' | 'schemas']>(
-  reading: Promise<readonly State<R>[]>,
+/** @param toForm is called with undefined for a record that does not exist */
+async function findCausesInStates<R extends RecordsWithHistory['minions' | 'collections' | 'schemas']>(
+  pendingStates: Promise<readonly State<R>[]>,
   baseline: Baseline,
-  formOf: (record: R | undefined) => string,
-): Promise<readonly Culprit[]> {
-  const states = await reading;
-  const at = states.findLastIndex(({ record }) => knows(baseline, record.tick));
-  const { record: known, end } = states[at] ?? {};
+  toForm: (record: R | undefined) => string,
+): Promise<readonly DriftCause[]> {
+  const states = await pendingStates;
+  const baselineIndex = states.findLastIndex(({ record }) => knows(baseline, record.tick));
+  const { record: baselineRecord, end } = states[baselineIndex] ?? {};
   const hasEnded = end !== undefined && knows(baseline, end.tick);
-  if (hasEnded && !end.isDeleted) return UNKNOWN;
-  let form = formOf(hasEnded ? undefined : known);
+  if (hasEnded && !end.isDeleted) return UNKNOWN_CAUSE;
+  let form = toForm(hasEnded ? undefined : baselineRecord);
   const last = states.at(-1);
-  if (formOf(last?.end === undefined ? last?.record : undefined) === form) return [];
-  const culprits: Culprit[] = [];
-  const note = (record: R | undefined, culprit: Culprit) => {
-    if (formOf(record) !== form) culprits.push(culprit);
-    form = formOf(record);
+  if (toForm(last?.end === undefined ? last?.record : undefined) === form) return [];
+  const causes: DriftCause[] = [];
+  const addIfChanged = (record: R | undefined, cause: DriftCause) => {
+    if (toForm(record) !== form) causes.push(cause);
+    form = toForm(record);
   };
   for (const [i, { record, end: ending }] of states.entries()) {
     const replaced = states[i - 1]?.end;
-    if (i > at)
-      note(record, replaced?.isDeleted === false ? { ...replaced, verb: 'changed' } : creationOf(record));
-    if (i >= at && ending?.isDeleted) note(undefined, { ...ending, verb: 'deleted' });
+    if (i > baselineIndex)
+      addIfChanged(
+        record,
+        replaced?.isDeleted === false ? { ...replaced, verb: 'changed' } : toCreationCause(record),
+      );
+    if (i >= baselineIndex && ending?.isDeleted) addIfChanged(undefined, { ...ending, verb: 'deleted' });
   }
-  return culprits.length === 0 ? UNKNOWN : culprits;
+  return causes.length === 0 ? UNKNOWN_CAUSE : causes;
 }
 
-function creationOf(record: RecordsWithHistory['minions' | 'collections' | 'schemas']): Culprit {
+function toCreationCause(record: RecordsWithHistory['minions' | 'collections' | 'schemas']): DriftCause {
   const { tick } = record;
   if ('document' in record) return { verb: 'created', by: record.updatedBy, atMs: record.updatedAtMs, tick };
   return { verb: 'created', by: 'registeredBy' in record ? record.registeredBy : undefined, tick };
@@ -299,8 +316,8 @@ function creationOf(record: RecordsWithHistory['minions' | 'collections' | 'sche
 
 /** An emergency's record is stored with its write, and remembers that tick once an acknowledgment has changed it. */
 async function readEmergencies(store: Store): Promise<Map<number, Proposal>> {
-  const all = await Array.fromAsync(everyProposal(store, 'overridden'));
-  return new Map(all.map((one) => [one.writtenTick ?? one.tick, one]));
+  const emergencies = await Array.fromAsync(everyProposal(store, 'overridden'));
+  return new Map(emergencies.map((emergency) => [emergency.writtenTick ?? emergency.tick, emergency]));
 }
 
 function describeEmergency(emergency: Proposal | undefined): string {
@@ -309,30 +326,32 @@ function describeEmergency(emergency: Proposal | undefined): string {
   return `, proposal ${id}, ${ended === undefined ? 'not acknowledged' : `acknowledged by ${ended.by}`}`;
 }
 
-async function describe(
+async function describeDrift(
   store: Store,
   { scope, pillar, schema }: Subject,
-  culprits: readonly Culprit[],
+  causes: readonly DriftCause[],
   emergencies: ReadonlyMap<number, Proposal>,
 ): Promise<string> {
   const name = schema ? `the schema of ${showPath([], schema.name)}` : pillar && showPath([], pillar.name);
-  const what = name === undefined ? nameScope(scope) : `${name} in ${nameScope(scope)}`;
-  const [earlier, listed] = [culprits.slice(0, -WRITES_LISTED), culprits.slice(-WRITES_LISTED)];
+  const label = name === undefined ? nameScope(scope) : `${name} in ${nameScope(scope)}`;
+  const [earlier, listed] = [causes.slice(0, -MAX_LISTED_WRITES), causes.slice(-MAX_LISTED_WRITES)];
   const reasons = await store.readReasons(listed.flatMap(({ tick }) => tick ?? []));
-  const how = ({ tick = 0 }: Culprit) => (emergencies.has(tick) ? ' in an emergency' : '');
-  const writes = listed.map((one) => {
-    const { verb, by, atMs, tick } = one;
+  const getEmergencySuffix = ({ tick = 0 }: DriftCause) => (emergencies.has(tick) ? ' in an emergency' : '');
+  const writes = listed.map((cause) => {
+    const { verb, by, atMs, tick } = cause;
     if (tick === undefined) return verb;
     return [
       verb,
-      how(one),
+      getEmergencySuffix(cause),
       by === undefined ? '' : ` by ${by}`,
       atMs === undefined ? '' : ` at ${viewTime(atMs)}`,
       ` (clock ${tick}${describeEmergency(emergencies.get(tick))})`,
       reasons.has(tick) ? `: ${reasons.get(tick)}` : '',
     ].join('');
   });
-  const authors = new Set(earlier.map((one) => `${one.by ?? 'an unknown user'}${how(one)}`));
-  const counted = `changed ${quantity(earlier.length, 'time')} by ${[...authors].join(', ')}`;
-  return `${what} was ${[...(earlier.length > 0 ? [counted] : []), ...writes].join('; then ')}`;
+  const authors = new Set(
+    earlier.map((cause) => `${cause.by ?? 'an unknown user'}${getEmergencySuffix(cause)}`),
+  );
+  const earlierSummary = `changed ${quantity(earlier.length, 'time')} by ${[...authors].join(', ')}`;
+  return `${label} was ${[...(earlier.length > 0 ? [earlierSummary] : []), ...writes].join('; then ')}`;
 }

@@ -9,37 +9,37 @@ import { nameSecret } from './origins.ts';
 
 type Store = Pick<EstateStore, 'listVersions' | 'wasApplied'>;
 
-const VERSIONS_SEARCHED = 20;
+const MAX_VERSIONS_SEARCHED = 20;
 
 /** Notes each `!secret` that stands for a secret which an apply has replaced since the last pull. */
 export async function noteKeptReplacements(
   store: Store,
   { estate, filed, head: { seen }, notes, findSupplier }: Comparison,
 ): Promise<void> {
-  for (const [place, file] of filed.pillars) {
-    const pillar = estate.pillars.get(place)?.pillar;
+  for (const [key, file] of filed.pillars) {
+    const pillar = estate.pillars.get(key)?.pillar;
     if (!pillar?.isSecret || pillar.tick <= seen) continue;
-    const kept = markersIn(file.form).filter(({ tag }) => tag === '!secret');
-    if (kept.length === 0) continue;
-    const page = { after: pillar.tick + 1, limit: VERSIONS_SEARCHED, newestFirst: true };
+    const secretMarkers = markersIn(file.form).filter(({ tag }) => tag === '!secret');
+    if (secretMarkers.length === 0) continue;
+    const page = { after: pillar.tick + 1, limit: MAX_VERSIONS_SEARCHED, newestFirst: true };
     const versions = await store.listVersions(pillar.pid, page);
-    for (const at of kept) {
-      const current = idAt(versions[0], at);
-      const i = versions.findIndex((one) => idAt(one, at) !== current);
-      const [earlier, write] = [idAt(versions[i], at), versions[i - 1]];
+    for (const marker of secretMarkers) {
+      const current = findSealedId(versions[0], marker);
+      const i = versions.findIndex((version) => findSealedId(version, marker) !== current);
+      const [earlier, write] = [findSealedId(versions[i], marker), versions[i - 1]];
       if (current === undefined || earlier === undefined || write?.op !== 'update') continue;
       if (write.tick <= seen || !(await store.wasApplied(write.tick))) continue;
-      const when = `at ${viewTime(write.updatedAtMs)} (clock ${write.tick})`;
+      const timestamp = `at ${viewTime(write.updatedAtMs)} (clock ${write.tick})`;
       const supplier = await findSupplier(write, current);
       const from = supplier === undefined ? '' : ` from ${supplier.tokens[0].sub}`;
       notes.push(
-        `${nameSecret(file, at.path)} keeps the newer secret${from}, which an apply stored ${when}. To bring back the one that it replaced, write "!sealed ${earlier}" instead of !secret. To confirm the newer one, write "!sealed ${current}".`,
+        `${nameSecret(file, marker.path)} keeps the newer secret${from}, which an apply stored ${timestamp}. To bring back the one that it replaced, write "!sealed ${earlier}" instead of !secret. To confirm the newer one, write "!sealed ${current}".`,
       );
     }
   }
 }
 
-function idAt(version: PillarVersion | undefined, { path }: FoundMarker): string | undefined {
+function findSealedId(version: PillarVersion | undefined, { path }: FoundMarker): string | undefined {
   if (version === undefined || version.purged) return undefined;
-  return sealedIds(version).find((one) => writePath(one.path) === writePath(path))?.id;
+  return sealedIds(version).find((sealed) => writePath(sealed.path) === writePath(path))?.id;
 }

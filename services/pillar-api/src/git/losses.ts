@@ -12,28 +12,29 @@ import { suggestEntry } from './suggest-move.ts';
 
 // Keeps an apply from losing data unless estate.yaml allows it. Changes to that file go through review too.
 
-const MAY_BE_MOVED = 'If it was renamed or moved, list it under "moved" instead, which keeps its value';
+const MOVED_HINT = 'If it was renamed or moved, list it under "moved" instead, which keeps its value';
 
 export function checkDeletions({ head, moves, differences, problems }: Comparison): void {
-  const most = head.max_deletions ?? DEFAULT_MAX_DELETIONS;
-  const count = differences.reduce((sum, one) => sum + deletionsOf(one, moves), 0);
-  if (count <= most) return;
+  const maxDeletions = head.max_deletions ?? DEFAULT_MAX_DELETIONS;
+  const count = differences.reduce((sum, difference) => sum + countDeletions(difference, moves), 0);
+  if (count <= maxDeletions) return;
   const collections = differences.filter(({ planned }) => planned.kind === 'collection');
-  const [gone, ...others] = collections.filter(({ after }) => after === undefined);
-  const [added, ...more] = collections.filter(({ before }) => before === undefined);
-  const mayBeRenamed = gone && added && others.length + more.length + moves.collections.size === 0;
-  const hint = mayBeRenamed
-    ? `. ${nameScope(gone.scope)} is deleted. ${suggestEntry(nameScope(gone.scope), nameScope(added.scope))}`
+  const [deleted, ...otherDeleted] = collections.filter(({ after }) => after === undefined);
+  const [added, ...otherAdded] = collections.filter(({ before }) => before === undefined);
+  const looksRenamed =
+    deleted && added && otherDeleted.length + otherAdded.length + moves.collections.size === 0;
+  const hint = looksRenamed
+    ? `. ${nameScope(deleted.scope)} is deleted. ${suggestEntry(nameScope(deleted.scope), nameScope(added.scope))}`
     : '';
-  const detail = `the plan has ${quantity(count, 'deletion')}, but max_deletions is ${most}; if this is intended, raise it in estate.yaml${hint}`;
+  const detail = `the plan has ${quantity(count, 'deletion')}, but max_deletions is ${maxDeletions}; if this is intended, raise it in estate.yaml${hint}`;
   problems.push({ code: 'deletions', detail });
 }
 
 /** A renamed collection is deleted and created again, but that loses neither it nor its schemas and members. */
-function deletionsOf({ scope, planned, before, after }: Difference, { collections }: Moves): number {
+function countDeletions({ scope, planned, before, after }: Difference, { collections }: Moves): number {
   if (planned.kind === 'minion') {
-    const kept = (after as string[]).flatMap((id) => [id, collections.get(id)]);
-    return ((before ?? []) as string[]).filter((id) => !kept.includes(id)).length;
+    const keptIds = (after as string[]).flatMap((id) => [id, collections.get(id)]);
+    return ((before ?? []) as string[]).filter((id) => !keptIds.includes(id)).length;
   }
   const isRenamed = scope.kind === 'collection' && [...collections.values()].includes(scope.id);
   return after === undefined && (planned.kind === 'pillar' || !isRenamed) ? 1 : 0;
@@ -49,40 +50,43 @@ export function checkSecrets(
   movedByHand: ReadonlySet<PillarRecord | undefined>,
 ): void {
   const { head, differences, problems, notes, secrets, suggester } = comparison;
-  const keptOf = new Map<string, Set<string>>();
+  const keptIdsByPid = new Map<string, Set<string>>();
   for (const origin of differences.flatMap(({ origins = [] }) => origins)) {
     if (origin.op !== 'keep') secrets.push({ op: origin.op, detail: origin.detail });
     const { at, marker, source } = origin;
     if (at.tag === '!generate' && !keepsValue(marker, at.marker)) continue;
-    keptOf.set(source.pid, (keptOf.get(source.pid) ?? new Set<string>()).add(idOf(marker)));
+    keptIdsByPid.set(source.pid, (keptIdsByPid.get(source.pid) ?? new Set<string>()).add(idOf(marker)));
   }
   const unused = new Set(head.drop_generated);
   for (const { scope, pillar, line, stored, movedFrom, after, origins = [] } of differences) {
     const recipes = secretsIn(after).filter(({ tag }) => tag === '!generate');
-    for (const { path } of recipes.filter((one) => !origins.some(({ at }) => isSamePath(at, one))))
+    for (const { path } of recipes.filter((recipe) => !origins.some(({ at }) => isSamePath(at, recipe))))
       unused.delete(writeReference(pillar?.name ?? '', path));
     if (stored === undefined) continue;
     const place = { scope: movedFrom ?? scope, name: stored.name };
-    for (const lost of secretsIn(secretOutline(stored))) {
-      const kept = origins.find(({ op, marker }) => op === 'keep' && idOf(marker) === idOf(lost.marker));
-      if (movedFrom && pillar && kept && keptOf.get(stored.pid)?.has(idOf(lost.marker))) {
-        const to = nameSecret({ scope, name: pillar.name }, kept.at.path);
-        secrets.push({ op: 'move', detail: `${nameSecret(place, lost.path)} moves to ${to}.` });
+    for (const oldSecret of secretsIn(secretOutline(stored))) {
+      const keptOrigin = origins.find(
+        ({ op, marker }) => op === 'keep' && idOf(marker) === idOf(oldSecret.marker),
+      );
+      if (movedFrom && pillar && keptOrigin && keptIdsByPid.get(stored.pid)?.has(idOf(oldSecret.marker))) {
+        const to = nameSecret({ scope, name: pillar.name }, keptOrigin.at.path);
+        secrets.push({ op: 'move', detail: `${nameSecret(place, oldSecret.path)} moves to ${to}.` });
       }
-      if (keptOf.get(stored.pid)?.has(idOf(lost.marker)) || isReplaced(lost, origins)) continue;
-      const named = writeReference(stored.name, lost.path);
-      if (lost.tag === '!generate') unused.delete(named);
-      if (lost.tag !== '!generate' || head.drop_generated?.includes(named)) {
-        secrets.push({ op: 'remove', detail: nameSecret(place, lost.path) });
+      if (keptIdsByPid.get(stored.pid)?.has(idOf(oldSecret.marker)) || isReplaced(oldSecret, origins))
+        continue;
+      const reference = writeReference(stored.name, oldSecret.path);
+      if (oldSecret.tag === '!generate') unused.delete(reference);
+      if (oldSecret.tag !== '!generate' || head.drop_generated?.includes(reference)) {
+        secrets.push({ op: 'remove', detail: nameSecret(place, oldSecret.path) });
         continue;
       }
       if (movedByHand.has(stored)) continue;
-      const isRegenerated = recipes.some((one) => isSamePath(one, lost));
+      const isRegenerated = recipes.some((recipe) => isSamePath(recipe, oldSecret));
       const suggestion = isRegenerated
         ? undefined
-        : (suggester.forLost({ ...lost, ...place }) ?? MAY_BE_MOVED);
-      const detail = `${nameScope(place.scope)}: the generated value ${named} would be ${isRegenerated ? 'regenerated' : 'dropped'}; if this is intended, list its path under drop_generated in estate.yaml`;
-      const field = writePath(lost.path);
+        : (suggester.forLost({ ...oldSecret, ...place }) ?? MOVED_HINT);
+      const detail = `${nameScope(place.scope)}: the generated value ${reference} would be ${isRegenerated ? 'regenerated' : 'dropped'}; if this is intended, list its path under drop_generated in estate.yaml`;
+      const field = writePath(oldSecret.path);
       problems.push({
         code: 'generated',
         line,
@@ -100,9 +104,9 @@ function isSamePath(a: FoundMarker, b: FoundMarker): boolean {
 }
 
 /** The notice about the new secret already says that it replaces this one. */
-function isReplaced(lost: FoundMarker, origins: readonly Origin[]): boolean {
-  if (lost.tag !== '!sealed' || isInList(lost.path)) return false;
-  return origins.some(({ op, at }) => op !== 'keep' && at.tag === '!sealed' && isSamePath(at, lost));
+function isReplaced(oldSecret: FoundMarker, origins: readonly Origin[]): boolean {
+  if (oldSecret.tag !== '!sealed' || isInList(oldSecret.path)) return false;
+  return origins.some(({ op, at }) => op !== 'keep' && at.tag === '!sealed' && isSamePath(at, oldSecret));
 }
 
 /**
@@ -115,9 +119,13 @@ export async function checkUnseenSecrets(
 ): Promise<void> {
   const countStored = (form: Value = null) =>
     markersIn(form).filter(({ tag }) => tag === '!secret' || tag === '!sealed').length;
-  for (const { scope, pillar, line, hidden, before, after, stored: found } of differences) {
+  for (const { scope, pillar, line, hidden, before, after, stored: storedPillar } of differences) {
     if (pillar === undefined || !hidden?.[0] || countStored(after) >= countStored(before)) continue;
-    if (found === undefined || (await store.getVersionBefore(found.pid, seen + 1)) !== undefined) continue;
+    if (
+      storedPillar === undefined ||
+      (await store.getVersionBefore(storedPillar.pid, seen + 1)) !== undefined
+    )
+      continue;
     const detail = `${nameScope(scope)}: the hidden pillar ${writeReference(pillar.name)} has a secret that has not been pulled yet`;
     problems.push({ code: 'drift', line, detail });
   }

@@ -22,7 +22,7 @@ export type Moves = {
 };
 
 type Entry = { from: MovedSide; to: MovedSide; text: string };
-type Parts = { estate: OwnedEstate; filed: Filed; problems: Plan['problems']; notes: string[] };
+type MoveContext = { estate: OwnedEstate; filed: Filed; problems: Plan['problems']; notes: string[] };
 /** Whether each side of an entry is stored, and whether the files have it. */
 type Sides = Record<'from' | 'to', { isStored: boolean; isFiled: boolean }>;
 
@@ -37,28 +37,28 @@ export function indexFiles(records: readonly Lined[]): Filed {
   };
 }
 
-export function resolveMoves(parts: Parts, { moved = [] }: FilesHead): Moves {
+export function resolveMoves(context: MoveContext, { moved = [] }: FilesHead): Moves {
   const moves: Moves = { collections: new Map(), pillars: new Map(), fields: new Map() };
   const claimed = new Set<string>();
-  const entries = [...new Map(moved.map((one) => [`${one.from} to ${one.to}`, one]))].map(
+  const entries = [...new Map(moved.map((entry) => [`${entry.from} to ${entry.to}`, entry]))].map(
     ([text, { from, to }]) => ({ from: parseMovedSide(from), to: parseMovedSide(to), text }) as Entry,
   );
-  const applies = (entry: Entry, sides: Sides) => isActive(parts, claimed, entry, sides);
+  const applies = (entry: Entry, sides: Sides) => isActive(context, claimed, entry, sides);
   // A pillar's own entry overrides its collection's, and a field's entry must know where its pillars end up.
   const byKind = Object.groupBy(entries, ({ from, to }) => {
     if (from.target === undefined) return 'collection';
     return from.target.keys.length + (to.target?.keys.length ?? 0) === 0 ? 'pillar' : 'field';
   });
-  for (const entry of byKind.pillar ?? []) movePillar(parts, moves, entry, applies);
-  for (const entry of byKind.collection ?? []) moveCollection(parts, moves, entry, applies);
-  for (const entry of byKind.field ?? []) moveField(parts, moves, entry, applies);
+  for (const entry of byKind.pillar ?? []) movePillar(context, moves, entry, applies);
+  for (const entry of byKind.collection ?? []) moveCollection(context, moves, entry, applies);
+  for (const entry of byKind.field ?? []) moveField(context, moves, entry, applies);
   return moves;
 }
 
-type Applies = (entry: Entry, sides: Sides) => boolean;
+type EntryFilter = (entry: Entry, sides: Sides) => boolean;
 
 function isActive(
-  { problems, notes }: Parts,
+  { problems, notes }: MoveContext,
   claimed: Set<string>,
   entry: Entry,
   { from, to }: Sides,
@@ -81,42 +81,47 @@ function isActive(
   const isClaimed = sides.some((side) => claimed.has(side));
   for (const side of sides) claimed.add(side);
   if (!from.isFiled && !isClaimed) return true;
-  const why = isClaimed
+  const reason = isClaimed
     ? 'another entry has the same source or destination'
     : 'the files still have the source';
-  problems.push({ code: 'invalid', detail: `cannot move ${entry.text}, because ${why}` });
+  problems.push({ code: 'invalid', detail: `cannot move ${entry.text}, because ${reason}` });
   return false;
 }
 
-function placeOfSide({ scope, target }: MovedSide): string {
+function toSideKey({ scope, target }: MovedSide): string {
   return `${scope}\n${target?.name}`;
 }
 
-function movePillar({ estate, filed }: Parts, moves: Moves, entry: Entry, applies: Applies): void {
-  const [from, to] = [placeOfSide(entry.from), placeOfSide(entry.to)];
-  const sideOf = (place: string) => ({
-    isStored: estate.pillars.has(place),
-    isFiled: filed.pillars.has(place),
+function movePillar({ estate, filed }: MoveContext, moves: Moves, entry: Entry, applies: EntryFilter): void {
+  const [from, to] = [toSideKey(entry.from), toSideKey(entry.to)];
+  const getSide = (key: string) => ({
+    isStored: estate.pillars.has(key),
+    isFiled: filed.pillars.has(key),
   });
-  if (applies(entry, { from: sideOf(from), to: sideOf(to) }))
+  if (applies(entry, { from: getSide(from), to: getSide(to) }))
     moves.pillars.set(to, estate.pillars.get(from) as OwnedPillar);
 }
 
-function moveCollection({ estate, filed, notes }: Parts, moves: Moves, entry: Entry, applies: Applies): void {
-  const idOf = ({ scope }: MovedSide) => scope.slice('collection '.length);
-  const [from, to] = [idOf(entry.from), idOf(entry.to)];
-  const sideOf = (id: string) => ({
+function moveCollection(
+  { estate, filed, notes }: MoveContext,
+  moves: Moves,
+  entry: Entry,
+  applies: EntryFilter,
+): void {
+  const getCollectionId = ({ scope }: MovedSide) => scope.slice('collection '.length);
+  const [from, to] = [getCollectionId(entry.from), getCollectionId(entry.to)];
+  const getSide = (id: string) => ({
     isStored: ownsCollection(estate, id),
     isFiled: filed.collections.has(id),
   });
-  if (!applies(entry, { from: sideOf(from), to: sideOf(to) })) return;
+  if (!applies(entry, { from: getSide(from), to: getSide(to) })) return;
   moves.collections.set(to, from);
   notes.push(describeRename(from, to));
   const taken = new Set(moves.pillars.values());
-  for (const one of estate.pillars.values()) {
-    const place = placeOf({ kind: 'collection', id: to }, one.pillar.name);
-    const isFree = filed.pillars.has(place) && !moves.pillars.has(place) && !taken.has(one);
-    if (isFree && nameScope(one.scope) === entry.from.scope) moves.pillars.set(place, one);
+  for (const owned of estate.pillars.values()) {
+    const key = placeOf({ kind: 'collection', id: to }, owned.pillar.name);
+    const isFree = filed.pillars.has(key) && !moves.pillars.has(key) && !taken.has(owned);
+    if (isFree && nameScope(owned.scope) === entry.from.scope) moves.pillars.set(key, owned);
   }
 }
 
@@ -129,19 +134,20 @@ function ownsCollection(estate: OwnedEstate, id: string): boolean {
 }
 
 /** Plain fields need no entry, so a field counts as present only if it holds a secret. */
-function moveField({ estate, filed }: Parts, moves: Moves, entry: Entry, applies: Applies): void {
+function moveField({ estate, filed }: MoveContext, moves: Moves, entry: Entry, applies: EntryFilter): void {
   const [from, to] = [entry.from.target, entry.to.target] as [Reference, Reference];
-  const place = placeOfSide(entry.to);
-  const source = estate.pillars.get(placeOfSide(entry.from));
-  const sourcePlace = [...moves.pillars].find(([, one]) => one === source)?.[0] ?? placeOfSide(entry.from);
-  const holds = (outline: Value = null, { keys }: Reference) =>
+  const key = toSideKey(entry.to);
+  const source = estate.pillars.get(toSideKey(entry.from));
+  const sourceKey =
+    [...moves.pillars].find(([, candidate]) => candidate === source)?.[0] ?? toSideKey(entry.from);
+  const hasSecret = (outline: Value = null, { keys }: Reference) =>
     secretsIn(findField(outline, keys)?.value).length > 0;
-  const sideOf = (stored: OwnedPillar | undefined, at: string, field: Reference) => ({
-    isStored: holds(secretOutline(stored?.pillar), field),
-    isFiled: holds(filed.pillars.get(at)?.form, field),
+  const getSide = (stored: OwnedPillar | undefined, pillarKey: string, field: Reference) => ({
+    isStored: hasSecret(secretOutline(stored?.pillar), field),
+    isFiled: hasSecret(filed.pillars.get(pillarKey)?.form, field),
   });
-  const target = moves.pillars.get(place) ?? estate.pillars.get(place);
-  if (!applies(entry, { from: sideOf(source, sourcePlace, from), to: sideOf(target, place, to) })) return;
+  const target = moves.pillars.get(key) ?? estate.pillars.get(key);
+  if (!applies(entry, { from: getSide(source, sourceKey, from), to: getSide(target, key, to) })) return;
   const move = { source: source as OwnedPillar, from: from.keys, to: to.keys };
-  moves.fields.set(place, [...(moves.fields.get(place) ?? []), move]);
+  moves.fields.set(key, [...(moves.fields.get(key) ?? []), move]);
 }

@@ -12,9 +12,9 @@ import type { Comparison, Difference } from './comparison.ts';
 import { nameSecret } from './origins.ts';
 import { asEditor, jobsMayApply, withRights } from './rights.ts';
 
-type Need = NonNullable<PlanOutcome['needs']>[number];
+type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
 
-const MOST_NEEDS = 20;
+const MAX_NEEDS = 20;
 const BEYOND_EDITOR: readonly [Permission, (denial: Error) => string][] = [
   ['pillar:salt-control', () => ' controls Salt, so it needs the permission pillar:salt-control'],
   ['secret:reveal', ({ message }) => `: ${message}`],
@@ -25,32 +25,37 @@ const BEYOND_EDITOR: readonly [Permission, (denial: Error) => string][] = [
  * @param applier the caller, with the permissions that their own apply would have
  */
 export async function findNeeds(
-  parts: PlaceParts,
+  deps: PlaceParts,
   applier: Principal,
   differences: readonly Difference[],
-): Promise<Need[]> {
-  const needs: Need[] = [];
-  const add = (permission: Permission, isMissing: boolean, why: string) => {
+): Promise<RequiredPermission[]> {
+  const needs: RequiredPermission[] = [];
+  const add = (permission: Permission, isMissing: boolean, reason: string) => {
     const advice = isMissing ? ' You do not have it, so someone else must apply these files.' : '';
-    needs.push({ permission, missing: isMissing, detail: `${why}.${advice}` });
+    needs.push({ permission, missing: isMissing, detail: `${reason}.${advice}` });
   };
   if (differences.length > 0 && !applier.access.whole.has('pillar:write'))
     add('pillar:write', true, 'An apply needs the permission pillar:write for the whole estate');
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
-  if (moves.length > 0) needs.push(needOfMoves(moves.some(({ waits }) => waits)));
+  if (moves.length > 0) needs.push(buildMoveRequirement(moves.some(({ waits }) => waits)));
 
   const editor = asEditor(applier);
   for (const { scope, pillar, planned, assembly } of differences) {
-    if (pillar === undefined || needs.length >= MOST_NEEDS) continue;
+    if (pillar === undefined || needs.length >= MAX_NEEDS) continue;
     const record = { ...recordOf(planned), isRestored: false, deferred: assembly?.move?.step };
-    const deny = (principal: Principal) => findDenial(() => requireRights(parts, principal, 'git', record));
-    if ((await deny(editor)) === undefined) continue;
-    const where = nameSecret({ scope, name: pillar.name }, []);
+    const findDenialFor = (principal: Principal) =>
+      findDenial(() => requireRights(deps, principal, 'git', record));
+    if ((await findDenialFor(editor)) === undefined) continue;
+    const location = nameSecret({ scope, name: pillar.name }, []);
     for (const [permission, explain] of BEYOND_EDITOR) {
-      const others = PERMISSIONS.filter((one) => one !== permission);
-      const denial = await deny(withRights(editor, others));
+      const otherPermissions = PERMISSIONS.filter((other) => other !== permission);
+      const denial = await findDenialFor(withRights(editor, otherPermissions));
       if (denial === undefined) continue;
-      add(permission, (await deny(withRights(applier, others))) !== undefined, where + explain(denial));
+      add(
+        permission,
+        (await findDenialFor(withRights(applier, otherPermissions))) !== undefined,
+        location + explain(denial),
+      );
     }
   }
   return needs;
@@ -61,29 +66,29 @@ export async function findNeeds(
  * finish every move by itself, and otherwise its proposal needs an extra approval.
  */
 export function foreseeApprovals(
-  held: readonly ProtectionRecord[],
+  protections: readonly ProtectionRecord[],
   { identity }: Principal,
   repository: RepositoryRecord | undefined,
   { differences, notes }: Pick<Comparison, 'differences' | 'notes'>,
 ): ProtectionRecord[] {
-  if (!jobsMayApply(repository)) return [...held];
+  if (!jobsMayApply(repository)) return [...protections];
   const isJob = identity?.kind === 'ci';
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
-  const jobWaits = moves.some(({ waits, step }) =>
+  const jobNeedsProposal = moves.some(({ waits, step }) =>
     isJob ? waits : step.sources.length > 0 || !jobsMayApply(repository, 'secret:reveal'),
   );
-  if (jobWaits && !isJob && held.length > 0)
+  if (jobNeedsProposal && !isJob && protections.length > 0)
     notes.push('CI cannot finish a move, so its apply would become a proposal that needs one more approval.');
-  return held.map((one) => {
-    if (one.via === repository?.id && !jobWaits) return one;
-    return { ...one, via: undefined, approvals: one.approvals + (isJob ? 1 : 0) };
+  return protections.map((protection) => {
+    if (protection.via === repository?.id && !jobNeedsProposal) return protection;
+    return { ...protection, via: undefined, approvals: protection.approvals + (isJob ? 1 : 0) };
   });
 }
 
-function needOfMoves(waits: boolean): Need {
-  const advice = waits
+function buildMoveRequirement(needsProposal: boolean): RequiredPermission {
+  const advice = needsProposal
     ? ' Your apply will become a proposal (exit code 9), which a person with that permission must apply.'
     : '';
   const detail = `Moving a secret needs the permission secret:reveal for the whole estate.${advice}`;
-  return { permission: 'secret:reveal', missing: waits, detail };
+  return { permission: 'secret:reveal', missing: needsProposal, detail };
 }

@@ -40,7 +40,7 @@ export type AuthorCheck = (
 
 export type OfferedSecrets = (place: PillarPlace, id: string) => Promise<OfferedSecret | undefined>;
 
-const MOST_OFFERED = 100;
+const MAX_OFFERED = 100;
 
 /** Returns undefined unless the write only supplies new secrets to one pillar. */
 export async function findOffer(store: Store, mutations: readonly Mutation[]): Promise<Offer | undefined> {
@@ -52,10 +52,10 @@ export async function findOffer(store: Store, mutations: readonly Mutation[]): P
   const seals = 'purgesHistory' in mutation && mutation.purgesHistory;
   if (source === undefined || seals || deferredOf(mutation)) return undefined;
   if (base !== undefined && isWholeSecret(base) !== isWholeSecret(source)) return undefined;
-  const stored = new Set(sealedIds(base).map(({ id }) => id));
+  const storedIds = new Set(sealedIds(base).map(({ id }) => id));
   const fields = sealedIds(source)
-    .filter(({ id }) => !stored.has(id))
-    .slice(0, MOST_OFFERED)
+    .filter(({ id }) => !storedIds.has(id))
+    .slice(0, MAX_OFFERED)
     .map(({ id, path }) => ({ id, path: writePath(path) }));
   return fields.length === 0 ? undefined : { pillarenv: source.pillarenv, name: source.name, fields };
 }
@@ -63,13 +63,13 @@ export async function findOffer(store: Store, mutations: readonly Mutation[]): P
 export function createOfferedSecrets(
   store: Store,
   estate: OwnedEstate,
-  mayStillWrite: AuthorCheck,
+  canStillWrite: AuthorCheck,
 ): OfferedSecrets {
-  let open: Proposal[] | undefined;
+  let openProposals: Proposal[] | undefined;
   return async (place, id) => {
     const { pillarenv, name } = place;
-    open ??= await readOpenProposals(store);
-    const proposal = open.find(
+    openProposals ??= await readOpenProposals(store);
+    const proposal = openProposals.find(
       ({ sealed, expiresAtMs }) =>
         sealed?.pillarenv === pillarenv &&
         sealed.name === name &&
@@ -89,7 +89,7 @@ export function createOfferedSecrets(
     return {
       proposal: proposal.id,
       author: proposal.author,
-      isAuthorized: await mayStillWrite(proposal, place),
+      isAuthorized: await canStillWrite(proposal, place),
       source,
       base,
       newPid: isNew ? source.pid : undefined,

@@ -53,17 +53,19 @@ export async function readOwnedEstate(
   owns: readonly RepositoryScope[],
 ): Promise<OwnedEstate> {
   await using view = await store.openView();
-  const byId = <R extends { id: string }>(pages: (readonly R[])[]) =>
+  const indexById = <R extends { id: string }>(pages: (readonly R[])[]) =>
     new Map(pages.flat().map((record) => [record.id, record]));
-  const collections = byId(await Array.fromAsync(view.pages('collections')));
-  const masters = byId(await Array.fromAsync(view.pages('masters')));
+  const collections = indexById(await Array.fromAsync(view.pages('collections')));
+  const masters = indexById(await Array.fromAsync(view.pages('masters')));
   const isOwned = createOwnership(owns, collections.values());
   const minions = new Map<string, MinionRecord>();
   if (ownsAll(owns) || namedIn(owns, 'master').length > 0)
     for await (const page of view.pages('minions'))
       for (const minion of page) if (isOwned(scopeOfMinion(minion))) minions.set(keyOf(minion), minion);
-  const all = await Array.fromAsync(view.pages('schemas'));
-  const schemas = byId(all.map((page) => page.filter((schema) => isOwned(scopeOfSchema(schema)))));
+  const schemaPages = await Array.fromAsync(view.pages('schemas'));
+  const schemas = indexById(
+    schemaPages.map((page) => page.filter((schema) => isOwned(scopeOfSchema(schema)))),
+  );
   const estate = { clock: view.clock, owns, isOwned, collections, masters, minions, schemas };
   return { ...estate, pillars: await readPillars(view, estate) };
 }
@@ -78,7 +80,7 @@ async function readPillars(view: EstateView, fleet: Fleet): Promise<OwnedEstate[
   const pillars = new Map<string, OwnedPillar>();
   for await (const page of ownsAll(fleet.owns) ? view.pages('pillars') : pickOwned(view, fleet)) {
     for (const pillar of page) {
-      const scope = scopeOfPillar(pillar, fleet);
+      const scope = findPillarScope(pillar, fleet);
       if (scope !== undefined && readOutline(pillar.value)?.generated !== true)
         pillars.set(placeOf(scope, pillar.name), { scope, pillar });
     }
@@ -102,7 +104,7 @@ async function* pickOwned(view: EstateView, { owns, isOwned, collections, minion
  * Returns undefined for a pillar that no file can hold: one that belongs to a task, or was adopted into a scope that
  * reaches no minion.
  */
-function scopeOfPillar({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fleet): FileScope | undefined {
+function findPillarScope({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fleet): FileScope | undefined {
   const env = parseEnv(pillarenv);
   if (env.kind === 'plain' && tgtType === 'root' && tgtId === ROOT_TGT_ID)
     return { kind: 'env', id: env.name };
@@ -113,6 +115,6 @@ function scopeOfPillar({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fleet
 }
 
 export function tooManyRecords(): ColonnadeError {
-  const why = `these scopes have more than ${LIMITS.importRecords} records`;
-  return new ColonnadeError('too_large', `${why}; create a repository with fewer scopes`);
+  const reason = `these scopes have more than ${LIMITS.importRecords} records`;
+  return new ColonnadeError('too_large', `${reason}; create a repository with fewer scopes`);
 }

@@ -9,12 +9,12 @@ import { createOwnership } from './ownership.ts';
 type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'>;
 type Warning = NonNullable<PlanOutcome['warnings']>[number];
 
-const MOST_CHECKED = 100;
+const MAX_CHECKED = 100;
 
-/** Warns once for each repository that owns a changed pillar. Only the first `MOST_CHECKED` changes are checked. */
+/** Warns once for each repository that owns a changed pillar. Only the first `MAX_CHECKED` changes are checked. */
 export async function warnOfDrift(store: Store, pillars: readonly PillarChange[]): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
-  for (const { before, after } of pillars.slice(0, MOST_CHECKED)) {
+  for (const { before, after } of pillars.slice(0, MAX_CHECKED)) {
     const [pillar, owner] = [after ?? before, await findOwner(store, { before, after })];
     if (pillar === undefined || owner === undefined || warnings.has(owner)) continue;
     const { pillarenv, name } = pillar;
@@ -26,10 +26,12 @@ export async function warnOfDrift(store: Store, pillars: readonly PillarChange[]
 
 /** Finds the repository whose files no longer match. Files don't show secret values, and may omit hidden pillars. */
 export async function findOwner(store: Store, { before, after }: PillarChange): Promise<string | undefined> {
-  const sides = [before, after].filter((one) => one !== undefined).filter((one) => !pillarForm(one).hidden);
-  const [one, other] = sides;
-  const isSamePlace = one?.pillarenv === other?.pillarenv && one?.name === other?.name;
-  if (one && other && isSamePlace && valuesIdentical(pillarForm(one).form, pillarForm(other).form))
+  const sides = [before, after]
+    .filter((pillar) => pillar !== undefined)
+    .filter((pillar) => !pillarForm(pillar).hidden);
+  const [first, second] = sides;
+  const isSamePlace = first?.pillarenv === second?.pillarenv && first?.name === second?.name;
+  if (first && second && isSamePlace && valuesIdentical(pillarForm(first).form, pillarForm(second).form))
     return undefined;
   const repositories = await store.listRepositories();
   if (repositories.length === 0) return undefined;

@@ -26,8 +26,13 @@ export function parentsOf(collections: Iterable<CollectionRecord>): Parents {
 /** Returns a collection and its ancestors. Files may describe a cycle, so it stops one level past the depth limit. */
 export function branchOf(parents: Parents, id: string): string[] {
   const branch: string[] = [];
-  let at: string | undefined = id;
-  for (; at !== undefined && branch.length <= LIMITS.collectionDepth; at = parents.get(at)) branch.push(at);
+  let currentId: string | undefined = id;
+  for (
+    ;
+    currentId !== undefined && branch.length <= LIMITS.collectionDepth;
+    currentId = parents.get(currentId)
+  )
+    branch.push(currentId);
   return branch;
 }
 
@@ -40,11 +45,11 @@ export function createOwnership(
   const parents = parentsOf(collections);
   const envs = new Set(namedIn(owns, 'env'));
   const masters = new Set(namedIn(owns, 'master'));
-  const tops = new Set(namedIn(owns, 'collection'));
+  const roots = new Set(namedIn(owns, 'collection'));
   return (scope) => {
     if (scope.kind === 'env') return envs.has(scope.id);
     if (scope.kind === 'minion') return masters.has(scope.master);
-    return branchOf(parents, scope.id).some((id) => tops.has(id));
+    return branchOf(parents, scope.id).some((id) => roots.has(id));
   };
 }
 
@@ -54,24 +59,25 @@ export function createOwnership(
  */
 export function refuseOverlap(
   repository: Owner,
-  all: readonly Owner[],
+  repositories: readonly Owner[],
   collections: readonly CollectionRecord[],
 ): void {
-  const reaches = (one: Owner, other: Owner) =>
-    ownsAll(one.owns) || samplesOf(other.owns).some(createOwnership(one.owns, collections));
-  const other = all.find(
-    (one) => one.id !== repository.id && (reaches(one, repository) || reaches(repository, one)),
+  const reaches = (owner: Owner, other: Owner) =>
+    ownsAll(owner.owns) || listSampleScopes(other.owns).some(createOwnership(owner.owns, collections));
+  const other = repositories.find(
+    (candidate) =>
+      candidate.id !== repository.id && (reaches(candidate, repository) || reaches(repository, candidate)),
   );
   if (other === undefined) return;
-  const why = `the scopes of the repositories ${repository.id} and ${other.id} overlap`;
+  const reason = `the scopes of the repositories ${repository.id} and ${other.id} overlap`;
   throw new ColonnadeError(
     'conflict',
-    `${why}; give each scope to one of them with "colonnade repository set"`,
+    `${reason}; give each scope to one of them with "colonnade repository set"`,
   );
 }
 
 /** Returns one representative file scope for each scope that a repository owns. */
-function samplesOf(owns: readonly RepositoryScope[]): FileScope[] {
+function listSampleScopes(owns: readonly RepositoryScope[]): FileScope[] {
   return [
     ...namedIn(owns, 'env').map((id) => ({ kind: 'env', id }) as const),
     ...namedIn(owns, 'collection').map((id) => ({ kind: 'collection', id }) as const),

@@ -30,45 +30,49 @@ export type PastSecret = {
   outlivedMinion: boolean;
 };
 
-/** Returns a function that searches one pillar's history. `found` is the pillar at that place now. */
+/** Returns a function that searches one pillar's history. `existing` is the pillar at that place now. */
 export type PastSecrets = (
   file: FileOf<'pillar'>,
   place: PillarPlace,
-  found: PillarRecord | undefined,
-) => (at: FoundMarker) => Promise<PastSecret | 'purged' | undefined>;
+  existing: PillarRecord | undefined,
+) => (fileMarker: FoundMarker) => Promise<PastSecret | 'purged' | undefined>;
 
-const VERSIONS_SEARCHED = 200;
-const PIDS_AT_ONCE = 500;
+const MAX_VERSIONS_SEARCHED = 200;
+const PIDS_PER_PAGE = 500;
 
 export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecrets {
   const deletions = new Map<string, Map<string, VersionMark>>();
-  let live: Set<string> | undefined;
+  let liveIds: Set<string> | undefined;
 
   /** Returns the versions of the pillar that is or last was at a place, newest first. */
-  async function readVersions({ pillarenv, name }: PillarPlace, found: PillarRecord | undefined) {
-    if (found === undefined && !deletions.has(pillarenv))
+  async function readVersions({ pillarenv, name }: PillarPlace, existing: PillarRecord | undefined) {
+    if (existing === undefined && !deletions.has(pillarenv))
       deletions.set(pillarenv, await readDeletions(store, pillarenv, estate.clock.tick));
-    const { pid, tick = 0 } = found ?? deletions.get(pillarenv)?.get(name) ?? {};
+    const { pid, tick = 0 } = existing ?? deletions.get(pillarenv)?.get(name) ?? {};
     if (pid === undefined) return [];
-    return await store.listVersions(pid, { after: tick + 1, limit: VERSIONS_SEARCHED, newestFirst: true });
+    return await store.listVersions(pid, {
+      after: tick + 1,
+      limit: MAX_VERSIONS_SEARCHED,
+      newestFirst: true,
+    });
   }
 
-  return (file, place, found) => {
+  return (file, place, existing) => {
     let versions: readonly PillarVersion[] | undefined;
-    return async (at) => {
-      versions ??= await readVersions(place, found);
+    return async (fileMarker) => {
+      versions ??= await readVersions(place, existing);
       // A secret that went on to another place has not been removed, and may have a newer value there.
-      const later = new Set<string>();
+      const laterIds = new Set<string>();
       for (const [i, source] of versions.entries()) {
         if (source.name !== place.name || source.pillarenv !== place.pillarenv) return undefined;
         if (source.purged) return 'purged';
         if (source.op === 'delete') continue;
-        const [marker, removal] = [findInPlace(source, file, at), versions[i - 1]];
+        const [marker, removal] = [findInPlace(source, file, fileMarker), versions[i - 1]];
         if (marker !== undefined && removal !== undefined) {
-          live ??= new Set([...estate.pillars.values()].flatMap(({ pillar }) => idsIn(pillar)));
-          if (later.has(idOf(marker)) || live.has(idOf(marker))) return undefined;
+          liveIds ??= new Set([...estate.pillars.values()].flatMap(({ pillar }) => listSecretIds(pillar)));
+          if (laterIds.has(idOf(marker)) || liveIds.has(idOf(marker))) return undefined;
           const isOurs =
-            found === undefined
+            existing === undefined
               ? await wasOwned(store, estate, file.scope, removal.tick)
               : !(await wasForeign(store, estate, file.scope, source.tick));
           if (!isOurs) return undefined;
@@ -76,14 +80,14 @@ export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecret
           const outlivedMinion = await wasDeletedSince(store, file.scope, source.tick);
           return { marker, source, removal, newestTick: versions[0]?.tick ?? 0, wasApplied, outlivedMinion };
         }
-        for (const id of idsIn(source)) later.add(id);
+        for (const id of listSecretIds(source)) laterIds.add(id);
       }
       return undefined;
     };
   };
 }
 
-function idsIn(pillar: PillarRecord): string[] {
+function listSecretIds(pillar: PillarRecord): string[] {
   return secretsIn(secretOutline(pillar)).map(({ marker }) => idOf(marker));
 }
 
@@ -98,7 +102,7 @@ async function readDeletions(store: Store, pillarenv: string, at: number): Promi
   const deletions = new Map<string, VersionMark>();
   let after: string | undefined;
   do {
-    const page = await store.readScopePage(pillarenv, { pids: undefined, at, after, limit: PIDS_AT_ONCE });
+    const page = await store.readScopePage(pillarenv, { pids: undefined, at, after, limit: PIDS_PER_PAGE });
     for (const last of new Map(page.marks.map((mark) => [mark.pid, mark])).values()) {
       const isLatest = last.tick > (deletions.get(last.name)?.tick ?? 0);
       if (last.op === 'delete' && last.pillarenv === pillarenv && isLatest) deletions.set(last.name, last);
@@ -145,10 +149,10 @@ async function wasOwned(
   tick: number,
 ): Promise<boolean> {
   if (scope.kind !== 'collection' || ownsAll(owns)) return true;
-  const tops = namedIn(owns, 'collection');
+  const roots = namedIn(owns, 'collection');
   let id: string | undefined = scope.id;
   for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {
-    if (tops.includes(id)) return true;
+    if (roots.includes(id)) return true;
     id = (await store.readStates('collections', id)).findLast(({ record }) => record.tick < tick)?.record
       .parentId;
   }

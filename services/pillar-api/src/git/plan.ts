@@ -60,31 +60,31 @@ export type FilesPlan = {
   previewed?: { change: Change; outcome: Outcome; renames: string[] | undefined };
 };
 
-const MOST_RENAMES = 100;
-const MOST_WARNINGS = 100;
+const MAX_RENAMES = 100;
+const MAX_WARNINGS = 100;
 
 /**
  * Compares files with the scopes that they own, without writing anything. Rejections are listed in the report's
  * `problems`.
  * @throws ColonnadeError `conflict` (overlapping repositories) | `too_large` | `unavailable`
  */
-export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPlan> {
-  const { store } = parts.estate;
-  const { repository } = ask;
+export async function planFiles(deps: PlanParts, options: PlanAsk): Promise<FilesPlan> {
+  const { store } = deps.estate;
+  const { repository } = options;
   const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
   // Moving a collection can put one repository's tree under another's.
   if (repository) refuseOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
-  const problems = [...findStale(estate, ask), ...findDuplicates(ask.records)];
-  const applier = applierOf(ask);
+  const problems = [...findStale(estate, options), ...findDuplicates(options.records)];
+  const applier = getApplier(options);
   const warnings: MergeWarning[] = [];
-  const comparison = startComparison(parts, ask, estate, { problems, warnings, applier });
+  const comparison = startComparison(deps, options, estate, { problems, warnings, applier });
   // A diff of stale files would be meaningless.
   if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [] };
 
-  const steps = await compareAll(parts, comparison, ask);
-  await checkAuthorities(parts, comparison);
+  const steps = await compareAll(deps, comparison, options);
+  await checkAuthorities(deps, comparison);
   const isValid = problems.length === 0;
-  const subjects = comparison.differences.flatMap(withFormerPlace);
+  const subjects = comparison.differences.flatMap(withPreviousLocation);
   const movedByHand = new Set<PillarRecord | undefined>();
   for await (const { subject, detail, wasMoved } of findDrift(store, estate, comparison.baseline, subjects)) {
     problems.push({ code: 'drift', line: subject.line, detail });
@@ -96,11 +96,11 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   checkSecrets(comparison, movedByHand);
   if (problems.some(({ code }) => code === 'drift'))
     comparison.notes.push('To keep the manual changes, run "colonnade pull" and commit.');
-  noteUnlistedEnvs(comparison);
+  addUnlistedEnvNotes(comparison);
 
   if (!isValid) return { report: reportPlan(comparison), estate, steps };
   const mutations = steps.map(({ planned }) => planned.change as ImportChange);
-  const { actor, principal, signal } = ask;
+  const { actor, principal, signal } = options;
   const change: Change = {
     door: 'git',
     actor,
@@ -110,46 +110,46 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
     showsEffects: true,
     signal,
   };
-  const outcome = await parts.estate.preview(change);
-  problems.push(...outcome.faults.flatMap((fault) => problemsOf(fault, outcome)));
+  const outcome = await deps.estate.preview(change);
+  problems.push(...outcome.faults.flatMap((problem) => toPlanProblems(problem, outcome)));
   const { effects } = outcome;
-  const held = foreseeApprovals(outcome.held, applier, repository, comparison);
-  const needs = await findNeeds({ store, references: parts.references }, applier, comparison.differences);
-  const shown = viewOutcome(effects, {
+  const protections = foreseeApprovals(outcome.held, applier, repository, comparison);
+  const needs = await findNeeds({ store, references: deps.references }, applier, comparison.differences);
+  const outcomeView = viewOutcome(effects, {
     ...outcome,
-    warnings: [...warnings, ...outcome.warnings].slice(0, MOST_WARNINGS),
+    warnings: [...warnings, ...outcome.warnings].slice(0, MAX_WARNINGS),
   });
-  const facts = { ...shown, needs: needs.length > 0 ? needs : undefined };
-  const report = reportPlan(comparison, effects, held, facts);
+  const planOutcome = { ...outcomeView, needs: needs.length > 0 ? needs : undefined };
+  const report = reportPlan(comparison, effects, protections, planOutcome);
   const renames = [...comparison.moves.collections].map(([to, from]) => describeRename(from, to));
   const previewed = {
     change,
     outcome,
-    renames: renames.length > 0 ? renames.slice(0, MOST_RENAMES) : undefined,
+    renames: renames.length > 0 ? renames.slice(0, MAX_RENAMES) : undefined,
   };
   return { report, estate, steps, previewed };
 }
 
 /** Returns the caller with the permissions that their own apply would have. A CI job plans with those already. */
-function applierOf({ principal, actor }: PlanAsk): Principal {
+function getApplier({ principal, actor }: PlanAsk): Principal {
   return principal.identity?.kind === 'ci' ? principal : (actor.request?.principal ?? principal);
 }
 
 function startComparison(
-  parts: PlanParts,
+  deps: PlanParts,
   { head, records, repository, principal, actor }: PlanAsk,
   estate: OwnedEstate,
   { problems, warnings, applier }: { problems: Problem[]; warnings: MergeWarning[]; applier: Principal },
 ): Comparison {
-  const { store } = parts.estate;
-  const filed = indexFiles(records);
-  const start = { estate, head, filed, problems, notes: [] };
-  const moves = resolveMoves(start, head);
+  const { store } = deps.estate;
+  const fileIndex = indexFiles(records);
+  const moveContext = { estate, head, filed: fileIndex, problems, notes: [] };
+  const moves = resolveMoves(moveContext, head);
   return {
-    ...start,
+    ...moveContext,
     baseline: baselineOf(repository, head.seen),
     moves,
-    planning: planningOf(parts, estate, { actor, principal }, warnings),
+    planning: createPlanningContext(deps, estate, { actor, principal }, warnings),
     mover: {
       mayPlace: applier.access.whole.has('secret:reveal'),
       // crypto-kms knows only the caller's own roles, and not what a repository allows its jobs.
@@ -157,23 +157,23 @@ function startComparison(
     },
     pastSecrets: createPastSecrets(store, estate),
     findSupplier: createSupplierSearch(store),
-    offeredSecrets: createOfferedSecrets(store, estate, parts.mayStillWrite),
-    suggester: createMoveSuggester(estate, filed, moves),
+    offeredSecrets: createOfferedSecrets(store, estate, deps.mayStillWrite),
+    suggester: createMoveSuggester(estate, fileIndex, moves),
     differences: [],
     secrets: [],
   };
 }
 
 /** A moved pillar may have drifted in the place that it leaves, too. */
-function withFormerPlace(difference: Difference): Difference[] {
+function withPreviousLocation(difference: Difference): Difference[] {
   const { movedFrom, stored } = difference;
   return movedFrom ? [{ ...difference, scope: movedFrom, pillar: stored }, difference] : [difference];
 }
 
-function problemsOf({ check, detail }: Fault, { effects }: Outcome): Problem[] {
+function toPlanProblems({ check, detail }: Fault, { effects }: Outcome): Problem[] {
   if (check === 'deletion') return [{ code: 'deletions', detail }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
-  return (effects?.misfits ?? []).map((misfit) => ({ code: 'schema', detail: describeMisfit(misfit) }));
+  return (effects?.misfits ?? []).map((violation) => ({ code: 'schema', detail: describeMisfit(violation) }));
 }
 
 async function compareAll(
@@ -181,12 +181,16 @@ async function compareAll(
   comparison: Comparison,
   { records, repository, principal }: PlanAsk,
 ) {
-  const ofKind = <K extends Lined['record']['kind']>(kind: K) =>
-    records.filter((one): one is Lined<FileOf<K>> => one.record.kind === kind);
-  const tree = await compareCollections(comparison, ofKind('collection'), repository?.owner ?? principal.sub);
-  await compareMinions(comparison, ofKind('minion'), tree);
-  await comparePillars(comparison, store, ofKind('pillar'), tree);
-  await compareSchemas(comparison, ofKind('schema'), tree);
+  const filterByKind = <K extends Lined['record']['kind']>(kind: K) =>
+    records.filter((entry): entry is Lined<FileOf<K>> => entry.record.kind === kind);
+  const tree = await compareCollections(
+    comparison,
+    filterByKind('collection'),
+    repository?.owner ?? principal.sub,
+  );
+  await compareMinions(comparison, filterByKind('minion'), tree);
+  await comparePillars(comparison, store, filterByKind('pillar'), tree);
+  await compareSchemas(comparison, filterByKind('schema'), tree);
   await deleteCollections(comparison, store, tree);
   return comparison.differences.map(
     ({ line = 0, planned, assembly, origins }): FileStep => ({ line, planned, assembly, origins }),
@@ -194,7 +198,7 @@ async function compareAll(
 }
 
 /** Gives the import planners the same snapshot as the comparison, so that they expect the same ticks. */
-function planningOf(
+function createPlanningContext(
   { estate: { store, checkRecord }, schemas, subscriptions }: PlanParts,
   estate: OwnedEstate,
   { actor, principal }: Pick<PlanAsk, 'actor' | 'principal'>,
@@ -233,16 +237,18 @@ function planningOf(
 }
 
 function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Problem[] {
-  const stale = (detail: string): Problem[] => [{ code: 'stale', detail }];
+  const toStaleProblems = (detail: string): Problem[] => [{ code: 'stale', detail }];
   if (head.seen > clock.tick)
-    return stale(
+    return toStaleProblems(
       `seen is ${head.seen}, but the estate's clock is ${clock.tick}: the files were pulled from another estate`,
     );
   if (repository === undefined) return [];
   if (head.seen < repository.ownsSince)
-    return stale(`the repository's scopes were assigned after the last pull; run "colonnade pull" first`);
+    return toStaleProblems(
+      `the repository's scopes were assigned after the last pull; run "colonnade pull" first`,
+    );
   if (head.after === repository.appliedCommit) return [];
-  return stale(
+  return toStaleProblems(
     `the repository has applied ${repository.appliedCommit ?? 'no commit'}, not ${head.after ?? 'none'}; plan again`,
   );
 }
@@ -250,7 +256,7 @@ function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Probl
 function findDuplicates(records: readonly Lined[]): Problem[] {
   const seen = new Set<string>();
   return records.flatMap(({ line, record }): Problem[] => {
-    const key = identityOf(record);
+    const key = getRecordKey(record);
     if (seen.has(key))
       return [{ code: 'invalid', line, detail: `${key.replace(/\n+/u, ': ')} is defined twice` }];
     seen.add(key);
@@ -258,7 +264,7 @@ function findDuplicates(records: readonly Lined[]): Problem[] {
   });
 }
 
-function identityOf(record: Lined['record']): string {
+function getRecordKey(record: Lined['record']): string {
   if (record.kind === 'pillar') return placeOf(record.scope, record.name);
   if (record.kind === 'schema') return placeOf(record.scope, `\nthe schema of ${record.name}`);
   return nameScope(record.kind === 'minion' ? scopeOfMinion(record) : record);
@@ -275,11 +281,11 @@ async function checkAuthorities({ kms, newCall }: PlanParts, comparison: Compari
   }
 }
 
-function noteUnlistedEnvs({ estate, differences, notes }: Comparison): void {
-  const listed = new Set(['base', ...[...estate.masters.values()].flatMap(({ envs }) => envs)]);
+function addUnlistedEnvNotes({ estate, differences, notes }: Comparison): void {
+  const listedEnvs = new Set(['base', ...[...estate.masters.values()].flatMap(({ envs }) => envs)]);
   const changed = differences.flatMap(({ scope, after }) =>
     scope.kind === 'env' && after !== undefined ? scope.id : [],
   );
-  for (const env of new Set(changed).difference(listed))
+  for (const env of new Set(changed).difference(listedEnvs))
     notes.push(`No master lists the environment ${env}, so no minion gets its pillars.`);
 }

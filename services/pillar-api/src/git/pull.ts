@@ -19,14 +19,14 @@ export async function pullFiles(
   seen: number | undefined,
 ): Promise<string[]> {
   const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
-  const records = recordsOf(estate);
+  const records = toFileRecords(estate);
   if (records.length >= LIMITS.importRecords) throw tooManyRecords();
   const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));
   const head = { kind: 'head', records: records.length, seen: estate.clock.tick, drifted } as const;
   return [head, ...records].map((record) => `${encodeOrdered(zFileRecord, record)}\n`);
 }
 
-function recordsOf({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): FileRecord[] {
+function toFileRecords({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): FileRecord[] {
   return [
     ...[...collections.values()].filter(({ id }) => isOwned({ kind: 'collection', id })).map(collectionFile),
     ...[...minions.values()]
@@ -39,12 +39,13 @@ function recordsOf({ collections, minions, pillars, schemas, isOwned }: OwnedEst
             collections: [...namedCollections(minion)],
           }) satisfies FileRecord,
       )
-      .filter(({ collections: named }) => named.length > 0),
+      .filter(({ collections: memberships }) => memberships.length > 0),
     ...[...pillars.values()].map(
       ({ scope, pillar }) => ({ kind: 'pillar', scope, name: pillar.name, ...pillarForm(pillar) }) as const,
     ),
     ...[...schemas.values()].map(
-      (one) => ({ kind: 'schema', scope: scopeOfSchema(one), name: one.name, ...demandsOf(one) }) as const,
+      (schema) =>
+        ({ kind: 'schema', scope: scopeOfSchema(schema), name: schema.name, ...demandsOf(schema) }) as const,
     ),
   ];
 }

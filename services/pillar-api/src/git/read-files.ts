@@ -16,20 +16,21 @@ export type SentFiles = { head: FilesHead; readRest(): Promise<Lined[]> };
 
 /** @throws ColonnadeError `unprocessable` | `too_large`, as does `readRest` */
 export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<SentFiles> {
-  const all = readValid(limited(stream));
-  const { value: first } = await all.next();
-  if (first?.record.kind !== 'head') throw refuse('the first record must have kind "head"');
+  const entries = readValid(limitSize(stream));
+  const { value: first } = await entries.next();
+  if (first?.record.kind !== 'head') throw createInvalidBodyError('the first record must have kind "head"');
   const head = first.record;
   return {
     head,
     async readRest() {
       const records: Lined[] = [];
-      for await (const { line, record } of all) {
-        if (record.kind === 'head') throw refuse(`line ${line}: only the first record may have kind "head"`);
+      for await (const { line, record } of entries) {
+        if (record.kind === 'head')
+          throw createInvalidBodyError(`line ${line}: only the first record may have kind "head"`);
         records.push({ line, record });
       }
       if (records.length === head.records) return records;
-      throw refuse(
+      throw createInvalidBodyError(
         `the head record declares ${quantity(head.records, 'record')}, but the request has ${records.length}`,
       );
     },
@@ -39,14 +40,14 @@ export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<Sent
 async function* readValid(
   stream: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Lined<FileRecord | FilesHead>, undefined> {
-  for await (const read of readRecords(stream, 'json', zFileRecord)) {
-    if ('fault' in read) throw refuse(`line ${read.line}: ${read.fault.message}`);
-    yield { line: read.line, record: read.record };
+  for await (const result of readRecords(stream, 'json', zFileRecord)) {
+    if ('fault' in result) throw createInvalidBodyError(`line ${result.line}: ${result.fault.message}`);
+    yield { line: result.line, record: result.record };
   }
 }
 
 /** Limits the body size. All records stay in memory, because an apply may have to plan again. */
-async function* limited(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* limitSize(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const chunk of stream) {
     bytes += chunk.byteLength;
@@ -59,6 +60,6 @@ async function* limited(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
   }
 }
 
-function refuse(why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', why);
+function createInvalidBodyError(reason: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', reason);
 }

@@ -8,10 +8,10 @@ import { isInList } from './file-form.ts';
 export type Replaced = Pick<ChangeRow, 'path' | 'before' | 'after'>;
 
 /** Finds the secret fields that were replaced or rotated between two stored values. Their file forms don't differ. */
-export function findReplacedSecrets(name: string, was: Value, is: Value): Replaced[] {
-  const [old, fresh] = [readOutline(was), readOutline(is)];
-  if (old === undefined || fresh === undefined) return [];
-  return [...findDifferences(old.value, fresh.value, isMarker)].flatMap(
+export function findReplacedSecrets(name: string, previousValue: Value, currentValue: Value): Replaced[] {
+  const [previous, current] = [readOutline(previousValue), readOutline(currentValue)];
+  if (previous === undefined || current === undefined) return [];
+  return [...findDifferences(previous.value, current.value, isMarker)].flatMap(
     ({ steps, before, after }): Replaced[] => {
       if (!isMarker(before) || !isMarker(after)) return [];
       const path = writeReference(name, steps);

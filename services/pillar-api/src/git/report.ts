@@ -15,52 +15,58 @@ import { isWithheld } from '../effects/tally.ts';
 import { changeRows, moveRow, opOf, separateMoves, showRows } from './change-rows.ts';
 import type { Comparison, Difference } from './comparison.ts';
 
-const PROBLEMS = 100;
+const MAX_LISTED_ITEMS = 100;
 
 export function reportPlan(
   comparison: Comparison,
   effects?: Effects,
-  held: readonly ProtectionRecord[] = [],
+  protections: readonly ProtectionRecord[] = [],
   outcome?: Partial<PlanOutcome>,
 ): Plan {
   const { estate, differences, problems, notes } = comparison;
-  const count = (op: ChangeRow['op']) => differences.filter((one) => opOf(one) === op).length;
+  const count = (op: ChangeRow['op']) => differences.filter((difference) => opOf(difference) === op).length;
   const changes = differences.map(({ planned }) => orderedText(fingerprintOf(planned)));
-  const shown = showRows(differences.flatMap(rowsOf));
+  const limitedRows = showRows(differences.flatMap(buildRows));
   return {
     clock: estate.clock.tick,
-    digest: digestOf(changes, effects, held),
+    digest: digestOf(changes, effects, protections),
     counts: { created: count('create'), updated: count('update'), deleted: count('delete') },
-    ...shown,
-    ...separateMoves(shown.changes),
-    problems: problems.slice(0, PROBLEMS).map(({ field: _, ...problem }) => problem),
-    problems_more: Math.max(0, problems.length - PROBLEMS),
-    notes: notes.slice(0, PROBLEMS),
+    ...limitedRows,
+    ...separateMoves(limitedRows.changes),
+    problems: problems.slice(0, MAX_LISTED_ITEMS).map(({ field: _, ...problem }) => problem),
+    problems_more: Math.max(0, problems.length - MAX_LISTED_ITEMS),
+    notes: notes.slice(0, MAX_LISTED_ITEMS),
     protections:
-      held.length === 0 ? undefined : held.map(({ id, approvals, via }) => ({ id, approvals, via })),
+      protections.length === 0
+        ? undefined
+        : protections.map(({ id, approvals, via }) => ({ id, approvals, via })),
     effects,
-    outcome: outcomeOf(comparison, outcome),
+    outcome: buildPlanOutcome(comparison, outcome),
   };
 }
 
-function outcomeOf({ problems, secrets }: Comparison, more?: Partial<PlanOutcome>): Plan['outcome'] {
-  const fields = problems.slice(0, PROBLEMS).map(({ field = '' }) => field);
+function buildPlanOutcome(
+  { problems, secrets }: Comparison,
+  outcome?: Partial<PlanOutcome>,
+): Plan['outcome'] {
+  const fields = problems.slice(0, MAX_LISTED_ITEMS).map(({ field = '' }) => field);
   const hasFields = fields.some((field) => field !== '');
-  if (more === undefined && !hasFields) return undefined;
+  if (outcome === undefined && !hasFields) return undefined;
   // If a record was rejected, it is unknown whether the secrets that it names stay.
-  const listed = more
+  const sortedSecrets = outcome
     ? secrets.toSorted((a, b) => Number(b.op === 'remove') - Number(a.op === 'remove'))
     : [];
   return {
     coverage: [],
-    ...more,
-    secrets: listed.length > 0 ? listed.slice(0, PROBLEMS) : undefined,
-    secrets_more: listed.length > PROBLEMS ? listed.length - PROBLEMS : undefined,
+    ...outcome,
+    secrets: sortedSecrets.length > 0 ? sortedSecrets.slice(0, MAX_LISTED_ITEMS) : undefined,
+    secrets_more:
+      sortedSecrets.length > MAX_LISTED_ITEMS ? sortedSecrets.length - MAX_LISTED_ITEMS : undefined,
     problem_fields: hasFields ? fields : undefined,
   };
 }
 
-function rowsOf(difference: Difference): ProposalRow[] {
+function buildRows(difference: Difference): ProposalRow[] {
   const { pillar, schema, planned, before, after, hidden, stored, movedFrom } = difference;
   const [{ kind }, scope] = [planned, nameScope(difference.scope)];
   const compared = { kind, scope, name: (pillar ?? schema)?.name, before, after, hidden };
@@ -76,17 +82,21 @@ function rowsOf(difference: Difference): ProposalRow[] {
 export function digestOf(
   changes: readonly string[],
   effects: Effects | undefined,
-  held: readonly ProtectionRecord[],
+  protections: readonly ProtectionRecord[],
 ): string {
   // Leave out the rows that 0.4.0 didn't have, so that its digest still confirms the same plan.
-  const ofValues = (effects?.changes ?? []).filter((row) => row.path !== COLLECTIONS_KEY && !isWithheld(row));
-  const rows = ofValues.map(({ path, env, before, after, secret }) => {
+  const valueChanges = (effects?.changes ?? []).filter(
+    (row) => row.path !== COLLECTIONS_KEY && !isWithheld(row),
+  );
+  const rows = valueChanges.map(({ path, env, before, after, secret }) => {
     const fields = Object.entries({ path, env, before, after, secret });
     return orderedText(objectOf(fields.filter((field): field is [string, Value] => field[1] !== undefined)));
   });
   return createHash('sha256')
     .update(
-      [...changes.toSorted(), '', ...rows.sort(), ...held.map(({ id, tick }) => `${id}@${tick}`)].join('\n'),
+      [...changes.toSorted(), '', ...rows.sort(), ...protections.map(({ id, tick }) => `${id}@${tick}`)].join(
+        '\n',
+      ),
     )
     .digest('hex');
 }

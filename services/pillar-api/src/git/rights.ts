@@ -8,17 +8,17 @@ import { requirePermission } from '../auth/rights.ts';
  * The permissions that a repository can give its CI jobs. crypto-kms knows nothing of them, so `secret:reveal` lets a
  * job place secrets but not read them.
  */
-const ALLOWED: Readonly<Record<RepositoryTrust['allow'][number], Permission>> = {
+const JOB_PERMISSIONS: Readonly<Record<RepositoryTrust['allow'][number], Permission>> = {
   'salt-control': 'pillar:salt-control',
   'secret-refs': 'secret:reveal',
 };
 
-function trustOf({ sub, identity }: Principal, repository: RepositoryRecord | undefined) {
+function findTrust({ sub, identity }: Principal, repository: RepositoryRecord | undefined) {
   return identity?.kind === 'ci' ? repository?.trusts.find(({ ci }) => sub === CI_PREFIX + ci) : undefined;
 }
 
 export function isTrustedToApply(principal: Principal, repository: RepositoryRecord): boolean {
-  return trustOf(principal, repository)?.may === 'apply';
+  return findTrust(principal, repository)?.may === 'apply';
 }
 
 /**
@@ -26,7 +26,7 @@ export function isTrustedToApply(principal: Principal, repository: RepositoryRec
  * @throws ColonnadeError `forbidden`
  */
 export function requireReading(principal: Principal, repository: RepositoryRecord | undefined): void {
-  if (trustOf(principal, repository) === undefined) requireOwn(principal, 'estate:read', 'plan');
+  if (findTrust(principal, repository) === undefined) requireOwnPermission(principal, 'estate:read', 'plan');
 }
 
 /**
@@ -37,8 +37,8 @@ export function requireReading(principal: Principal, repository: RepositoryRecor
 export function asPlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
   requireReading(principal, repository);
   const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
-  const isJob = trustOf(principal, repository) !== undefined && appliers.length > 0;
-  return withRights(principal, isJob ? rightsOfJobs(appliers) : permissionsOf(['admin']));
+  const isJob = findTrust(principal, repository) !== undefined && appliers.length > 0;
+  return withRights(principal, isJob ? listJobPermissions(appliers) : permissionsOf(['admin']));
 }
 
 /**
@@ -46,22 +46,24 @@ export function asPlanner(principal: Principal, repository: RepositoryRecord | u
  * @throws ColonnadeError `forbidden`
  */
 export function asApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
-  const trust = trustOf(principal, repository);
-  if (trust?.may === 'apply') return withRights(principal, rightsOfJobs([trust]));
+  const trust = findTrust(principal, repository);
+  if (trust?.may === 'apply') return withRights(principal, listJobPermissions([trust]));
   // Don't suggest trusting this rule to apply, because pull requests probably sign in with it.
   if (trust !== undefined && !principal.access.whole.has('pillar:write'))
     throw new ColonnadeError(
       'forbidden',
       `the repository "${repository?.id}" allows ${principal.sub} only to plan: sign in with the rule for the main branch`,
     );
-  requireOwn(principal, 'pillar:write', 'apply');
+  requireOwnPermission(principal, 'pillar:write', 'apply');
   return withRights(principal, []);
 }
 
 /** Whether any of the repository's CI jobs may apply, and with this permission if one is given. */
 export function jobsMayApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
   const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
-  return appliers.length > 0 && (permission === undefined || rightsOfJobs(appliers).includes(permission));
+  return (
+    appliers.length > 0 && (permission === undefined || listJobPermissions(appliers).includes(permission))
+  );
 }
 
 /** Returns the caller with only an editor's permissions. */
@@ -70,25 +72,36 @@ export function asEditor(principal: Principal): Principal {
   return withRights({ ...principal, access }, permissionsOf(['editor']));
 }
 
-function requireOwn({ access, identity, sub }: Principal, permission: Permission, what: string): void {
+function requireOwnPermission(
+  { access, identity, sub }: Principal,
+  permission: Permission,
+  action: string,
+): void {
   if (identity?.kind !== 'ci') requirePermission(access.whole, permission);
   if (access.whole.has(permission)) return;
-  const how = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${what}`;
+  const command = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${action}`;
   throw new ColonnadeError(
     'forbidden',
-    `the repository doesn't exist, or doesn't allow ${sub} to ${what}; an admin can allow it with: ${how}`,
+    `the repository doesn't exist, or doesn't allow ${sub} to ${action}; an admin can allow it with: ${command}`,
   );
 }
 
-function rightsOfJobs(trusts: readonly RepositoryTrust[]): Permission[] {
-  return [...permissionsOf(['editor']), ...trusts.flatMap(({ allow }) => allow.map((one) => ALLOWED[one]))];
+function listJobPermissions(trusts: readonly RepositoryTrust[]): Permission[] {
+  return [
+    ...permissionsOf(['editor']),
+    ...trusts.flatMap(({ allow }) => allow.map((allowance) => JOB_PERMISSIONS[allowance])),
+  ];
 }
 
 /**
  * Adds permissions to the caller. They always include `collection:assign-owner`, because files don't name owners and
  * new collections belong to the repository's owner.
  */
-export function withRights(principal: Principal, more: Iterable<Permission>): Principal {
-  const whole = new Set<Permission>([...principal.access.whole, ...more, 'collection:assign-owner']);
-  return { ...principal, permissions: whole, access: { ...principal.access, whole } };
+export function withRights(principal: Principal, extraPermissions: Iterable<Permission>): Principal {
+  const permissions = new Set<Permission>([
+    ...principal.access.whole,
+    ...extraPermissions,
+    'collection:assign-owner',
+  ]);
+  return { ...principal, permissions, access: { ...principal.access, whole: permissions } };
 }

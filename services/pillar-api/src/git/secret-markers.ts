@@ -56,19 +56,24 @@ export function standsFor({ tag, marker }: FoundMarker, stored: Value | undefine
 export function findInPlace(
   version: PillarDraft,
   { form, hidden }: FileOf<'pillar'>,
-  at: FoundMarker,
+  fileMarker: FoundMarker,
 ): ValueObject | undefined {
   if (readOutline(version.value)?.hidden && !hidden) return undefined;
   const outline = secretOutline(version);
-  const isListedRecipe = at.tag === '!generate' && isInList(at.path);
-  const stored = isListedRecipe ? fieldAt(outline, at.path) : matchOutlines(outline, form)(at);
-  if (!standsFor(at, stored)) return undefined;
+  const isListedRecipe = fileMarker.tag === '!generate' && isInList(fileMarker.path);
+  const stored = isListedRecipe
+    ? fieldAt(outline, fileMarker.path)
+    : matchOutlines(outline, form)(fileMarker);
+  if (!standsFor(fileMarker, stored)) return undefined;
   if (!isListedRecipe) return stored;
   // A recipe has no ID in the file, and a new item must not inherit the password of one that had its position.
-  const item = at.path.slice(0, at.path.findLastIndex((step) => typeof step === 'number') + 1);
+  const itemPath = fileMarker.path.slice(
+    0,
+    fileMarker.path.findLastIndex((step) => typeof step === 'number') + 1,
+  );
   const isSameItem = valuesIdentical(
-    withoutState(fieldAt(outline, item) ?? null),
-    fieldAt(form, item) ?? null,
+    withoutState(fieldAt(outline, itemPath) ?? null),
+    fieldAt(form, itemPath) ?? null,
   );
   return isSameItem ? stored : undefined;
 }

@@ -6,34 +6,34 @@ import { placeOf } from './owned-estate.ts';
 import { secretsIn } from './secret-markers.ts';
 import { createMoveSuggester, type Spot } from './suggest-move.ts';
 
-const scopeOf = (id: string) => ({ kind: 'collection', id }) as const;
+const toScope = (id: string) => ({ kind: 'collection', id }) as const;
 const sealed = (digit: string) => ({ '!sealed': digit.repeat(12) });
-const KEPT = { '!secret': null };
+const STORED_SECRET = { '!secret': null };
 
 test('a renamed field and a renamed collection each get their own entry, even if their pillars are alike', () => {
   const stored: Record<string, Value> = { shop: { pw: sealed('a') }, staging: { pw: sealed('b') } };
-  const files: Record<string, Value> = { shop: { password: KEPT }, stage: { pw: KEPT } };
-  const indexOf = (outlines: Record<string, Value>, entryOf: (outline: Value) => object) => ({
+  const files: Record<string, Value> = { shop: { password: STORED_SECRET }, stage: { pw: STORED_SECRET } };
+  const buildIndex = (outlines: Record<string, Value>, toEntry: (outline: Value) => object) => ({
     collections: new Set(Object.keys(outlines)),
     pillars: new Map(
       Object.entries(outlines).map(([id, outline]) => [
-        placeOf(scopeOf(id), 'db'),
-        { scope: scopeOf(id), ...entryOf(outline) },
+        placeOf(toScope(id), 'db'),
+        { scope: toScope(id), ...toEntry(outline) },
       ]),
     ),
   });
-  const estate = indexOf(stored, (value) => ({
+  const estate = buildIndex(stored, (value) => ({
     pillar: {
       name: 'db',
       isSecret: true,
       value: joinOutline({ $enc: { ct_b64: 'x' } }, { value, hidden: false }),
     },
   }));
-  const filed = indexOf(files, (form) => ({ name: 'db', form }));
+  const fileIndex = buildIndex(files, (form) => ({ name: 'db', form }));
   const moves = { collections: new Map(), pillars: new Map(), fields: new Map() };
-  const suggester = createMoveSuggester(estate as never, filed as never, moves);
+  const suggester = createMoveSuggester(estate as never, fileIndex as never, moves);
   const suggest = (id: string) =>
-    suggester.forNew({ ...secretsIn(files[id])[0], scope: scopeOf(id), name: 'db' } as Spot) ?? '';
+    suggester.forNew({ ...secretsIn(files[id])[0], scope: toScope(id), name: 'db' } as Spot) ?? '';
   assert.match(suggest('shop'), /from: "collection shop db:pw", to: "collection shop db:password"/u);
   assert.match(suggest('stage'), /from: "collection staging", to: "collection stage"/u);
 });

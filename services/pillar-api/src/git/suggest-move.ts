@@ -12,47 +12,47 @@ import { fieldAt, idOf, secretsIn } from './secret-markers.ts';
 export type Spot = FoundMarker & { scope: FileScope; name: string };
 
 /** Each function returns a sentence with the entry, or undefined if no single secret is the likely counterpart. */
-export type MoveSuggester = Record<'forNew' | 'forLost', (spot: Spot) => string | undefined>;
+export type MoveSuggester = Record<'forNew' | 'forLost', (secret: Spot) => string | undefined>;
 
 /** A plan lists no more problems than this, and each suggestion compares all candidates. */
-const MOST_SUGGESTIONS = 100;
+const MAX_SUGGESTIONS = 100;
 
 export function suggestEntry(from: string, to: string): string {
   const entry = `{from: ${JSON.stringify(from)}, to: ${JSON.stringify(to)}}`;
   return `If it was renamed or moved, add this to the list under "moved" in estate.yaml: ${entry}`;
 }
 
-export function createMoveSuggester(estate: OwnedEstate, filed: Filed, moves: Moves): MoveSuggester {
-  let left = MOST_SUGGESTIONS;
+export function createMoveSuggester(estate: OwnedEstate, fileIndex: Filed, moves: Moves): MoveSuggester {
+  let remaining = MAX_SUGGESTIONS;
   let lost: Spot[] | undefined;
   let added: Spot[] | undefined;
   // A pillar that already has an entry is compared across its move, so that its secrets don't compete for a match.
-  const stored = (place: string) =>
-    secretOutline((moves.pillars.get(place) ?? estate.pillars.get(place))?.pillar);
-  const destinations = new Map([...moves.pillars].map(([place, { pillar }]) => [pillar.pid, place]));
+  const getStoredOutline = (key: string) =>
+    secretOutline((moves.pillars.get(key) ?? estate.pillars.get(key))?.pillar);
+  const destinations = new Map([...moves.pillars].map(([key, { pillar }]) => [pillar.pid, key]));
   const listLost = () =>
-    [...estate.pillars].flatMap(([place, { scope, pillar }]) =>
+    [...estate.pillars].flatMap(([key, { scope, pillar }]) =>
       findUnmatched(
         scope,
         pillar.name,
         secretOutline(pillar),
-        filed.pillars.get(destinations.get(pillar.pid) ?? place)?.form,
+        fileIndex.pillars.get(destinations.get(pillar.pid) ?? key)?.form,
       ),
     );
   const listAdded = () =>
-    [...filed.pillars].flatMap(([place, { scope, name, form }]) =>
-      findUnmatched(scope, name, form, stored(place)),
+    [...fileIndex.pillars].flatMap(([key, { scope, name, form }]) =>
+      findUnmatched(scope, name, form, getStoredOutline(key)),
     );
 
-  const mayBeRenamed = (from: FileScope, to: FileScope) =>
+  const looksRenamed = (from: FileScope, to: FileScope) =>
     from.kind === 'collection' &&
     to.kind === 'collection' &&
-    !filed.collections.has(from.id) &&
+    !fileIndex.collections.has(from.id) &&
     !estate.collections.has(to.id);
 
   /** A shared scope counts most, because renaming a field is more common than moving it to another scope. */
-  function likeness(from: Spot, to: Spot): number {
-    const isSameScope = nameScope(from.scope) === nameScope(to.scope) || mayBeRenamed(from.scope, to.scope);
+  function scoreSimilarity(from: Spot, to: Spot): number {
+    const isSameScope = nameScope(from.scope) === nameScope(to.scope) || looksRenamed(from.scope, to.scope);
     const isSamePath = writePath(from.path) === writePath(to.path);
     return 3 * Number(isSameScope) + 2 * Number(from.name === to.name) + 2 * Number(isSamePath);
   }
@@ -60,36 +60,36 @@ export function createMoveSuggester(estate: OwnedEstate, filed: Filed, moves: Mo
   function suggest(from: Spot | undefined, to: Spot | undefined): string | undefined {
     if (from === undefined || to === undefined) return undefined;
     const isSamePath = writePath(from.path) === writePath(to.path);
-    if (isSamePath && from.name === to.name && mayBeRenamed(from.scope, to.scope))
+    if (isSamePath && from.name === to.name && looksRenamed(from.scope, to.scope))
       return suggestEntry(nameScope(from.scope), nameScope(to.scope));
-    const isWhole =
+    const isWholePillar =
       isSamePath &&
-      !filed.pillars.has(placeOf(from.scope, from.name)) &&
+      !fileIndex.pillars.has(placeOf(from.scope, from.name)) &&
       !estate.pillars.has(placeOf(to.scope, to.name));
-    const sideOf = ({ scope, name, path }: Spot) =>
-      `${nameScope(scope)} ${writeReference(name, isWhole ? [] : path)}`;
-    return suggestEntry(sideOf(from), sideOf(to));
+    const formatSide = ({ scope, name, path }: Spot) =>
+      `${nameScope(scope)} ${writeReference(name, isWholePillar ? [] : path)}`;
+    return suggestEntry(formatSide(from), formatSide(to));
   }
 
   return {
-    forNew(spot) {
-      left -= 1;
+    forNew(secret) {
+      remaining -= 1;
       lost ??= listLost();
-      return left < 0
+      return remaining < 0
         ? undefined
         : suggest(
-            findClosest(spot, lost, (other) => likeness(other, spot)),
-            spot,
+            findClosest(secret, lost, (other) => scoreSimilarity(other, secret)),
+            secret,
           );
     },
-    forLost(spot) {
-      left -= 1;
+    forLost(secret) {
+      remaining -= 1;
       added ??= listAdded();
-      return left < 0
+      return remaining < 0
         ? undefined
         : suggest(
-            spot,
-            findClosest(spot, added, (other) => likeness(spot, other)),
+            secret,
+            findClosest(secret, added, (other) => scoreSimilarity(secret, other)),
           );
     },
   };
@@ -100,24 +100,24 @@ function findUnmatched(scope: FileScope, name: string, outline: Value, other: Va
   const ids = new Set(secretsIn(other).map(({ marker }) => idOf(marker)));
   const isMatched = ({ tag, marker, path }: FoundMarker) => {
     if (tag === '!sealed' && isInList(path)) return ids.has(idOf(marker));
-    const there = tagOf(fieldAt(other, path) ?? null);
-    return tag === '!generate' ? there === tag : there === '!secret' || there === '!sealed';
+    const otherTag = tagOf(fieldAt(other, path) ?? null);
+    return tag === '!generate' ? otherTag === tag : otherTag === '!secret' || otherTag === '!sealed';
   };
-  return secretsIn(outline).flatMap((one) => (isMatched(one) ? [] : { ...one, scope, name }));
+  return secretsIn(outline).flatMap((secret) => (isMatched(secret) ? [] : { ...secret, scope, name }));
 }
 
 function findClosest(
-  spot: Spot,
-  others: readonly Spot[],
-  scoreOf: (other: Spot) => number,
+  secret: Spot,
+  candidates: readonly Spot[],
+  getScore: (other: Spot) => number,
 ): Spot | undefined {
-  const fits = ({ tag, marker }: Spot) =>
-    spot.tag === '!sealed'
-      ? tag === '!sealed' && idOf(marker) === idOf(spot.marker)
-      : (tag === '!generate') === (spot.tag === '!generate');
-  const [best, next] = others
-    .filter(fits)
-    .map((other) => ({ other, score: scoreOf(other) }))
+  const isCompatible = ({ tag, marker }: Spot) =>
+    secret.tag === '!sealed'
+      ? tag === '!sealed' && idOf(marker) === idOf(secret.marker)
+      : (tag === '!generate') === (secret.tag === '!generate');
+  const [best, next] = candidates
+    .filter(isCompatible)
+    .map((other) => ({ other, score: getScore(other) }))
     .sort((a, b) => b.score - a.score);
   return best?.score === next?.score ? undefined : best?.other;
 }

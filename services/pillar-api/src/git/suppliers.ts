@@ -13,13 +13,13 @@ export type FindSupplier = (
   id: string,
 ) => Promise<Person | undefined>;
 
-const VERSIONS_SEARCHED = 200;
+const MAX_VERSIONS_SEARCHED = 200;
 
 export function createSupplierSearch(store: Store): FindSupplier {
   let proposers: Map<string, Person> | undefined;
   return async ({ pid, tick }, id) => {
     proposers ??= await readProposers(store);
-    const page = { after: tick + 1, limit: VERSIONS_SEARCHED, newestFirst: true };
+    const page = { after: tick + 1, limit: MAX_VERSIONS_SEARCHED, newestFirst: true };
     return (
       proposers.get(id) ?? (await traceSecret(store, proposers, await store.listVersions(pid, page), id))
     );
@@ -45,14 +45,16 @@ async function traceSecret(
   versions: readonly PillarVersion[],
   id: string,
 ): Promise<Person | undefined> {
-  const at = versions.findLastIndex((one) => !one.purged && sealedIds(one).some((it) => it.id === id));
-  const [first, earlier] = [versions[at], versions.slice(at + 1)];
+  const index = versions.findLastIndex(
+    (version) => !version.purged && sealedIds(version).some((sealed) => sealed.id === id),
+  );
+  const [first, earlier] = [versions[index], versions.slice(index + 1)];
   if (first === undefined) return undefined;
   const previous = earlier[0]?.purged === false ? earlier[0] : undefined;
   // A move encrypts a whole secret again, which changes its ID.
   if (first.op === 'move' && previous !== undefined && isWholeSecret(first) && isWholeSecret(previous)) {
-    const former = sealedIds(previous)[0]?.id ?? '';
-    return proposers.get(former) ?? (await traceSecret(store, proposers, earlier, former));
+    const previousId = sealedIds(previous)[0]?.id ?? '';
+    return proposers.get(previousId) ?? (await traceSecret(store, proposers, earlier, previousId));
   }
   if (await store.wasApplied(first.tick)) return undefined;
   const isEdit =

@@ -4,11 +4,11 @@ import { setImmediate } from 'node:timers/promises';
 import { createTurns } from './turns.ts';
 
 test("one caller's slow uploads take only one turn, and cannot fill the queue", async () => {
-  const inTurn = createTurns();
+  const enqueue = createTurns();
   const slow = Promise.withResolvers<void>();
   const started: string[] = [];
   const run = (caller: string, work: Promise<void> | undefined = undefined) =>
-    inTurn(caller, async () => {
+    enqueue(caller, async () => {
       started.push(caller);
       await work;
     });
@@ -17,7 +17,7 @@ test("one caller's slow uploads take only one turn, and cannot fill the queue", 
   assert.deepEqual(started, ['viewer']);
   await run('ci');
   slow.resolve();
-  const refused = (await uploads).filter((one) => one.status === 'rejected');
+  const refused = (await uploads).filter((result) => result.status === 'rejected');
   assert.deepEqual([started.length, refused.length], [52, 9]);
   assert.equal(refused[0]?.reason.code, 'overloaded');
 });

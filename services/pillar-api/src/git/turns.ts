@@ -1,10 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
 /** Each request holds its files and scopes in memory. Allowing two keeps one slow upload from blocking the rest. */
-const AT_ONCE = 2;
+const MAX_CONCURRENT = 2;
 /** The pipelines of several pull requests often start together. */
-const MOST_WAITING_PER_CALLER = 50;
-const MOST_WAITING = 200;
+const MAX_WAITING_PER_CALLER = 50;
+const MAX_WAITING = 200;
 
 /**
  * Returns a function that queues a pull, plan or apply and runs it in turn. A caller has only one turn at a time, so
@@ -13,12 +13,12 @@ const MOST_WAITING = 200;
 export function createTurns(): <T>(caller: string, work: () => Promise<T>) => Promise<T> {
   const waiting: { caller: string; start(): void }[] = [];
   const running = new Set<string>();
-  const mayStart = (caller: string) => running.size < AT_ONCE && !running.has(caller);
+  const canStart = (caller: string) => running.size < MAX_CONCURRENT && !running.has(caller);
   return async (caller, work) => {
-    if (mayStart(caller)) running.add(caller);
+    if (canStart(caller)) running.add(caller);
     else {
-      const own = waiting.filter((one) => one.caller === caller);
-      if (own.length === MOST_WAITING_PER_CALLER || waiting.length === MOST_WAITING)
+      const callerEntries = waiting.filter((entry) => entry.caller === caller);
+      if (callerEntries.length === MAX_WAITING_PER_CALLER || waiting.length === MAX_WAITING)
         throw new ColonnadeError('overloaded', 'too many plans are waiting; try again later');
       await new Promise<void>((start) => waiting.push({ caller, start }));
     }
@@ -26,7 +26,7 @@ export function createTurns(): <T>(caller: string, work: () => Promise<T>) => Pr
       return await work();
     } finally {
       running.delete(caller);
-      const next = waiting.find((one) => mayStart(one.caller));
+      const next = waiting.find((entry) => canStart(entry.caller));
       if (next !== undefined) {
         waiting.splice(waiting.indexOf(next), 1);
         running.add(next.caller);

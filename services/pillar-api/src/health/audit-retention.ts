@@ -6,14 +6,19 @@ export const shortAuditRetention: Check<Seen> = {
   name: 'audit_retention',
   part: 'audit-sink',
   warnsWhen: 'the audit log grows so fast that `AUDIT_LOG_MAXBACKUP` deletes files before `AUDIT_LOG_MAXAGE`',
-  run: ({ vitals }) => [...new Map(vitals.flatMap(describe).map((one) => [one.about, one])).values()],
+  run: ({ vitals }) => [
+    ...new Map(vitals.flatMap(describeShortfall).map((finding) => [finding.about, finding])).values(),
+  ],
 };
 
-function describe({ host, audit_shortfall: shortfall }: Vitals): { about: string; warning: string }[] {
+function describeShortfall({
+  host,
+  audit_shortfall: shortfall,
+}: Vitals): { about: string; warning: string }[] {
   if (shortfall === undefined) return [];
   const { days, wanted_days, needed_files, needed_gib } = shortfall;
-  const reach = days === 0 ? 'less than a day' : `about ${quantity(days, 'day')}`;
+  const coverage = days === 0 ? 'less than a day' : `about ${quantity(days, 'day')}`;
   const space = `${needed_gib} GiB before compression`;
-  const warning = `At its current rate, the audit log on ${host} will cover ${reach} instead of ${wanted_days}. Raise AUDIT_LOG_MAXBACKUP to ${needed_files}, which takes up to ${space}, or lower AUDIT_LOG_MAXAGE.`;
+  const warning = `At its current rate, the audit log on ${host} will cover ${coverage} instead of ${wanted_days}. Raise AUDIT_LOG_MAXBACKUP to ${needed_files}, which takes up to ${space}, or lower AUDIT_LOG_MAXAGE.`;
   return [{ about: host, warning }];
 }

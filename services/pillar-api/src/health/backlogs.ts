@@ -42,7 +42,7 @@ export async function sampleBytesAfter(
   bus: Pick<Bus, 'readStream'>,
   stream: Survey['streams'][number],
   seq: number,
-  counts: (subject: string) => boolean = () => true,
+  shouldCount: (subject: string) => boolean = () => true,
 ): Promise<number> {
   const waiting = Math.max(0, stream.lastSeq - seq);
   const length = Math.min(SAMPLES, waiting);
@@ -54,7 +54,7 @@ export async function sampleBytesAfter(
   );
   const sampled = pages
     .flat()
-    .filter(({ subject }) => counts(subject))
+    .filter(({ subject }) => shouldCount(subject))
     .reduce((sum, message) => sum + bytesOf(message), 0);
   return Math.min(stream.bytes, (Math.min(waiting, stream.messages) * sampled) / Math.max(1, length));
 }
@@ -68,12 +68,14 @@ export function readBacklogs(
   bus: Pick<Bus, 'readStream'>,
   { streams, consumers }: Survey,
 ): Promise<Backlog[]> {
-  const exact = dateBacklogs(streams, consumers).map(async (backlog): Promise<Backlog> => {
+  const backlogs = dateBacklogs(streams, consumers).map(async (backlog): Promise<Backlog> => {
     const stream = streams.find(({ name }) => name === backlog.stream);
-    const reader = consumers.find((one) => one.stream === backlog.stream && one.name === backlog.name);
+    const reader = consumers.find(
+      (consumer) => consumer.stream === backlog.stream && consumer.name === backlog.name,
+    );
     if (stream === undefined || reader === undefined || stream.name === AUDIT_STREAM) return backlog;
     const [oldest] = await bus.readStream(stream.name, { from: { afterSeq: reader.handledSeq }, limit: 1 });
     return oldest === undefined ? backlog : { ...backlog, ageMs: stream.seenAtMs - oldest.storedAtMs };
   });
-  return Promise.all(exact);
+  return Promise.all(backlogs);
 }

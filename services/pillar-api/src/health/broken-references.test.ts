@@ -12,12 +12,12 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { watchReferences } from './broken-references.ts';
 
-function refer(target: ResolvedTarget, pid: string, to: string): Mutation {
+function createReference(target: ResolvedTarget, pid: string, to: string): Mutation {
   const value = joinOutline({ $enc: null }, { value: { '!ref': to }, hidden: false });
   return { kind: 'pillar.create', record: { pid, ...target, name: pid, value, isSecret: true } };
 }
 
-function join(id: string, collections: readonly string[], expect?: 'absent'): Mutation {
+function putMinion(id: string, collections: readonly string[], expect?: 'absent'): Mutation {
   return { kind: 'minion.put', expect, record: { master: 'm', id, collections, registeredBy: 'ann' } };
 }
 
@@ -27,11 +27,11 @@ test('a change to one minion is checked without reading the others, and every br
   await using dir = await tempDir('references');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const { openView } = store;
-  let readsOfAll = 0;
+  let fullScans = 0;
   t.mock.method(store, 'openView', async () => {
     const view = await openView.call(store);
     const pages: typeof view.pages = (table) => {
-      if (table === 'minions') readsOfAll += 1;
+      if (table === 'minions') fullScans += 1;
       return view.pages(table);
     };
     return { ...view, pages };
@@ -52,32 +52,38 @@ test('a change to one minion is checked without reading the others, and every br
       expect: 'absent',
       record: { id: 'idle', name: 'idle', parentId: undefined, owner: 'ann' },
     },
-    join('a', [], 'absent'),
-    join('b', [], 'absent'),
+    putMinion('a', [], 'absent'),
+    putMinion('b', [], 'absent'),
     { kind: 'pillar.create', record: { pid: 'db', ...rootTarget, name: 'db', value: 'x', isSecret: false } },
-    refer(rootTarget, 'app', 'db'),
-    refer(collectionTarget('idle', 'ann'), 'unused', 'gone'),
+    createReference(rootTarget, 'app', 'db'),
+    createReference(collectionTarget('idle', 'ann'), 'unused', 'gone'),
   );
-  assert.deepEqual([healthy, readsOfAll], [undefined, 1]);
-  assert.equal(await titleAfter(refer(minionTarget('a', 'm'), 'own', 'db'), join('b', [])), undefined);
-  assert.equal(readsOfAll, 1);
+  assert.deepEqual([healthy, fullScans], [undefined, 1]);
+  assert.equal(
+    await titleAfter(createReference(minionTarget('a', 'm'), 'own', 'db'), putMinion('b', [])),
+    undefined,
+  );
+  assert.equal(fullScans, 1);
 
   assert.equal(
-    await titleAfter(refer(minionTarget('a', 'm'), 'bad', 'gone')),
+    await titleAfter(createReference(minionTarget('a', 'm'), 'bad', 'gone')),
     'References are broken for 1 minion',
   );
-  assert.equal(await titleAfter(join('b', [])), 'References are broken for 1 minion');
+  assert.equal(await titleAfter(putMinion('b', [])), 'References are broken for 1 minion');
   assert.equal(await titleAfter(remove('bad')), undefined);
-  assert.equal(await titleAfter(join('b', ['idle'])), 'References are broken for 1 minion');
-  assert.equal(await titleAfter(join('b', [])), undefined);
-  assert.equal(await titleAfter(remove('unused'), join('b', ['idle']), join('c', [], 'absent')), undefined);
+  assert.equal(await titleAfter(putMinion('b', ['idle'])), 'References are broken for 1 minion');
+  assert.equal(await titleAfter(putMinion('b', [])), undefined);
+  assert.equal(
+    await titleAfter(remove('unused'), putMinion('b', ['idle']), putMinion('c', [], 'absent')),
+    undefined,
+  );
   assert.equal(
     await titleAfter({ kind: 'minion.delete', master: 'm', id: 'c', expect: undefined }),
     undefined,
   );
   // A collection's broken pillar shows up only through its members.
-  const ofMembers = refer(collectionTarget('idle', 'ann'), 'used', 'gone');
-  assert.equal(await titleAfter(ofMembers), 'References are broken for 1 minion');
+  const collectionReference = createReference(collectionTarget('idle', 'ann'), 'used', 'gone');
+  assert.equal(await titleAfter(collectionReference), 'References are broken for 1 minion');
   assert.equal(await titleAfter(remove('used')), undefined);
   assert.equal(await titleAfter(remove('db')), 'References are broken for 2 minions');
 });

@@ -25,7 +25,7 @@ import { readChange, sharedScopesOf } from '../effects/read-change.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 
-type Known = {
+type ReferenceSnapshot = {
   clock: Clock;
   fleet: Fleet;
   /** The pillars of `base` and the masters' environments, which can reach every minion. */
@@ -36,36 +36,38 @@ type Known = {
 };
 type Version = Pick<PillarRecord, 'pid' | 'name' | 'tick'>;
 
-const DETAIL_CHARS = 1500;
+const MAX_DETAIL_CHARS = 1500;
 
 /**
  * Finds the minions with broken references. After a change, it checks only the minions that the change can affect, and
  * those that were broken before. Concurrent callers share the work.
  */
 export function watchReferences(store: EstateStore, references: ReferenceCache): () => Promise<Finding[]> {
-  let last: Known | undefined;
-  const examine = async (known: Known | undefined): Promise<Known> => {
-    const { clock, changed } = await readChanges(store, known?.clock);
+  let last: ReferenceSnapshot | undefined;
+  const examine = async (previous: ReferenceSnapshot | undefined): Promise<ReferenceSnapshot> => {
+    const { clock, changed } = await readChanges(store, previous?.clock);
     const keys =
       changed === 'all' ? undefined : changed.filter((key) => !/^(?:scope:)?task(?:_tpl)?:/u.test(key));
-    if (known !== undefined && keys?.length === 0) return { ...known, clock };
+    if (previous !== undefined && keys?.length === 0) return { ...previous, clock };
     await using view = await store.openView();
     const estate = await readChange(view, []);
     const [fleet] = estate.fleets;
-    const isPartial = known !== undefined && keys !== undefined && keepsScopes(known.fleet, fleet);
+    const isPartial = previous !== undefined && keys !== undefined && hasSameScopes(previous.fleet, fleet);
     const roots = await readRoots(view, sharedScopesOf(estate.fleets, []));
     const graph = await references();
     // Compare all roots, because the view may include a write that is newer than the keys.
     const scopes = [
-      ...(keys ?? []).flatMap(scopeOf).filter((scope) => !roots.has(scope)),
-      ...[...roots.keys()].filter((scope) => mayBreak(graph, known?.roots.get(scope), roots.get(scope))),
+      ...(keys ?? []).flatMap(toChangedScopes).filter((scope) => !roots.has(scope)),
+      ...[...roots.keys()].filter((scope) =>
+        canBreakReferences(graph, previous?.roots.get(scope), roots.get(scope)),
+      ),
     ];
     const broken: string[] = [];
     const effects = await findBroken(view, estate, graph, {
-      within: isPartial ? [...known.broken, ...scopes] : undefined,
+      within: isPartial ? [...previous.broken, ...scopes] : undefined,
       onBroken: (scope) => broken.push(scope),
     });
-    return { clock, fleet, roots, broken, findings: judge(effects) };
+    return { clock, fleet, roots, broken, findings: toFindings(effects) };
   };
   return shareRun(async () => {
     if (!(await hasOutlines(store))) return [];
@@ -74,7 +76,7 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
   });
 }
 
-async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<Known['roots']> {
+async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<ReferenceSnapshot['roots']> {
   const roots = new Map(Array.from(scopes, (scope): [string, Version[]] => [scope, []]));
   for await (const pillarenv of inPieces(scopes))
     for (const { pillarenv: scope, pid, name, tick } of await view.pickPillars({ pillarenv }))
@@ -83,7 +85,10 @@ async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<Kn
 }
 
 /** Whether a scope has changed in a pillar that takes part in a reference. It may have, if a side is not known. */
-function mayBreak({ targets, referrers }: Graph, ...sides: Both<readonly Version[] | undefined>): boolean {
+function canBreakReferences(
+  { targets, referrers }: Graph,
+  ...sides: Both<readonly Version[] | undefined>
+): boolean {
   const [before, after] = both(sides, (versions) =>
     versions
       ?.filter(({ name }) => name === MERGE_OPTIONS || targets.has(name) || referrers.has(name))
@@ -95,32 +100,32 @@ function mayBreak({ targets, referrers }: Graph, ...sides: Both<readonly Version
 }
 
 /** Whether every minion with the same memberships as before still has the same scopes. */
-function keepsScopes(before: Fleet, after: Fleet): boolean {
+function hasSameScopes(before: Fleet, after: Fleet): boolean {
   if ([...before.envs].some(([id, envs]) => envs.join() !== (after.envs.get(id) ?? envs).join()))
     return false;
   if (before.collections === after.collections) return true;
-  return [...after.collections.values()].every((now) => {
-    const { parentId, owner } = before.collections.get(now.id) ?? now;
-    return parentId === now.parentId && owner === now.owner;
+  return [...after.collections.values()].every((current) => {
+    const { parentId, owner } = before.collections.get(current.id) ?? current;
+    return parentId === current.parentId && owner === current.owner;
   });
 }
 
-/** Returns the scope of a changed pillar, minion or inventory. `keepsScopes` covers the other keys. */
-function scopeOf(key: ChangeKey): string[] {
+/** Returns the scope of a changed pillar, minion or inventory. `hasSameScopes` covers the other keys. */
+function toChangedScopes(key: ChangeKey): string[] {
   const [kind, rest] = [key.slice(0, key.indexOf(':')), key.slice(key.indexOf(':') + 1)];
   if (kind !== 'minion' && kind !== 'inventory') return kind === 'scope' ? [rest] : [];
   const { master, id } = splitMinionKey(rest);
   return [minionEnv(id, master)];
 }
 
-function judge({ affected, broken }: Effects): Finding[] {
+function toFindings({ affected, broken }: Effects): Finding[] {
   if (broken.length === 0) return [];
-  const who = affected === 0 ? 'new minions' : quantity(affected, 'minion');
+  const affectedText = affected === 0 ? 'new minions' : quantity(affected, 'minion');
   const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
   const problem = {
     urgency: affected === 0 ? 'soon' : 'now',
-    title: `References are broken for ${who}`,
-    detail: `${clipText(describeBroken(broken), DETAIL_CHARS)}. ${advice}`,
+    title: `References are broken for ${affectedText}`,
+    detail: `${clipText(describeBroken(broken), MAX_DETAIL_CHARS)}. ${advice}`,
   } as const;
   return [{ check: 'references', about: 'minions', problem }];
 }

@@ -15,19 +15,19 @@ export const dateJumps: Check<Seen> = {
     );
     return Array.from(
       Map.groupBy(jumps, ({ host }) => host),
-      ([host, all]) => {
-        const latest = all.reduce((a, b) => (b.wait_ms > a.wait_ms ? b : a));
-        const services = [...new Set(all.map(({ service }) => service))].sort().join(', ');
+      ([host, hostJumps]) => {
+        const latest = hostJumps.reduce((a, b) => (b.wait_ms > a.wait_ms ? b : a));
+        const services = [...new Set(hostJumps.map(({ service }) => service))].sort().join(', ');
         const wait = quantity(Math.ceil(latest.wait_ms / HOUR_MS), 'hour');
         const effect = `Nothing is deleted by age (in ${services}) until it has held for another ${wait}`;
         const advice = 'If the date is wrong, correct it now. Otherwise, this warning clears by itself';
-        return { about: host, warning: `The date on ${host} ${describe(latest)}. ${effect}. ${advice}.` };
+        return { about: host, warning: `The date on ${host} ${describeJump(latest)}. ${effect}. ${advice}.` };
       },
     );
   },
 };
 
-function describe({ by_ms, at_start }: DateJump): string {
+function describeJump({ by_ms, at_start }: DateJump): string {
   const hours = Math.round(Math.abs(by_ms) / HOUR_MS);
   const size = hours < 48 ? quantity(hours, 'hour') : quantity(Math.round(hours / 24), 'day');
   if (at_start)

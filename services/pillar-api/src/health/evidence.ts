@@ -41,12 +41,12 @@ export type Keep = <T>(create: (sources: Sources) => T) => T;
 /** The input of every check. Evidence that could not be read is empty or undefined. */
 export type Seen = Awaited<ReturnType<typeof collectEvidence>>;
 
-const SURVEY_KEPT_MS = 3000;
+const SURVEY_TTL_MS = 3000;
 const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
 /** Waiting for a stream uses up the call's time budget, so the services are not asked either. */
-const BEHIND_STREAMS = ['streams', 'hook-runner', 'tls-rotator'] as const;
+const STREAM_DEPENDENTS = ['streams', 'hook-runner', 'tls-rotator'] as const;
 const OUTAGES: Readonly<Record<string, Pick<Finding, 'part' | 'lacks'>>> = {
-  NATS: { part: 'nats', lacks: ['nats', 'vitals', ...BEHIND_STREAMS] },
+  NATS: { part: 'nats', lacks: ['nats', 'vitals', ...STREAM_DEPENDENTS] },
   'The store': { part: 'store', lacks: ['store'] },
   'hook-runner': { part: 'hook-runner', lacks: ['hook-runner'] },
   'tls-rotator': { part: 'tls-rotator', lacks: ['tls-rotator'] },
@@ -60,49 +60,51 @@ const NO_SURVEY: Survey = {
   storageFault: undefined,
   notes: { lastBackup: undefined, certificates: [], placement: [], minimums: {} },
 };
-const trackInboxes = () => new Map<string, number>();
+const createInboxTracker = () => new Map<string, number>();
 
 /** Reads what the checks and the report share. A read that fails is listed in `failures`, and the others continue. */
-export async function collectEvidence(sources: Sources, keep: Keep, call: Call) {
+export async function collectEvidence(sources: Sources, getOrCreate: Keep, call: Call) {
   const { store, bus, events } = sources;
   const failures = new Map<string, Finding>();
-  const read = <T>(what: string, answer: Promise<T>) =>
-    answer.catch((thrown: unknown): undefined => {
-      if (!(thrown instanceof ColonnadeError)) events.jobFailed('measureHealth', thrown);
-      const detail = `${toColonnadeError(thrown).message}. ${TRY_AGAIN}`;
-      const outage = { ...unanswering(what, `${what} is unreachable`, detail), ...OUTAGES[what] };
-      if (!failures.has(what)) failures.set(what, what in OUTAGES ? outage : unknownState(what, detail));
+  const tryRead = <T>(subject: string, promise: Promise<T>) =>
+    promise.catch((error: unknown): undefined => {
+      if (!(error instanceof ColonnadeError)) events.jobFailed('measureHealth', error);
+      const detail = `${toColonnadeError(error).message}. ${TRY_AGAIN}`;
+      const outage = { ...unanswering(subject, `${subject} is unreachable`, detail), ...OUTAGES[subject] };
+      if (!failures.has(subject))
+        failures.set(subject, subject in OUTAGES ? outage : unknownState(subject, detail));
     });
-  const survey = await read('NATS', keep(shareSurvey)());
+  const survey = await tryRead('NATS', getOrCreate(createCachedSurvey)());
   const { services, vitals, notes, storageFault } = survey ?? NO_SURVEY;
-  const intact = storageFault === undefined ? survey : undefined;
-  const { streams, consumers } = intact ?? NO_SURVEY;
+  const intactSurvey = storageFault === undefined ? survey : undefined;
+  const { streams, consumers } = intactSurvey ?? NO_SURVEY;
   const pinged = services.map(({ name }) => name);
-  const runs = (service: string) => (pinged.includes(service) ? intact : undefined);
+  const ifRunning = (service: string) => (pinged.includes(service) ? intactSurvey : undefined);
   const gap = sources.evidence.gap();
   const [outbox, fleet, subscribers, optional, tls, hooks, backlogs] = await Promise.all([
-    read('The store', store.readOutbox(1)),
-    read(
+    tryRead('The store', store.readOutbox(1)),
+    tryRead(
       'The store',
-      keep(watchSilence)(findHearing(survey ?? NO_SURVEY, gap))
-        .then(keep(watchMasterSizes))
+      getOrCreate(watchSilence)(findHearing(survey ?? NO_SURVEY, gap))
+        .then(getOrCreate(watchMasterSizes))
         .then((sizes) => readFleet(store, sizes, gap)),
     ),
-    read('The store', examineSubscribers(sources, keep(trackInboxes))),
-    read('The store', expectOptionalServices(store, services)),
-    runs('tls-rotator') && read('tls-rotator', bus.request(tlsStatus, {}, call)),
-    runs('hook-runner') && read('hook-runner', readHooks(bus, call)),
-    intact && read("the readers' oldest messages", readBacklogs(bus, intact)),
+    tryRead('The store', examineSubscribers(sources, getOrCreate(createInboxTracker))),
+    tryRead('The store', expectOptionalServices(store, services)),
+    ifRunning('tls-rotator') && tryRead('tls-rotator', bus.request(tlsStatus, {}, call)),
+    ifRunning('hook-runner') && tryRead('hook-runner', readHooks(bus, call)),
+    intactSurvey && tryRead("the readers' oldest messages", readBacklogs(bus, intactSurvey)),
   ]);
   const inboxes = subscribers?.reached ?? [];
-  const unhandled = intact && (await read('the waiting events', estimateUnhandled(bus, intact, inboxes)));
+  const unhandled =
+    intactSurvey && (await tryRead('the waiting events', estimateUnhandled(bus, intactSurvey, inboxes)));
   // This process answers too, so no vitals at all means that NATS did not pass the request on.
-  const ofBus = { nats: survey, vitals: vitals[0], streams: intact, 'hook-runner': hooks };
-  const required = { ...ofBus, store: outbox ?? fleet };
+  const busEvidence = { nats: survey, vitals: vitals[0], streams: intactSurvey, 'hook-runner': hooks };
+  const required = { ...busEvidence, store: outbox ?? fleet };
   return {
     ...sources,
     ...(survey ?? NO_SURVEY),
-    keep,
+    keep: getOrCreate,
     survey,
     consumers,
     pinged,
@@ -117,22 +119,22 @@ export async function collectEvidence(sources: Sources, keep: Keep, call: Call) 
     lostHosts: findLostHosts(vitals, notes.placement, pinged),
     backlogs: backlogs ?? dateBacklogs(streams, consumers),
     failures: [...failures.values()],
-    missing: (Object.keys(required) as (keyof typeof required)[]).filter((one) => !required[one]),
+    missing: (Object.keys(required) as (keyof typeof required)[]).filter((source) => !required[source]),
   };
 }
 
 export function judgeStorage({ storageFault }: Seen): Finding[] {
   if (storageFault === undefined) return [];
   const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
-  return [unanswering('NATS', 'A NATS stream is not responding', detail, BEHIND_STREAMS)];
+  return [unanswering('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];
 }
 
 /** A survey queries every process, so callers within three seconds share the result. */
-function shareSurvey({ bus }: Sources): Bus['survey'] {
-  let kept: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
+function createCachedSurvey({ bus }: Sources): Bus['survey'] {
+  let cached: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
   return () => {
-    if (kept === undefined || kept.untilMs < performance.now())
-      kept = { untilMs: performance.now() + SURVEY_KEPT_MS, found: bus.survey() };
-    return kept.found;
+    if (cached === undefined || cached.untilMs < performance.now())
+      cached = { untilMs: performance.now() + SURVEY_TTL_MS, found: bus.survey() };
+    return cached.found;
   };
 }

@@ -9,44 +9,59 @@ import { createHealthTelemetry } from '../health-telemetry.ts';
 import { createExaminer } from './examine.ts';
 import { reportHealth } from './report.ts';
 
-type Given = { vitals?: Partial<Vitals>[]; survey?: object; bus?: object; store?: object; parts?: object };
+type Overrides = {
+  vitals?: Partial<Vitals>[];
+  survey?: object;
+  bus?: object;
+  store?: object;
+  parts?: object;
+};
 
 /** Examines an empty store once. */
-async function examine(given: Given) {
+async function examine(overrides: Overrides) {
   await using dir = await tempDir('examine');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
-  return await examinerOf(store, given)();
+  return await createTestExaminer(store, overrides)();
 }
 
 /** Returns a function that examines the store, and a bus on which only hook-runner answers. */
-function examinerOf(store: object, given: Given) {
+function createTestExaminer(store: object, overrides: Overrides) {
   const metrics = createMetrics('pillar-api');
-  const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
+  const emptyVitals = { disks: [], certificates: [], master_tokens: [], unanswered: [] };
   const survey = {
     services: [{ name: 'hook-runner' }],
-    vitals: (given.vitals ?? [{}]).map((one) => ({ service: 'hook-runner', host: 'a', ...nothing, ...one })),
+    vitals: (overrides.vitals ?? [{}]).map((partial) => ({
+      service: 'hook-runner',
+      host: 'a',
+      ...emptyVitals,
+      ...partial,
+    })),
     streams: [],
     consumers: [],
     notes: { certificates: [], placement: [], minimums: {} },
-    ...given.survey,
+    ...overrides.survey,
   };
   const examiner = createExaminer({
-    store: { ...store, ...given.store },
-    bus: { survey: async () => survey, request: async () => ({ events: [], generations: [] }), ...given.bus },
+    store: { ...store, ...overrides.store },
+    bus: {
+      survey: async () => survey,
+      request: async () => ({ events: [], generations: [] }),
+      ...overrides.bus,
+    },
     config: { outboxMaxAgeMs: 1000, masterSilenceS: 0, minionsPerMaster: 2 },
     events: { examined: createHealthTelemetry(metrics), jobFailed() {} },
     evidence: { gap() {} },
     generator: { lastPass() {} },
     findEmergencies: async () => [],
     findStuckProtections: async () => [],
-    ...given.parts,
+    ...overrides.parts,
   } as unknown as Parameters<typeof createExaminer>[0]);
   return async () => {
     const examination = await examiner(startCall(60_000));
     const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
-    const titlesOf = (name: string) =>
-      report.problems.filter(({ check }) => check === name).map((one) => one.title);
-    return { ...report, titlesOf, metrics: await metrics.render() };
+    const listTitles = (name: string) =>
+      report.problems.filter(({ check }) => check === name).map((problem) => problem.title);
+    return { ...report, titlesOf: listTitles, metrics: await metrics.render() };
   };
 }
 
@@ -54,7 +69,8 @@ test('a rejected minion is listed once, but has the series of both checks', asyn
   const generations = [{ id: 'g', status: 'failed', failed_count: 1 }];
   const { titlesOf, metrics } = await examine({
     bus: {
-      request: async (asked: unknown) => (asked === hooksGenerations ? { generations } : { events: [] }),
+      request: async (endpoint: unknown) =>
+        endpoint === hooksGenerations ? { generations } : { events: [] },
     },
     store: {
       getMinion: async () => ({}),
@@ -87,8 +103,8 @@ test('a slow hook, and a skipped one that cannot veto, are warnings that keep th
 const fail = () => Promise.reject(new ColonnadeError('unavailable', 'no answer'));
 
 test('a failed read of a stream hides no other problem', async () => {
-  const ends = { firstSeq: 1, lastSeq: 9, firstAtMs: 0, lastAtMs: 0, seenAtMs: 3_600_000 };
-  const stream = { ...ends, messages: 9, bytes: 99, maxBytes: 100, behind: [] };
+  const bounds = { firstSeq: 1, lastSeq: 9, firstAtMs: 0, lastAtMs: 0, seenAtMs: 3_600_000 };
+  const stream = { ...bounds, messages: 9, bytes: 99, maxBytes: 100, behind: [] };
   const reader = { name: 'hook-runner', pending: 4, unacknowledged: 0, readers: 1, handledSeq: 5 };
   const { titlesOf, metrics, parts } = await examine({
     vitals: [{ disks: [{ folder: '/state', free_bytes: 0, total_bytes: 100 }] }],
@@ -122,16 +138,17 @@ test("another user's token is hidden from a caller who may not read tokens", asy
 });
 
 test('a lost member is blamed on its own server', async () => {
-  const membersOf = (kind: string) =>
+  const buildMembers = (kind: string) =>
     [null, 'is down'].map((fault, i) => ({ kind, address: `m${i}`, fault }));
   const { parts = [] } = await examine({
     vitals: [
-      { service: 'pillar-api', members: membersOf('MongoDB') },
-      { service: 'pillar-merger', members: membersOf('Sentinel') },
+      { service: 'pillar-api', members: buildMembers('MongoDB') },
+      { service: 'pillar-merger', members: buildMembers('Sentinel') },
     ],
   });
-  const blamedFor = (kind: string) => parts.find(({ problems }) => String(problems).includes(kind))?.name;
-  assert.deepEqual(['MongoDB', 'Sentinel'].map(blamedFor), ['store', 'redis']);
+  const findBlamedPart = (kind: string) =>
+    parts.find(({ problems }) => String(problems).includes(kind))?.name;
+  assert.deepEqual(['MongoDB', 'Sentinel'].map(findBlamedPart), ['store', 'redis']);
 });
 
 test('a check fails alone, even through a bug, and one that only warns adds no problem', async () => {
@@ -201,13 +218,13 @@ test('the limits of the whole installation warn before they refuse anything', as
 test('minions are counted once for all checks, and again only after a minion or master has changed', async (t) => {
   await using dir = await tempDir('examine');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
-  const counting = t.mock.method(store, 'countMinions').mock;
-  const examiner = examinerOf(store, {});
-  const look = async () => {
-    counting.resetCalls();
+  const countMock = t.mock.method(store, 'countMinions').mock;
+  const examiner = createTestExaminer(store, {});
+  const examineOnce = async () => {
+    countMock.resetCalls();
     const { minions, warnings } = await examiner();
     const full = String(warnings).match(/\w+(?= has 2 of its 2 minions)/gu);
-    return { total: minions?.unknown, full, reads: counting.callCount() };
+    return { total: minions?.unknown, full, reads: countMock.callCount() };
   };
   const write = (...mutations: Mutation[]) => store.write({ mutations, events: [], by: 't', atMs: 1 });
   for (const [master, ids] of Object.entries({ east: ['a'], west: ['a', 'b'], spare: [] })) {
@@ -220,10 +237,10 @@ test('minions are counted once for all checks, and again only after a minion or 
         record: { master, id, collections: [], registeredBy: 't' },
       });
   }
-  assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 3 });
-  assert.deepEqual(await look(), { total: 3, full: ['west'], reads: 0 });
+  assert.deepEqual(await examineOnce(), { total: 3, full: ['west'], reads: 3 });
+  assert.deepEqual(await examineOnce(), { total: 3, full: ['west'], reads: 0 });
   await write({ kind: 'minion.delete', master: 'west', id: 'b', expect: undefined });
-  assert.deepEqual(await look(), { total: 2, full: null, reads: 3 });
+  assert.deepEqual(await examineOnce(), { total: 2, full: null, reads: 3 });
   await write({ kind: 'master.delete', id: 'spare', expect: undefined });
-  assert.deepEqual(await look(), { total: 2, full: null, reads: 2 });
+  assert.deepEqual(await examineOnce(), { total: 2, full: null, reads: 2 });
 });

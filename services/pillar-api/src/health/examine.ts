@@ -8,14 +8,17 @@ export type Examination = Seen & { findings: Finding<string>[] };
 export type Examine = (call: Call) => Promise<Examination>;
 
 export function createExaminer(sources: Sources): Examine {
-  const kept = new Map();
-  const keep: Keep = (create) => kept.get(create) ?? kept.set(create, create(sources)).get(create);
+  const instances = new Map();
+  const getOrCreate: Keep = (create) =>
+    instances.get(create) ?? instances.set(create, create(sources)).get(create);
   return async (call) => {
-    const seen = await collectEvidence(sources, keep, call);
-    const found = await runChecks(CHECKS, seen, (error) => sources.events.jobFailed('measureHealth', error));
-    const all = withUnknowns([...seen.failures, ...found], seen.missing);
-    sources.events.examined(all);
-    const reported = new Set(all.flatMap(({ check, problem }) => (problem ? check : [])));
-    return { ...seen, findings: all.filter(({ repeats }) => !repeats || !reported.has(repeats)) };
+    const evidence = await collectEvidence(sources, getOrCreate, call);
+    const checkFindings = await runChecks(CHECKS, evidence, (error) =>
+      sources.events.jobFailed('measureHealth', error),
+    );
+    const findings = withUnknowns([...evidence.failures, ...checkFindings], evidence.missing);
+    sources.events.examined(findings);
+    const reported = new Set(findings.flatMap(({ check, problem }) => (problem ? check : [])));
+    return { ...evidence, findings: findings.filter(({ repeats }) => !repeats || !reported.has(repeats)) };
   };
 }

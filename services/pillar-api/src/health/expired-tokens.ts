@@ -8,22 +8,22 @@ import type { Seen } from './evidence.ts';
 export const expiredTokens: Check<Seen> = {
   name: 'expired_token',
   needs: ['store'],
-  run: async ({ store }) => (await store.listTokens()).filter(isStillPresented).map(describe),
+  run: async ({ store }) => (await store.listTokens()).filter(isUsedAfterExpiry).map(toFinding),
 };
 
-function isStillPresented(token: ApiTokenRecord): boolean {
+function isUsedAfterExpiry(token: ApiTokenRecord): boolean {
   const { lastUsedAtMs = 0 } = token;
   if (isSignIn(token) || isEnded(token) || isLive(token, Math.min(lastUsedAtMs, Date.now()))) return false;
   return Date.now() - lastUsedAtMs < HEALTH_CHECKS.expired_token.limits.pastMs;
 }
 
-function describe({ id, sub, inventoriesOf: master, lastUsedAtMs = 0 }: ApiTokenRecord): Finding {
+function toFinding({ id, sub, inventoriesOf: master, lastUsedAtMs = 0 }: ApiTokenRecord): Finding {
   const title = `The token ${id} of ${sub} has expired, but is still in use`;
-  const replace =
+  const advice =
     master === undefined
       ? 'Give its user a new one'
       : `New minions of the master ${master}, and those whose grains change, get no pillar. Replace its inventory_token_file`;
-  const detail = `It was last refused at ${viewTime(lastUsedAtMs)}. ${replace} with "colonnade token create", then run "colonnade token delete ${id}".`;
+  const detail = `It was last refused at ${viewTime(lastUsedAtMs)}. ${advice} with "colonnade token create", then run "colonnade token delete ${id}".`;
   return {
     check: 'expired_token',
     about: id,

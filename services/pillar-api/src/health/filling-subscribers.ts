@@ -4,31 +4,33 @@ import { namesService } from '../subscriptions/readers.ts';
 import { sampleBytesAfter } from './backlogs.ts';
 import type { Seen } from './evidence.ts';
 
-const WARN_FROM = 0.1;
+const WARNING_RATIO = 0.1;
 /** Only the subscribers that are furthest behind are measured, because each takes several reads. */
-const MEASURED = 10;
+const MAX_MEASURED_SUBSCRIBERS = 10;
 
 export const fillingSubscribers: Check<Seen> = {
   name: 'filling_subscriber',
   part: 'exchange',
-  warnsWhen: `the events that are kept for one subscriber fill ${WARN_FROM * 100}% of \`${SERVICE_EVENTS_STREAM}\``,
+  warnsWhen: `the events that are kept for one subscriber fill ${WARNING_RATIO * 100}% of \`${SERVICE_EVENTS_STREAM}\``,
   async run({ bus, streams, subscribers, unhandled }) {
     const stream = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
-    if (stream === undefined || (unhandled?.bytes ?? 0) / stream.maxBytes < WARN_FROM) return [];
-    const behind = (subscribers?.reached ?? []).toSorted((a, b) => a.handledUntil() - b.handledUntil());
-    const findings = behind.slice(0, MEASURED).map(async ({ subscriber, handledUntil }) => {
-      if (subscriber === undefined) return [];
-      const isKept = (subject: string) =>
-        namesService(subscriber.wants.events, eventNameOf(subject).service ?? '');
-      const share = (await sampleBytesAfter(bus, stream, handledUntil(), isKept)) / stream.maxBytes;
-      return share < WARN_FROM
-        ? []
-        : [{ about: subscriber.service, warning: describe(subscriber.service, share) }];
-    });
+    if (stream === undefined || (unhandled?.bytes ?? 0) / stream.maxBytes < WARNING_RATIO) return [];
+    const slowestFirst = (subscribers?.reached ?? []).toSorted((a, b) => a.handledUntil() - b.handledUntil());
+    const findings = slowestFirst
+      .slice(0, MAX_MEASURED_SUBSCRIBERS)
+      .map(async ({ subscriber, handledUntil }) => {
+        if (subscriber === undefined) return [];
+        const isKept = (subject: string) =>
+          namesService(subscriber.wants.events, eventNameOf(subject).service ?? '');
+        const share = (await sampleBytesAfter(bus, stream, handledUntil(), isKept)) / stream.maxBytes;
+        return share < WARNING_RATIO
+          ? []
+          : [{ about: subscriber.service, warning: describeBacklog(subscriber.service, share) }];
+      });
     return (await Promise.all(findings)).flat();
   },
 };
 
-function describe(service: string, share: number): string {
+function describeBacklog(service: string, share: number): string {
   return `The subscriber ${service} is behind, and the events kept for it fill about ${Math.round(share * 100)}% of ${SERVICE_EVENTS_STREAM}. Publishers can be refused from 80%. "colonnade subscription get ${service}" shows why it is behind. If it is gone, run "colonnade subscription delete ${service}". ${adviseMoreSpace('service_events')}`;
 }

@@ -29,29 +29,30 @@ import { findMastersWithStops } from '../minions/unplaced.ts';
 
 /** `isPartial` means that the stop is hidden, so the minion gets the rest of its pillar. */
 export type Stopped = { minion: string; reason: string; isPartial: boolean };
-type Basis = Awaited<ReturnType<typeof readBasis>>;
+type SharedStops = Awaited<ReturnType<typeof readSharedStops>>;
 
 /** While the stops stay the same, the returned function reads only the minions that have changed since its last call. */
 export function watchStopped({ store }: { store: EstateStore }): () => Promise<Stopped[]> {
-  let last: { clock: Clock; basis: Basis; stopped: Stopped[] } | undefined;
+  let last: { clock: Clock; basis: SharedStops; stopped: Stopped[] } | undefined;
   return shareRun(async () => {
     if (findMastersWithStops(await store.listCollections()).length === 0) return [];
     const { clock, changed } = await readChanges(store, last?.clock);
     await using view = await store.openView();
-    const keys = changed === 'all' ? undefined : changed.map(minionOf);
-    const basis = last && keys?.includes(undefined) === false ? last.basis : await readBasis(view);
-    const known = keys && last?.basis.version === basis.version ? last.stopped : undefined;
-    const again = new Set(basis.isEmpty ? [] : known ? keys : await view.pickMinionKeys({}));
-    const stopped = known?.filter(({ minion }) => !again.has(minion)) ?? [];
-    for await (const piece of inPieces([...again].filter((key) => key !== undefined)))
-      stopped.push(...(await findStopped(view, basis, piece)));
-    last = { clock, basis, stopped };
+    const keys = changed === 'all' ? undefined : changed.map(toMinionKey);
+    const sharedStops =
+      last && keys?.includes(undefined) === false ? last.basis : await readSharedStops(view);
+    const previous = keys && last?.basis.version === sharedStops.version ? last.stopped : undefined;
+    const keysToCheck = new Set(sharedStops.isEmpty ? [] : previous ? keys : await view.pickMinionKeys({}));
+    const stopped = previous?.filter(({ minion }) => !keysToCheck.has(minion)) ?? [];
+    for await (const batch of inPieces([...keysToCheck].filter((key) => key !== undefined)))
+      stopped.push(...(await findStopped(view, sharedStops, batch)));
+    last = { clock, basis: sharedStops, stopped };
     return stopped;
   });
 }
 
 /** Returns undefined for a change that may concern more than one minion. */
-function minionOf(key: ChangeKey): string | undefined {
+function toMinionKey(key: ChangeKey): string | undefined {
   const rest = key.slice(key.indexOf(':') + 1);
   if (/^(?:minion|inventory):/u.test(key)) return keyOf(splitMinionKey(rest));
   const env = key.startsWith('scope:') ? parseEnv(rest) : undefined;
@@ -59,12 +60,12 @@ function minionOf(key: ChangeKey): string | undefined {
 }
 
 /** Reads the shared pillars that set or lift a stop. */
-async function readBasis(view: EstateView) {
+async function readSharedStops(view: EstateView) {
   const collections = await view.listCollections();
   const scopes = [BASE_ENV, ...collections.map(({ id, owner }) => collectionEnv(id, owner))];
-  const pick = async (which: { name: string[] } | { isSecret: true }) =>
+  const pick = async (filter: { name: string[] } | { isSecret: true }) =>
     (
-      await Array.fromAsync(inPieces(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...which }))
+      await Array.fromAsync(inPieces(scopes), (pillarenv) => view.pickPillars({ pillarenv, ...filter }))
     ).flat();
   const stops = (await pick({ isSecret: true })).filter(({ name }) => isStopName(name));
   const required = stops.flatMap(stopsIn).flatMap(({ keys }) => keys[1] ?? []);
@@ -72,32 +73,39 @@ async function readBasis(view: EstateView) {
   const pillars = await pick({ name: names });
   const parents = collections.flatMap(({ id, parentId }) => (parentId ? [id, parentId] : []));
   const version = JSON.stringify([parents, pillars.map(({ pid, tick }) => [pid, tick])]);
-  return { isEmpty: stops.length === 0, names, version, shared: byScope(pillars) };
+  return { isEmpty: stops.length === 0, names, version, shared: groupByScope(pillars) };
 }
 
-const treeOf = oncePerList((all) => createCollectionTree(all));
+const getTree = oncePerList((collections) => createCollectionTree(collections));
 
 async function findStopped(
   view: EstateView,
-  { names, shared }: Basis,
+  { names, shared }: SharedStops,
   keys: readonly string[],
 ): Promise<Stopped[]> {
-  const minions = [...(await view.pickMinions(keys)).values()].filter((one) => one !== undefined);
+  const minions = [...(await view.pickMinions(keys)).values()].filter((minion) => minion !== undefined);
   const pillarenv = minions.map(({ master, id }) => minionEnv(id, master));
-  const own = byScope(await view.pickPillars({ pillarenv, name: names }));
-  const tree = treeOf(await view.listCollections());
+  const ownPillars = groupByScope(await view.pickPillars({ pillarenv, name: names }));
+  const tree = getTree(await view.listCollections());
   return minions.flatMap((minion) => {
     const { scopes } = resolveScopes(AUTO_ENV, minion, tree);
-    const all = layeredKeys(mergeScopes(scopes, (scope) => shared.get(scope) ?? own.get(scope) ?? []));
-    return all.flatMap((key) =>
-      (isStopName(key.name) && key.layers.every((one) => stopsIn(one).length > 0) ? key.layers.slice(-1) : [])
+    const mergedKeys = layeredKeys(
+      mergeScopes(scopes, (scope) => shared.get(scope) ?? ownPillars.get(scope) ?? []),
+    );
+    return mergedKeys.flatMap((key) =>
+      (isStopName(key.name) && key.layers.every((layer) => stopsIn(layer).length > 0)
+        ? key.layers.slice(-1)
+        : []
+      )
         .flatMap(stopsIn)
-        .filter((stop) => stopApplies(stop, (name) => all.find((one) => one.name === name)))
+        .filter((stop) =>
+          stopApplies(stop, (name) => mergedKeys.find((candidate) => candidate.name === name)),
+        )
         .map((stop) => ({ minion: keyOf(minion), reason: describeStop(stop), isPartial: isHidden(key) })),
     );
   });
 }
 
-function byScope(pillars: readonly PillarRecord[]): Map<string, PillarRecord[]> {
+function groupByScope(pillars: readonly PillarRecord[]): Map<string, PillarRecord[]> {
   return Map.groupBy(pillars, ({ pillarenv }) => pillarenv);
 }

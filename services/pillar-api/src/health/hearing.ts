@@ -10,7 +10,9 @@ export function findHearing({ services, vitals }: Survey, gap: Gap | undefined):
       (name === 'pillar-merger' || name === 'pillar-api') && description && !abilities.includes('reports'),
   );
   if (hasOlder) return 'older';
-  const hasBridge = vitals.some((one) => one.service === 'pillar-merger' && one.bridge_fault === undefined);
+  const hasBridge = vitals.some(
+    (processVitals) => processVitals.service === 'pillar-merger' && processVitals.bridge_fault === undefined,
+  );
   const canVerify = services.some(({ name }) => name === 'crypto-kms');
   return hasBridge && canVerify && gap?.kind !== 'nats' && gap?.kind !== 'role' ? 'yes' : 'no';
 }

@@ -20,24 +20,24 @@ import {
 import type { z } from 'zod';
 
 type Run = z.output<typeof zHookRunView>;
-type Hooks = Awaited<ReturnType<typeof readHooks>>;
+type HookEvidence = Awaited<ReturnType<typeof readHooks>>;
 
-const DETAIL_CHARS = 400;
+const MAX_DETAIL_CHARS = 400;
 /** A shell exits with 126 or 127 if it can't execute or find a command. Runs have their exit code only in `reason`. */
 const CANNOT_RUN = /^(?:exit code 12[67]|could not be started)\b/u;
 
 /** @throws ColonnadeError `unavailable` */
 export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
   const { events } = await bus.request(hooksList, {}, call);
-  const used = events.filter(({ hooks }) => hooks.length > 0);
+  const eventsWithHooks = events.filter(({ hooks }) => hooks.length > 0);
   const histories = await Promise.all(
-    used.map(async ({ event, hooks }) => {
+    eventsWithHooks.map(async ({ event, hooks }) => {
       const latest = { event, limit: LIMITS.healthHookRuns };
       if (VETO_EVENTS.some((veto) => veto === event))
         return { runs: findBrokenVetoes(hooks, (await bus.request(hooksHistory, latest, call)).runs) };
-      return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((thrown: unknown) => {
+      return bus.request(hooksHistory, { ...latest, unresolved: true }, call).catch((error: unknown) => {
         // An older hook-runner rejects `unresolved`.
-        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+        if (toColonnadeError(error).code !== 'bad_request') throw error;
         return bus.request(hooksHistory, latest, call);
       });
     }),
@@ -52,24 +52,31 @@ export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
  */
 function findBrokenVetoes(hooks: HookFolder['hooks'], runs: readonly Run[]): Run[] {
   return hooks.flatMap(({ name }) => {
-    const resultOf = (run: Run) => run.results.find(({ hook }) => hook === name);
-    const last = runs.find(resultOf);
-    return last !== undefined && CANNOT_RUN.test(resultOf(last)?.reason ?? '') ? last : [];
+    const findResult = (run: Run) => run.results.find(({ hook }) => hook === name);
+    const last = runs.find(findResult);
+    return last !== undefined && CANNOT_RUN.test(findResult(last)?.reason ?? '') ? last : [];
   });
 }
 
 /** Reports hooks that failed in the past day and have not succeeded since. */
-export function judgeHooks({ events, histories }: Hooks): Finding[] {
-  return [...events.flatMap(judgeFolder), ...histories.flatMap(({ runs }) => judgeRuns(runs))];
+export function judgeHooks({ events, histories }: HookEvidence): Finding[] {
+  return [...events.flatMap(checkFolder), ...histories.flatMap(({ runs }) => checkRuns(runs))];
 }
 
-export function judgeGeneration({ last }: Hooks): Finding[] {
+export function judgeGeneration({ last }: HookEvidence): Finding[] {
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return [];
-  const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);
-  const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
-  const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
-  const said = [last.status === 'failed' && outcome, `Run "colonnade generation get ${last.id}" to see why.`];
-  const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
+  const minionsKeep = plural(
+    last.failed_count,
+    'One minion keeps its',
+    `${last.failed_count} minions keep their`,
+  );
+  const title = last.status === 'failed' ? 'The last generation failed' : `${minionsKeep} old policies`;
+  const outcome = last.failed_count > 0 ? `${minionsKeep} old policies` : last.reason;
+  const sentences = [
+    last.status === 'failed' && outcome,
+    `Run "colonnade generation get ${last.id}" to see why.`,
+  ];
+  const detail = clipText(sentences.filter(Boolean).join('. '), MAX_DETAIL_CHARS);
   const failed: Finding = { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } };
   return [last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
 }
@@ -83,22 +90,23 @@ export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
       mayVeto: hook_runner?.skipped_vetoes?.includes(hook) ?? true,
     })),
   );
-  return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, seen]) => {
-    const hosts = [...new Set(seen.map(({ host }) => host))].sort().join(', ');
+  return [...Map.groupBy(skipped, ({ hook }) => hook)].map(([hook, occurrences]) => {
+    const hosts = [...new Set(occurrences.map(({ host }) => host))].sort().join(', ');
     const title = `The hook ${hook} is skipped`;
     const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.`;
-    const found: Finding = {
+    const finding: Finding = {
       check: 'skipped_hook',
       about: hook,
       problem: { urgency: 'soon', title, detail },
     };
-    return seen.some(({ mayVeto }) => mayVeto) ? found : demote(found);
+    return occurrences.some(({ mayVeto }) => mayVeto) ? finding : demote(finding);
   });
 }
 
 /** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */
 export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>[]): Finding[] {
-  const { waiting = 0, given_up: givenUp = 0 } = vitals.find((one) => one.failed_events)?.failed_events ?? {};
+  const { waiting = 0, given_up: givenUp = 0 } =
+    vitals.find((processVitals) => processVitals.failed_events)?.failed_events ?? {};
   const findings: Finding[] = [];
   if (waiting > 0) {
     const title = `hook-runner is retrying the failed hooks of ${quantity(waiting, 'event')}`;
@@ -114,7 +122,7 @@ export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>
   return findings;
 }
 
-function judgeFolder({ event, fault }: HookFolder): Finding[] {
+function checkFolder({ event, fault }: HookFolder): Finding[] {
   if (fault === undefined) return [];
   const title = `hook-runner cannot read the hooks of ${event}`;
   const detail = `Every run of this event fails. Check that hooks.d/${event} is a folder that hook-runner may read.`;
@@ -122,20 +130,22 @@ function judgeFolder({ event, fault }: HookFolder): Finding[] {
 }
 
 /** @param runs the runs of one event, newest first */
-function judgeRuns(runs: readonly Run[]): Finding[] {
+function checkRuns(runs: readonly Run[]): Finding[] {
   const failed = runs.find(
     (run, index) =>
       run.status === 'error' &&
       Date.parse(run.begun_at) > Date.now() - HEALTH_CHECKS.hook.limits.pastMs &&
-      !runs.slice(0, index).some((later) => clears(later, run)),
+      !runs.slice(0, index).some((later) => clearsFailure(later, run)),
   );
   if (failed === undefined) return [];
   const { event, subject, results, fault } = failed;
   const result = results.find(({ status }) => status !== 'ok' && status !== 'warning');
   const title = result === undefined ? `The hooks of ${event} did not run` : `The hook ${result.hook} failed`;
   const about = subject.replace(/^\/masters\/([^/]+)\/minions\/([^/]+)$/u, '$2 on $1');
-  const said = [`${event} for ${about}`, result?.reason ?? fault, result?.message].filter(Boolean).join(': ');
-  const detail = `${clipText(said, DETAIL_CHARS).replace(/\.$/u, '')}. ${adviseRerun(event)}`;
+  const summary = [`${event} for ${about}`, result?.reason ?? fault, result?.message]
+    .filter(Boolean)
+    .join(': ');
+  const detail = `${clipText(summary, MAX_DETAIL_CHARS).replace(/\.$/u, '')}. ${adviseRerun(event)}`;
   return [
     { check: 'hook', about: event, problem: { urgency: 'now', title, detail, run: { event, subject } } },
   ];
@@ -148,7 +158,7 @@ function adviseRerun(event: string): string {
 }
 
 /** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */
-function clears({ status, subject, event }: Run, failed: Run): boolean {
+function clearsFailure({ status, subject, event }: Run, failed: Run): boolean {
   if (status === null || status === 'error') return false;
   return (
     subject === failed.subject || subject.startsWith('/hooks/') || event.startsWith('policy-generation-')

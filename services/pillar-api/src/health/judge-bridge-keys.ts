@@ -6,8 +6,8 @@ const RANK = { unknown: 0, old: 1, current: 2 };
 
 /** Lists the keys that each master uses, worst first. A key drops out once the master has moved on to a better one. */
 export function listBridgeKeyUses(vitals: Mergers): BridgeKeyUse[] {
-  const all = vitals.flatMap((one) => one.bridge_keys ?? []);
-  const remaining = [...Map.groupBy(all, ({ master }) => master).values()].flatMap((uses) =>
+  const allUses = vitals.flatMap((merger) => merger.bridge_keys ?? []);
+  const remaining = [...Map.groupBy(allUses, ({ master }) => master).values()].flatMap((uses) =>
     uses.filter(
       ({ key_id, state, at_ms }) =>
         !uses.some((next) => next.key_id !== key_id && RANK[next.state] > RANK[state] && next.at_ms > at_ms),

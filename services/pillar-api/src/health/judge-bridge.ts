@@ -14,7 +14,7 @@ export function judgeBridge(
   pinged: readonly string[],
 ): Finding[] {
   const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
-  const failing = mergers.filter((one) => one.bridge_fault !== undefined);
+  const failing = mergers.filter((merger) => merger.bridge_fault !== undefined);
   if (failing[0] === undefined) return [];
   const total = Math.max(mergers.length, pinged.filter((name) => name === 'pillar-merger').length);
   const isDown = failing.length === total;

@@ -4,28 +4,28 @@ import type { Seen } from './evidence.ts';
 const MIB = 1024 * 1024;
 const FULL_BYTES = 16 * MIB;
 
-type Space = { freeBytes: number; totalBytes: number };
+type DiskSpace = { freeBytes: number; totalBytes: number };
 
 export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
-  const all = vitals.flatMap(({ service, host, disks }) =>
+  const findings = vitals.flatMap(({ service, host, disks }) =>
     disks.map(({ folder, free_bytes: freeBytes, total_bytes: totalBytes }) => ({
-      ...judgeDisk(`${service} on ${host}`, folder, { freeBytes, totalBytes }),
+      ...checkDisk(`${service} on ${host}`, folder, { freeBytes, totalBytes }),
       part: service as PartName,
     })),
   );
-  return [...new Map(all.map((one) => [one.about, one])).values()];
+  return [...new Map(findings.map((finding) => [finding.about, finding])).values()];
 }
 
 export async function judgeStoreDisk({ store }: Seen): Promise<Finding[]> {
   const disk = await store.readDisk?.();
-  return disk ? [judgeDisk('MongoDB', "the primary's dbPath", disk)] : [];
+  return disk ? [checkDisk('MongoDB', "the primary's dbPath", disk)] : [];
 }
 
 /**
  * Reports a disk only if it is both mostly full and low on free bytes. Either test alone would raise false alarms on
  * very large or very small disks.
  */
-function judgeDisk(about: string, folder: string, { freeBytes, totalBytes }: Space): Finding {
+function checkDisk(about: string, folder: string, { freeBytes, totalBytes }: DiskSpace): Finding {
   const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
   if (used < HEALTH_CHECKS.disk.limits.usedShare || freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes)
     return { check: 'disk', about, used };

@@ -11,7 +11,7 @@ type Process = Pick<Vitals, 'service' | 'host' | 'issuers'>;
 /** Lists the result of each process's last check of each issuer. */
 export function listIssuerStates(vitals: readonly Process[]): IssuerState[] {
   return vitals.flatMap(({ service, host, issuers = [] }) =>
-    issuers.map((one) => ({ ...one, service, host })),
+    issuers.map((state) => ({ ...state, service, host })),
   );
 }
 

@@ -1,6 +1,6 @@
 import { explainRootKeyCheck, type Finding, type Vitals } from '@colonnade/contracts';
 
-const TROUBLES = {
+const STATE_DESCRIPTIONS = {
   warning: 'may lose access to its root key',
   failed: 'can no longer decrypt its root key',
   paused: 'has stopped checking its root key after a failure',
@@ -11,7 +11,7 @@ export function judgeRootKey(vitals: readonly Pick<Vitals, 'host' | 'root_key'>[
   return vitals.flatMap(({ host, root_key: check }): Finding[] => {
     if (check === undefined || check.state === 'ok') return [];
     const urgency = check.state === 'warning' ? 'soon' : 'now';
-    const title = `crypto-kms on ${host} ${TROUBLES[check.state]}`;
+    const title = `crypto-kms on ${host} ${STATE_DESCRIPTIONS[check.state]}`;
     const detail = explainRootKeyCheck(check.state, check.cause);
     return [{ check: 'root_key', about: host, problem: { urgency, title, detail } }];
   });

@@ -3,7 +3,7 @@ import { type Finding, HEALTH_CHECKS, type TlsReport, unknownState, type Vitals 
 import type { Seen } from './evidence.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
-const WARNINGS = new Set([
+const WARNING_REASONS = new Set([
   'SourceNotYetValid',
   'ChainIncomplete',
   'ChainMalformed',
@@ -16,7 +16,10 @@ const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
 
 export function judgeRotations({ tls, vitals }: Seen): Finding[] {
   const { items = [], leader } = tls ?? {};
-  const findings = [...items.flatMap((one) => judgeSourceEnd(one, vitals)), ...items.map(judgeRotation)];
+  const findings = [
+    ...items.flatMap((report) => judgeSourceEnd(report, vitals)),
+    ...items.map(judgeRotation),
+  ];
   if (leader !== null) return findings;
   const detail =
     'Either tls-rotator cannot reach Kubernetes, or none of its replicas leads. Run "colonnade tls status" to see which, and check its log.';
@@ -32,16 +35,16 @@ export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'co
     return { ...finding, problem: findUnfinished(name, conditions) };
   const { reason, message: detail } = degraded;
   const title = `The rotation of ${name} needs attention: ${reason}`;
-  return { ...finding, problem: { urgency: WARNINGS.has(reason) ? 'soon' : 'now', title, detail } };
+  return { ...finding, problem: { urgency: WARNING_REASONS.has(reason) ? 'soon' : 'now', title, detail } };
 }
 
 function findUnfinished(name: string, conditions: TlsReport['conditions']): Finding['problem'] {
-  const unmet = (wanted: string) =>
-    conditions.find(({ type, status }) => type === wanted && status === 'False');
-  const ready = unmet('Ready');
+  const findUnmet = (conditionType: string) =>
+    conditions.find(({ type, status }) => type === conditionType && status === 'False');
+  const ready = findUnmet('Ready');
   if (ready === undefined || PLANNED_WAITS.has(ready.reason)) return undefined;
   // `Ready` stays false when a planned wait ends, so only the nodes' condition shows when the rollout began.
-  const { since } = unmet('APIServersRotated') ?? ready;
+  const { since } = findUnmet('APIServersRotated') ?? ready;
   if (Date.now() - Date.parse(since) < HEALTH_CHECKS.rotation.limits.unfinishedMs) return undefined;
   const title = `The rotation of ${name} has been unfinished since ${since}: ${ready.reason}`;
   return { urgency: 'soon', title, detail: 'Run "colonnade tls status" to see what it is waiting for.' };
@@ -54,11 +57,13 @@ export function judgeSourceEnd(
 ): Finding[] {
   // A source that has never been valid makes its IngressTLS `Degraded`.
   if (source.not_after === undefined) return [];
-  const endMs = Date.parse(source.not_after);
-  const stages = vitals.flatMap(({ expiry_stages = [] }) => expiry_stages).find((one) => one.name === name);
-  const urgentAtMs = stages?.urgent_at_ms ?? endMs - HEALTH_CHECKS.ingress_certificate.limits.urgentMs;
+  const expiresAtMs = Date.parse(source.not_after);
+  const stages = vitals
+    .flatMap(({ expiry_stages = [] }) => expiry_stages)
+    .find((candidate) => candidate.name === name);
+  const urgentAtMs = stages?.urgent_at_ms ?? expiresAtMs - HEALTH_CHECKS.ingress_certificate.limits.urgentMs;
   return [
-    judgeEnd('ingress_certificate', name, endMs, {
+    judgeEnd('ingress_certificate', name, expiresAtMs, {
       ...(stages && { warnAtMs: stages.warn_at_ms }),
       urgentAtMs,
     }),

@@ -2,14 +2,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { judgeSaltBoxListeners } from './judge-salt-box.ts';
 
-const counted = (salt_box_subscribers: number) => ({ salt_box_subscribers });
+const buildVitals = (salt_box_subscribers: number) => ({ salt_box_subscribers });
 
 test('reports more subscribers than mergers', () => {
-  const [finding] = judgeSaltBoxListeners([counted(3), counted(3), {}]);
+  const [finding] = judgeSaltBoxListeners([buildVitals(3), buildVitals(3), {}]);
   assert.match(finding?.problem?.detail ?? '', /3 subscribers but only 2 mergers/u);
 });
 
 test('accepts mergers that have a fault, an outdated count, or no count', () => {
-  for (const vitals of [[counted(2), { salt_box_fault: 'NOPERM' }], [counted(3), counted(2)], [{}]])
+  for (const vitals of [
+    [buildVitals(2), { salt_box_fault: 'NOPERM' }],
+    [buildVitals(3), buildVitals(2)],
+    [{}],
+  ])
     assert.deepEqual(judgeSaltBoxListeners(vitals), []);
 });

@@ -2,7 +2,7 @@ import { type Finding, quantity, unanswering, type Vitals } from '@colonnade/con
 
 /** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
 export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): Finding[] {
-  const failing = vitals.filter((one) => one.salt_box_fault !== undefined);
+  const failing = vitals.filter((report) => report.salt_box_fault !== undefined);
   if (failing[0] === undefined) return [];
   const hosts = [...new Set(failing.map(({ host }) => host))].sort().join(', ');
   const title = `pillar-merger on ${hosts} cannot answer Salt.Box's masters`;
@@ -14,10 +14,10 @@ export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fa
 export function judgeSaltBoxListeners(
   vitals: readonly Pick<Vitals, 'salt_box_fault' | 'salt_box_subscribers'>[],
 ): Finding[] {
-  const counts = vitals.flatMap((one) => one.salt_box_subscribers ?? []);
+  const counts = vitals.flatMap((report) => report.salt_box_subscribers ?? []);
   if (counts.length === 0) return [];
   // A merger with a fault may still be subscribed.
-  const mergers = counts.length + vitals.filter((one) => one.salt_box_fault !== undefined).length;
+  const mergers = counts.length + vitals.filter((report) => report.salt_box_fault !== undefined).length;
   // Each merger counts at a different moment, so the lowest count is the least likely to include one that just stopped.
   const subscribers = Math.min(...counts);
   if (subscribers <= mergers) return [];

@@ -14,28 +14,31 @@ export function judgeWebhook(
   oldestAtMs: number | undefined,
   origins: readonly string[] | undefined,
 ): Finding[] {
-  const found = (what: string, detail: string, urgency: 'now' | 'soon' = 'now'): Finding[] => [
+  const toFindings = (symptom: string, detail: string, urgency: 'now' | 'soon' = 'now'): Finding[] => [
     {
       check: 'webhook',
       about,
-      problem: { urgency, title: `The webhook of ${about} ${what}`, detail },
+      problem: { urgency, title: `The webhook of ${about} ${symptom}`, detail },
     },
   ];
-  const get = `"colonnade subscription get ${about}"`;
+  const getCommand = `"colonnade subscription get ${about}"`;
   if (!isAllowedOrigin(state.url, origins))
-    return found('is not allowed', `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${get} shows its URL.`);
+    return toFindings(
+      'is not allowed',
+      `Add its origin to WEBHOOK_ORIGINS of pillar-api. ${getCommand} shows its URL.`,
+    );
   const failedMs = state.error?.atMs ?? 0;
   const { pausedUntilMs = 0, failingSinceMs = failedMs } = state;
   const { failingMs, waitMs } = HEALTH_CHECKS.webhook.limits;
   if (isPaused(state) && pausedUntilMs - failingSinceMs >= failingMs)
-    return found(
+    return toFindings(
       `is paused until ${viewTime(pausedUntilMs)}`,
-      `Run ${get} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
+      `Run ${getCommand} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
     );
   if (oldestAtMs === undefined) return [];
-  const advice = `Run ${get} to see why. Once the receiver works, waiting events are sent within minutes.`;
+  const advice = `Run ${getCommand} to see why. Once the receiver works, waiting events are sent within minutes.`;
   if (failedMs - failingSinceMs >= failingMs)
-    return found(`has failed since ${viewTime(failingSinceMs)}`, advice);
+    return toFindings(`has failed since ${viewTime(failingSinceMs)}`, advice);
   if (failedMs < oldestAtMs || Date.now() - oldestAtMs < waitMs) return [];
-  return found(`has not accepted an event from ${viewTime(oldestAtMs)}`, advice, 'soon');
+  return toFindings(`has not accepted an event from ${viewTime(oldestAtMs)}`, advice, 'soon');
 }

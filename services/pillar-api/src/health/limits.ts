@@ -7,7 +7,7 @@ import { viewTime } from '../estate/view-fields.ts';
 import { hasExpired, readCredentials } from '../identity/credentials.ts';
 import type { Seen } from './evidence.ts';
 
-type Fill = { holder: string; things: string; count: number; limit: number; advice: string };
+type LimitUsage = { holder: string; things: string; count: number; limit: number; advice: string };
 
 const WARN_SHARE = 0.8;
 
@@ -16,14 +16,14 @@ export const fillingLimits: Check<Seen> = {
   needs: ['store'],
   warnsWhen:
     "80% of a limit is used: a master's minions or tokens, a service's enrollments, schemas, sign-ins or the state of crypto-kms",
-  async run(seen) {
-    const fills: Fill[] = [];
-    for (const master of await seen.store.listMasters())
-      fills.push(...measureMinions(seen, master), ...(await measureTokens(seen, master)));
-    for await (const service of everyRow(seen.store.listServices))
-      fills.push(...(await measureEnrollments(seen, service)));
-    fills.push(await measureSchemas(seen), await measureSignIns(seen), measureKmsState(seen));
-    return fills
+  async run(evidence) {
+    const usages: LimitUsage[] = [];
+    for (const master of await evidence.store.listMasters())
+      usages.push(...measureMinions(evidence, master), ...(await measureTokens(evidence, master)));
+    for await (const service of everyRow(evidence.store.listServices))
+      usages.push(...(await measureEnrollments(evidence, service)));
+    usages.push(await measureSchemas(evidence), await measureSignIns(evidence), measureKmsState(evidence));
+    return usages
       .filter(({ count, limit }) => count >= WARN_SHARE * limit)
       .map(({ holder, things, count, limit, advice }) => ({
         about: `${things} of ${holder}`,
@@ -36,25 +36,28 @@ export const adviseRoom = (master: string): string =>
   `Delete retired minions with "colonnade minion delete ${master} --unseen 30d", or raise MINIONS_PER_MASTER.`;
 
 /** The limit applies only to automatic registration. */
-function measureMinions({ fleet, config }: Seen, { id, onUnknownMinion }: MasterRecord): Fill[] {
+function measureMinions({ fleet, config }: Seen, { id, onUnknownMinion }: MasterRecord): LimitUsage[] {
   const count = fleet?.sizes.get(id);
   if (onUnknownMinion === 'refuse' || count === undefined) return [];
   const advice = `At the limit, new hosts get no pillar. ${adviseRoom(id)}`;
   return [{ holder: `master ${id}`, things: 'minions', count, limit: config.minionsPerMaster, advice }];
 }
 
-async function measureTokens({ store }: Seen, master: MasterRecord): Promise<Fill[]> {
+async function measureTokens({ store }: Seen, master: MasterRecord): Promise<LimitUsage[]> {
   const limit = LIMITS.tokensPerMaster;
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
-  const count = (await readCredentials(store, master.tokenIds)).filter((one) => !hasExpired(one)).length;
+  const count = (await readCredentials(store, master.tokenIds)).filter((token) => !hasExpired(token)).length;
   const advice = `Find the unused ones with "colonnade master get ${master.id}", and revoke them with "colonnade master token delete".`;
   return [{ holder: `master ${master.id}`, things: 'tokens', count, limit, advice }];
 }
 
-async function measureEnrollments({ store }: Seen, { id, enrolmentIds }: ServiceRecord): Promise<Fill[]> {
+async function measureEnrollments(
+  { store }: Seen,
+  { id, enrolmentIds }: ServiceRecord,
+): Promise<LimitUsage[]> {
   const limit = LIMITS.enrolmentsPerService;
   if (enrolmentIds.length < WARN_SHARE * limit) return [];
-  const valid = (await readCredentials(store, enrolmentIds)).filter((one) => !hasExpired(one));
+  const valid = (await readCredentials(store, enrolmentIds)).filter((enrollment) => !hasExpired(enrollment));
   const [idlest] = valid
     .flatMap(({ id: sid, usedAtMs }) => (usedAtMs === undefined ? [] : { sid, usedAtMs }))
     .sort((a, b) => a.usedAtMs - b.usedAtMs);
@@ -64,20 +67,22 @@ async function measureEnrollments({ store }: Seen, { id, enrolmentIds }: Service
   return [{ holder: `service ${id}`, things: 'enrollments', count: valid.length, limit, advice }];
 }
 
-async function measureSchemas({ store }: Seen): Promise<Fill> {
+async function measureSchemas({ store }: Seen): Promise<LimitUsage> {
   const advice = 'Delete those that you no longer need with "colonnade schema delete".';
   const count = await store.countSchemas();
   return { holder: 'estate', things: 'schemas', count, limit: LIMITS.pillarSchemas, advice };
 }
 
-async function measureSignIns({ store }: Seen): Promise<Fill> {
-  const count = (await store.listTokens()).filter((one) => isSignIn(one) && isLive(one, Date.now())).length;
+async function measureSignIns({ store }: Seen): Promise<LimitUsage> {
+  const count = (await store.listTokens()).filter(
+    (token) => isSignIn(token) && isLive(token, Date.now()),
+  ).length;
   const advice = 'Have CI jobs end with "colonnade logout", or lower life_s in the sign-in file.';
   return { holder: 'installation', things: 'sign-ins', count, limit: LIMITS.signIns, advice };
 }
 
 /** The stream holds one snapshot in base64, which reaches its own limit long before the stream is full. */
-function measureKmsState({ streams }: Seen): Fill {
+function measureKmsState({ streams }: Seen): LimitUsage {
   const bytes = 0.75 * (streams.find(({ name }) => name === KMS_STATE_STREAM)?.bytes ?? 0);
   return {
     holder: 'state of crypto-kms',

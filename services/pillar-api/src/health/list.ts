@@ -61,7 +61,8 @@ export const CHECKS: readonly Check<Seen>[] = [
   { name: 'service', part: 'nats', run: judgeStorage },
   {
     name: 'reader',
-    run: (seen) => judgeReaders(seen.consumers, seen.silent, seen.notes.placement, seen.lostHosts),
+    run: (evidence) =>
+      judgeReaders(evidence.consumers, evidence.silent, evidence.notes.placement, evidence.lostHosts),
   },
   { name: 'rotation', part: 'tls-rotator', run: judgeRotations },
   { name: 'hook', part: 'hook-runner', run: ({ hooks }) => hooks && judgeHooks(hooks) },
@@ -83,8 +84,8 @@ export const CHECKS: readonly Check<Seen>[] = [
   unlistedKeys,
   unreadRefreshes,
   rekeyedMinions,
-  { name: 'emergency', needs: ['store'], run: (seen) => seen.findEmergencies() },
-  { name: 'approvers', needs: ['store'], run: (seen) => seen.findStuckProtections() },
+  { name: 'emergency', needs: ['store'], run: (evidence) => evidence.findEmergencies() },
+  { name: 'approvers', needs: ['store'], run: (evidence) => evidence.findStuckProtections() },
   { name: 'inbox', part: 'exchange', run: ({ subscribers }) => subscribers?.findings },
   { name: 'service', part: 'pillar-api', run: judgeRoles },
   fillingSubscribers,

@@ -13,10 +13,12 @@ const { skewMs } = HEALTH_CHECKS.clock.limits;
 export function judgeLockedOut({ fleet, vitals }: Seen): Finding[] {
   if (!fleet?.isHeard) return [];
   const { masters, reports, nowMs } = fleet;
-  const refusals = vitals.flatMap((one) => one.redis_refusals ?? []);
-  const newest = new Map(refusals.toSorted((a, b) => a.at_ms - b.at_ms).map((one) => [one.master, one]));
+  const refusals = vitals.flatMap((report) => report.redis_refusals ?? []);
+  const newestRefusals = new Map(
+    refusals.toSorted((a, b) => a.at_ms - b.at_ms).map((refusal) => [refusal.master, refusal]),
+  );
   return masters.flatMap((master, index) => {
-    const refusal = newest.get(master);
+    const refusal = newestRefusals.get(master);
     const { servedAtMs = 0, seenAtMs = nowMs } = reports[index] ?? {};
     if (refusal === undefined || nowMs - refusal.at_ms > pastMs || nowMs - servedAtMs < servedMs) return [];
     // A report needs the same password and permissions as a request.

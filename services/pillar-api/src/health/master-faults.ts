@@ -10,13 +10,13 @@ import { type HostReport, type MasterHosts, readHosts } from '@colonnade/estate-
 import type { Seen } from './evidence.ts';
 
 const { recentMs } = HEALTH_CHECKS.master_fault.limits;
-const DETAIL_CHARS = 3000;
-const ENROLL = 'enroll the host again with "colonnade master enrol MASTER"';
+const MAX_DETAIL_CHARS = 3000;
+const ENROLL_ADVICE = 'enroll the host again with "colonnade master enrol MASTER"';
 
-const LOCKOUTS: Readonly<Record<LockoutCause, string>> = {
+const LOCKOUT_MESSAGES: Readonly<Record<LockoutCause, string>> = {
   token: "has no usable token. Check its token_file, and see the master's log for the cause.",
-  identity: `has no valid identity. Check that its colonnade_identity engine runs and can reach api_url, or ${ENROLL}.`,
-  refused: `has an expired, revoked or invalid token. ${REPLACE_MASTER_TOKEN} If it uses an identity, ${ENROLL}.`,
+  identity: `has no valid identity. Check that its colonnade_identity engine runs and can reach api_url, or ${ENROLL_ADVICE}.`,
+  refused: `has an expired, revoked or invalid token. ${REPLACE_MASTER_TOKEN} If it uses an identity, ${ENROLL_ADVICE}.`,
   clock: "has a clock that is more than five minutes off. Synchronize it with the mergers' clocks.",
 };
 
@@ -25,20 +25,20 @@ export function judgeMasterFaults({ fleet }: Seen): Finding[] | undefined {
   return fleet?.masters.flatMap((master, index): Finding[] => {
     const { hosts, lockout } = readHosts(fleet.reports[index]);
     const isRecent = ({ atMs }: { atMs: number }) => Math.abs(fleet.nowMs - atMs) < recentMs;
-    const faults = hosts.filter(isRecent).flatMap((host) => describeFaults(master, host));
-    if (lockout !== undefined && isRecent(lockout)) faults.unshift(describeLockout(master, lockout));
-    if (faults.length === 0) return [];
+    const problems = hosts.filter(isRecent).flatMap((host) => describeHostProblems(master, host));
+    if (lockout !== undefined && isRecent(lockout)) problems.unshift(describeLockout(master, lockout));
+    if (problems.length === 0) return [];
     const title = `The master ${master} reports that it cannot get pillars`;
-    const detail = clipText(faults.join(' '), DETAIL_CHARS);
+    const detail = clipText(problems.join(' '), MAX_DETAIL_CHARS);
     return [{ check: 'master_fault', about: master, problem: { urgency: 'now', title, detail } }];
   });
 }
 
 function describeLockout(master: string, { host, cause }: NonNullable<MasterHosts['lockout']>): string {
-  return `Its host ${host} ${LOCKOUTS[cause].replaceAll('MASTER', master)} This report is unverified, because anyone with the master's Redis password could have sent it.`;
+  return `Its host ${host} ${LOCKOUT_MESSAGES[cause].replaceAll('MASTER', master)} This report is unverified, because anyone with the master's Redis password could have sent it.`;
 }
 
-function describeFaults(master: string, { host, configFault, causes = [] }: HostReport): string[] {
+function describeHostProblems(master: string, { host, configFault, causes = [] }: HostReport): string[] {
   if (configFault !== undefined) return [`Fix the configuration of its host ${host}: ${configFault}.`];
   return causes
     .filter(({ cause }) => cause === 'inventory_token')

@@ -12,19 +12,21 @@ export function judgeMasterReports({ fleet }: Seen): Finding[] | undefined {
   return fleet?.masters.flatMap((master, index): Finding[] => {
     const report = fleet.reports[index];
     const { hosts } = readHosts(report);
-    const silent = hosts.filter(({ isSilent }) => isSilent);
-    if (silent.length === 0) return [];
+    const silentHosts = hosts.filter(({ isSilent }) => isSilent);
+    if (silentHosts.length === 0) return [];
     const finding = { check: 'master_reports', about: master } as const;
-    const named = silent.map(({ host, atMs }) => `${host} since ${viewTime(atMs)}`).join(', or from ');
-    if (silent.length < hosts.length) {
-      const warning = `The master ${master} has sent no report from ${named}. ${ADVICE} A retired host is forgotten after a week.`;
+    const hostList = silentHosts
+      .map(({ host, atMs }) => `${host} since ${viewTime(atMs)}`)
+      .join(', or from ');
+    if (silentHosts.length < hosts.length) {
+      const warning = `The master ${master} has sent no report from ${hostList}. ${ADVICE} A retired host is forgotten after a week.`;
       return [{ ...finding, warning }];
     }
     const [urgency, effect] =
       findSilence(report, fleet.nowMs) === undefined
         ? (['soon', 'It still receives pillars, but its minions may not be refreshed'] as const)
         : (['now', 'It receives no pillars either, so its minions no longer count as current'] as const);
-    const detail = `No report has come from ${named}. ${effect}. ${ADVICE}`;
+    const detail = `No report has come from ${hostList}. ${effect}. ${ADVICE}`;
     return [
       { ...finding, problem: { urgency, title: `The master ${master} has stopped reporting`, detail } },
     ];

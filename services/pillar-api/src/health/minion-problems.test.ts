@@ -14,14 +14,14 @@ import { readFleet } from './minion-problems.ts';
 import { judgeOlderMerges } from './older-merges.ts';
 
 const HOUR_MS = 3_600_000;
-const OF_FLEET = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];
+const FLEET_CHECK_NAMES = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];
 const IDS = Array.from({ length: 30 }, (_, i) => `web-${10 + i}`);
 
 /** The master `east` has minions, and `empty` has none. */
 async function start() {
-  const owned = new AsyncDisposableStack();
-  const path = `${owned.use(await tempDir('minion-problems')).path}/estate.sqlite`;
-  const store = owned.use(await openSqliteStore({ path }));
+  const resources = new AsyncDisposableStack();
+  const path = `${resources.use(await tempDir('minion-problems')).path}/estate.sqlite`;
+  const store = resources.use(await openSqliteStore({ path }));
   const mutations = [
     ...['east', 'empty'].map((id): Mutation => {
       const record = { id, envs: [], tokenIds: [], onUnknownMinion: 'refuse' as const };
@@ -46,12 +46,12 @@ async function start() {
     const nowMs = Date.now() + afterHours * HOUR_MS;
     const fleet = await readFleet(store, await watchMasterSizes({ store })(), gap, nowMs);
     const config = { masterSilenceS: silenceHours * 3600 };
-    const seen = { store, fleet, config, vitals: [{ redis_refusals: refusals }] } as unknown as Seen;
-    const checks = CHECKS.filter(({ name }) => OF_FLEET.includes(name));
-    const [findings, { counts }] = [await runChecks(checks, seen), fleet];
+    const evidence = { store, fleet, config, vitals: [{ redis_refusals: refusals }] } as unknown as Seen;
+    const checks = CHECKS.filter(({ name }) => FLEET_CHECK_NAMES.includes(name));
+    const [findings, { counts }] = [await runChecks(checks, evidence), fleet];
     return { findings, counts, said: findings.map(({ check, problem }) => `${check} ${problem?.urgency}`) };
   };
-  return { path, store, fail, examine, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return { path, store, fail, examine, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 test('failed minions are a problem for a day, and only a warning after an outage', async () => {
@@ -93,9 +93,9 @@ test('a mistyped pillarenv becomes a problem only if the minion asks for it agai
 test('merges that fail on a 0.4.0 merger are reported', () => {
   const failed = { master: 'east', minion: 'web-1', pillarenv: 'auto', cause: 'app: db does not exist' };
   assert.deepEqual(judgeOlderMerges([{}, { failed_merges: [] }]), []);
-  const [found] = judgeOlderMerges([{ failed_merges: [failed] }, { failed_merges: [failed] }]);
-  assert.deepEqual([found?.check, found?.problem?.title], ['merges', 'Merges fail for 1 minion']);
-  assert.match(found?.problem?.detail ?? '', /^east\/web-1 \(pillarenv auto\): app: db does not exist\./u);
+  const [finding] = judgeOlderMerges([{ failed_merges: [failed] }, { failed_merges: [failed] }]);
+  assert.deepEqual([finding?.check, finding?.problem?.title], ['merges', 'Merges fail for 1 minion']);
+  assert.match(finding?.problem?.detail ?? '', /^east\/web-1 \(pillarenv auto\): app: db does not exist\./u);
 });
 
 test('a minion that an earlier release has deleted is not reported', async () => {
@@ -125,37 +125,37 @@ test('without reports no minion is current, and a lasting gap is a problem', asy
 
 test('a master with minions is silent if the store has no recent pillar for it', async () => {
   await using world = await start();
-  const silent = async (more: Parameters<typeof world.examine>[0]) =>
-    (await world.examine({ silenceHours: 24, afterHours: 25, ...more })).findings
+  const findSilentMasters = async (overrides: Parameters<typeof world.examine>[0]) =>
+    (await world.examine({ silenceHours: 24, afterHours: 25, ...overrides })).findings
       .filter(({ check }) => check === 'silent_master')
       .map(({ about }) => about);
-  assert.deepEqual(await silent({}), []);
+  assert.deepEqual(await findSilentMasters({}), []);
   await noteMinions(world.store, { masters: [{ id: 'east' }, { id: 'empty' }] });
-  assert.deepEqual(await silent({}), ['east']);
-  assert.deepEqual(await silent({ afterHours: 23 }), []);
-  assert.deepEqual(await silent({ silenceHours: 0 }), []);
-  assert.deepEqual(await silent({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
-  assert.deepEqual(await silent({ gap: { kind: 'nats' } }), []);
+  assert.deepEqual(await findSilentMasters({}), ['east']);
+  assert.deepEqual(await findSilentMasters({ afterHours: 23 }), []);
+  assert.deepEqual(await findSilentMasters({ silenceHours: 0 }), []);
+  assert.deepEqual(await findSilentMasters({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
+  assert.deepEqual(await findSilentMasters({ gap: { kind: 'nats' } }), []);
   await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }] });
-  assert.deepEqual(await silent({ afterHours: 23 }), ['east']);
+  assert.deepEqual(await findSilentMasters({ afterHours: 23 }), ['east']);
   await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() }] });
-  assert.deepEqual(await silent({ afterHours: 23 }), []);
+  assert.deepEqual(await findSilentMasters({ afterHours: 23 }), []);
 });
 
 test('a master is locked out only if Redis has refused it since its last pillar', async () => {
   await using world = await start();
   const servedAtMs = Date.now();
   await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs }] });
-  const judge = async (kind: RedisRefusal['kind'], afterMs: number, more = {}) => {
+  const check = async (kind: RedisRefusal['kind'], afterMs: number, overrides = {}) => {
     const refusals = [{ master: 'east', kind, at_ms: servedAtMs + afterMs }];
-    return (await world.examine({ afterHours: 1, refusals, ...more })).said;
+    return (await world.examine({ afterHours: 1, refusals, ...overrides })).said;
   };
-  assert.deepEqual(await judge('password', 10_000), ['locked_out soon']);
-  assert.deepEqual(await judge('permission', 10_000), ['locked_out now']);
-  assert.deepEqual(await judge('password', -10_000), []);
-  assert.deepEqual(await judge('password', 10_000, { afterHours: -1 }), [], 'it has just been served');
-  assert.deepEqual(await judge('password', 10_000, { afterHours: 25 }), []);
-  assert.deepEqual(await judge('password', 10_000, { gap: { kind: 'nats' } }), ['minion_states soon']);
+  assert.deepEqual(await check('password', 10_000), ['locked_out soon']);
+  assert.deepEqual(await check('permission', 10_000), ['locked_out now']);
+  assert.deepEqual(await check('password', -10_000), []);
+  assert.deepEqual(await check('password', 10_000, { afterHours: -1 }), [], 'it has just been served');
+  assert.deepEqual(await check('password', 10_000, { afterHours: 25 }), []);
+  assert.deepEqual(await check('password', 10_000, { gap: { kind: 'nats' } }), ['minion_states soon']);
 });
 
 test('minions whose master has a revoked token get the command that replaces it', async () => {

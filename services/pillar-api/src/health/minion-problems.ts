@@ -23,11 +23,11 @@ type Fleet = Awaited<ReturnType<typeof readFleet>>;
 type Sample = { count: number; rows: readonly MinionStateRow[] };
 
 /** A minion that doesn't ask again within this time is probably off or retired. */
-const FAILED_MS = HEALTH_CHECKS.failed_minions.limits.failedMs;
+const FAILURE_WINDOW_MS = HEALTH_CHECKS.failed_minions.limits.failedMs;
 const UNREPORTED_MS = HEALTH_CHECKS.minion_states.limits.unreportedMs;
 const SAMPLE_ROWS = 20;
-const MINIONS_NAMED = 5;
-const DETAIL_CHARS = 3000;
+const MAX_LISTED_MINIONS = 5;
+const MAX_DETAIL_CHARS = 3000;
 
 /** Counts the minions in each state, from indexes alone. @throws ColonnadeError `unavailable` */
 export async function readFleet(
@@ -46,15 +46,27 @@ export async function readFleet(
   ]);
   for (const master of masters.filter((_, index) => findSilence(reports[index], nowMs) !== undefined)) {
     const count = await store.countMinionStates(incarnation, { state: 'current', master });
-    const doubted = Math.min(count, states.current);
-    states.current -= doubted;
-    states.unknown += doubted;
+    const unconfirmedCount = Math.min(count, states.current);
+    states.current -= unconfirmedCount;
+    states.unknown += unconfirmedCount;
   }
   const servedMs = reports.reduce((last, report) => Math.max(last, report?.servedAtMs ?? 0), 0);
   // A master only seems silent if its mergers can't report that they have answered it.
-  const isHeard = gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
+  const canMergersReport =
+    gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
   const counts = { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) };
-  return { nowMs, incarnation, tick, masters, sizes, reports, counts, gap, isHeard, sample };
+  return {
+    nowMs,
+    incarnation,
+    tick,
+    masters,
+    sizes,
+    reports,
+    counts,
+    gap,
+    isHeard: canMergersReport,
+    sample,
+  };
 }
 
 async function countStates(store: EstateStore, incarnation: string, total: number, hasGap: boolean) {
@@ -65,27 +77,29 @@ async function countStates(store: EstateStore, incarnation: string, total: numbe
     rejected: 0,
     unknown: 0,
   };
-  const known = (['current', 'behind', 'failed', 'rejected'] as const).filter(
+  const knownStates = (['current', 'behind', 'failed', 'rejected'] as const).filter(
     (state) => shownState(state, hasGap) === state,
   );
-  const some = await Promise.all(known.map((state) => store.countMinionStates(incarnation, { state })));
-  for (const [index, state] of known.entries()) counts[state] = some[index] ?? 0;
+  const stateCounts = await Promise.all(
+    knownStates.map((state) => store.countMinionStates(incarnation, { state })),
+  );
+  for (const [index, state] of knownStates.entries()) counts[state] = stateCounts[index] ?? 0;
   counts.unknown = Math.max(
     0,
-    some.reduce((rest, count) => rest - count, total),
+    stateCounts.reduce((rest, count) => rest - count, total),
   );
   return counts;
 }
 
 async function readSample(store: EstateStore, incarnation: string, filter: StateFilter): Promise<Sample> {
-  const found = await store.findMinionStates(incarnation, filter, SAMPLE_ROWS);
-  const minions = await Promise.all(found.map(({ master, id }) => store.getMinion(master, id)));
-  const doubted = found.filter((_, index) => minions[index] === undefined);
-  if (doubted.length > 0) await noteMinions(store, { doubted });
-  const rows = found.filter((row) => !doubted.includes(row));
+  const candidates = await store.findMinionStates(incarnation, filter, SAMPLE_ROWS);
+  const minions = await Promise.all(candidates.map(({ master, id }) => store.getMinion(master, id)));
+  const orphanedRows = candidates.filter((_, index) => minions[index] === undefined);
+  if (orphanedRows.length > 0) await noteMinions(store, { doubted: orphanedRows });
+  const rows = candidates.filter((row) => !orphanedRows.includes(row));
   return {
     rows,
-    count: found.length < SAMPLE_ROWS ? rows.length : await store.countMinionStates(incarnation, filter),
+    count: candidates.length < SAMPLE_ROWS ? rows.length : await store.countMinionStates(incarnation, filter),
   };
 }
 
@@ -94,12 +108,12 @@ export async function judgeRejected(fleet: Fleet): Promise<Finding[]> {
   const { count, rows } = sample;
   if (rows.length === 0) return [];
   const title = `${plural(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
-  const named = describe(
+  const minionList = describeSample(
     sample,
     ({ rejectedGeneration: id }) => `(run "colonnade generation get ${id}" to see why)`,
     'rejected',
   );
-  const detail = `The new ones were vetoed or did not compile for ${named}. Fix the cause, then run "colonnade generation run".`;
+  const detail = `The new ones were vetoed or did not compile for ${minionList}. Fix the cause, then run "colonnade generation run".`;
   return [{ check: 'rejected', about: 'minions', problem: { urgency: 'now', title, detail } }];
 }
 
@@ -126,34 +140,43 @@ const FAILURES = {
 } as const satisfies Record<MinionFault, object>;
 
 export async function judgeFailedMinions({ sample, nowMs }: Fleet): Promise<Finding[]> {
-  const sinceMs = nowMs - FAILED_MS;
-  const found = MINION_FAULTS.map(async (fault) => judgeFailed(fault, await sample({ fault, sinceMs })));
-  return (await Promise.all(found)).flat();
+  const sinceMs = nowMs - FAILURE_WINDOW_MS;
+  const findings = MINION_FAULTS.map(async (fault) =>
+    toFailureFindings(fault, await sample({ fault, sinceMs })),
+  );
+  return (await Promise.all(findings)).flat();
 }
 
-function judgeFailed(fault: MinionFault, sample: Sample): Finding[] {
+function toFailureFindings(fault: MinionFault, sample: Sample): Finding[] {
   if (sample.rows.length === 0) return [];
   const { finding, urgency, title, advice } = FAILURES[fault];
-  const named = describe(
+  const minionList = describeSample(
     sample,
     ({ pillarenv, reason = '' }) =>
       `${pillarenv === undefined ? '' : `(pillarenv ${pillarenv})`}: ${reason.replace(/\.$/u, '')}`,
     'failed',
   );
   const hasBadToken = sample.rows.some(({ code }) => code === 'unauthorized');
-  const detail = `${named}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN}` : ''}`;
+  const detail = `${minionList}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN}` : ''}`;
   return [{ ...finding, problem: { urgency, title: title(quantity(sample.count, 'minion')), detail } }];
 }
 
 /** Names the minions of a sample, grouped by their cause. */
-function describe({ rows, count }: Sample, causeOf: (row: MinionStateRow) => string, state: MinionStateName) {
-  const causes = Array.from(Map.groupBy(rows.slice(0, MINIONS_NAMED), causeOf), ([cause, some]) => {
-    const names = some.map(({ master, id }) => `${master}/${id}`).join(', ');
-    return cause.startsWith(':') ? names + cause : `${names} ${cause}`;
-  });
+function describeSample(
+  { rows, count }: Sample,
+  describeCause: (row: MinionStateRow) => string,
+  state: MinionStateName,
+) {
+  const causes = Array.from(
+    Map.groupBy(rows.slice(0, MAX_LISTED_MINIONS), describeCause),
+    ([cause, group]) => {
+      const names = group.map(({ master, id }) => `${master}/${id}`).join(', ');
+      return cause.startsWith(':') ? names + cause : `${names} ${cause}`;
+    },
+  );
   const states = state === 'failed' ? state : 'rejected,failed';
-  const more = `; and ${count - MINIONS_NAMED} more, which "colonnade minion list --state ${states}" lists`;
-  return clipText(causes.join('; '), DETAIL_CHARS) + (count > MINIONS_NAMED ? more : '');
+  const moreHint = `; and ${count - MAX_LISTED_MINIONS} more, which "colonnade minion list --state ${states}" lists`;
+  return clipText(causes.join('; '), MAX_DETAIL_CHARS) + (count > MAX_LISTED_MINIONS ? moreHint : '');
 }
 
 /** Other checks report a hook-runner that is down and a generation that failed. */

@@ -1,17 +1,17 @@
 import { clipText, type Finding, quantity, type Vitals } from '@colonnade/contracts';
 
-const DETAIL_CHARS = 1500;
+const MAX_DETAIL_CHARS = 1500;
 
 /** Reports the merges that failed on 0.4.0 mergers, which list them in their vitals instead of sending outcomes. */
 export function judgeOlderMerges(vitals: readonly Pick<Vitals, 'failed_merges'>[]): Finding[] {
-  const failed = vitals.flatMap((one) => one.failed_merges ?? []);
-  if (failed.length === 0) return [];
-  const byMinion = Map.groupBy(failed, ({ master, minion }) => `${master}/${minion}`);
+  const failures = vitals.flatMap((report) => report.failed_merges ?? []);
+  if (failures.length === 0) return [];
+  const byMinion = Map.groupBy(failures, ({ master, minion }) => `${master}/${minion}`);
   const causes = Array.from(
     byMinion,
-    ([name, [one]]) => `${name} (pillarenv ${one?.pillarenv}): ${one?.cause}`,
+    ([name, [failure]]) => `${name} (pillarenv ${failure?.pillarenv}): ${failure?.cause}`,
   );
   const title = `Merges fail for ${quantity(byMinion.size, 'minion')}`;
-  const detail = `${clipText(causes.sort().join('; '), DETAIL_CHARS)}. These minions got no pillar. Fix the cause, then refresh their pillars.`;
+  const detail = `${clipText(causes.sort().join('; '), MAX_DETAIL_CHARS)}. These minions got no pillar. Fix the cause, then refresh their pillars.`;
   return [{ check: 'merges', about: 'minions', problem: { urgency: 'now', title, detail } }];
 }

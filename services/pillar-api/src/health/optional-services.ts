@@ -4,23 +4,23 @@ import { ColonnadeError, OPTIONAL_SERVICES } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 type Store = Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>;
-type Running = readonly { name: string }[];
+type RunningServices = readonly { name: string }[];
 
 const HOLDER = 'health';
 const CENTURY_MS = 100 * 365 * 86_400_000;
 
-const leaseOf = (service: string) => `expect-${service}`;
+const toLeaseName = (service: string) => `expect-${service}`;
 
 /**
  * Remembers the optional services that are running, and lists all that are expected.
  * @throws ColonnadeError `unavailable`
  */
-export async function expectOptionalServices(store: Store, running: Running): Promise<string[]> {
+export async function expectOptionalServices(store: Store, running: RunningServices): Promise<string[]> {
   const expected: string[] = [];
   for (const service of OPTIONAL_SERVICES) {
-    const isKnown = ((await store.getLease(leaseOf(service)))?.expiresAtMs ?? 0) > Date.now();
+    const isKnown = ((await store.getLease(toLeaseName(service)))?.expiresAtMs ?? 0) > Date.now();
     const isRunning = running.some(({ name }) => name === service);
-    if (isRunning && !isKnown) await store.acquireLease(leaseOf(service), HOLDER, CENTURY_MS);
+    if (isRunning && !isKnown) await store.acquireLease(toLeaseName(service), HOLDER, CENTURY_MS);
     if (isRunning || isKnown) expected.push(service);
   }
   return expected;
@@ -33,7 +33,7 @@ export async function expectOptionalServices(store: Store, running: Running): Pr
 export async function forgetService(
   store: Store,
   service: string,
-  running: Running | undefined,
+  running: RunningServices | undefined,
 ): Promise<void> {
   if (running === undefined)
     throw new ColonnadeError('bus_unavailable', `NATS is unreachable, so ${service} may still be running`);
@@ -42,5 +42,5 @@ export async function forgetService(
       'conflict',
       `${service} is still running. Stop it first, or health will expect it again`,
     );
-  await store.releaseLease(leaseOf(service), HOLDER);
+  await store.releaseLease(toLeaseName(service), HOLDER);
 }

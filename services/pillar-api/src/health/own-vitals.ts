@@ -9,34 +9,34 @@ export function createOwnVitals(
   config: PillarApiConfig,
   estate: Pick<EstateStore, 'listMembers'>,
   countRequests: () => Promise<number>,
-  lastPass: () => OwnVitals['generated'],
+  getLastPass: () => OwnVitals['generated'],
 ): () => Promise<OwnVitals> {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
   const read = createVitalsReader({
     folders: store.kind === 'sqlite' ? [path.dirname(store.path)] : [],
     certificateFiles: [natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile],
     servers: [
-      ...listNats('NATS', config.natsUrl, natsCaFile),
-      ...listNats('the exchange', config.exchangeUrl, exchangeCaFile),
-      ...(store.kind === 'mongodb' ? listMongodb(store.url, storeCaFile) : []),
+      ...listNatsServers('NATS', config.natsUrl, natsCaFile),
+      ...listNatsServers('the exchange', config.exchangeUrl, exchangeCaFile),
+      ...(store.kind === 'mongodb' ? listMongodbServers(store.url, storeCaFile) : []),
     ],
   });
   return async () => ({
     ...(await read()),
     api_role: config.apiRole,
     requests: await countRequests(),
-    generated: lastPass(),
-    members: (estate.listMembers?.() ?? []).map((one) => ({ kind: 'MongoDB', ...one })),
+    generated: getLastPass(),
+    members: (estate.listMembers?.() ?? []).map((member) => ({ kind: 'MongoDB', ...member })),
   });
 }
 
-function listNats(name: string, urls: string | undefined, caFile: string | undefined): TlsServer[] {
+function listNatsServers(name: string, urls: string | undefined, caFile: string | undefined): TlsServer[] {
   if (urls === undefined || (caFile === undefined && !urls.includes('tls://'))) return [];
   return listServers(name, urls, 4222).map((server) => ({ ...server, greets: true }));
 }
 
 /** Lists the TLS servers in a MongoDB URL. It returns none for `mongodb+srv`, which doesn't name its servers. */
-function listMongodb(url: string, caFile: string | undefined): TlsServer[] {
+function listMongodbServers(url: string, caFile: string | undefined): TlsServer[] {
   const [, hosts] = /^mongodb:\/\/([^/?]+)/u.exec(url) ?? [];
   const hasTls = caFile !== undefined || /[?&](?:tls|ssl)=true/iu.test(url);
   return hosts !== undefined && hasTls ? listServers('MongoDB', hosts, 27_017) : [];

@@ -25,19 +25,19 @@ test('without NATS and the store, only the process that responds counts as worki
 
 test('a failing flow is blamed on its subject if that is a part, and otherwise on its service', () => {
   const failures = { count: 3, span_ms: 20_000, error: 'it is down' };
-  const blame = (name: FlowName, about: string) =>
+  const findBlamedParts = (name: FlowName, about: string) =>
     judgeFlows([{ service: 'audit-sink', host: 'a', flows: [{ name, about, failures }] }]).map(
       ({ part }) => part,
     );
   assert.deepEqual(
     [
-      ...blame('audit_backend', 'webhook'),
-      ...blame('audit_backend', 'file'),
-      ...blame('reader', 'AUDIT/copy'),
-      ...blame('job', 'pruneLogs'),
-      ...blame('store', ''),
-      ...blame('inbox', 'crypto-kms'),
-      ...blame('merges', 'hook-runner'),
+      ...findBlamedParts('audit_backend', 'webhook'),
+      ...findBlamedParts('audit_backend', 'file'),
+      ...findBlamedParts('reader', 'AUDIT/copy'),
+      ...findBlamedParts('job', 'pruneLogs'),
+      ...findBlamedParts('store', ''),
+      ...findBlamedParts('inbox', 'crypto-kms'),
+      ...findBlamedParts('merges', 'hook-runner'),
     ],
     ['audit-webhook', 'audit-log', 'audit-log', 'audit-sink', 'store', 'exchange', 'pillar-merger'],
   );

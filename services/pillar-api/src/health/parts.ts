@@ -2,45 +2,51 @@ import type { Survey } from '@colonnade/bus/health-checks';
 import { AUDIT_STREAM, type Finding, type Part, type PartName } from '@colonnade/contracts';
 import type { Examination } from './examine.ts';
 
-type Evidence = Pick<Part, 'state' | 'note' | 'count'>;
+type PartEvidence = Pick<Part, 'state' | 'note' | 'count'>;
 
-const unknown = (note: string): Evidence => ({ state: 'unknown', note });
+const unknown = (note: string): PartEvidence => ({ state: 'unknown', note });
 const NO_NATS = unknown('NATS is unreachable, so there is no report.');
 const NO_STREAMS = unknown("NATS's streams cannot be read.");
 const NO_STORE = unknown('The store is unreachable.');
-const sum = (counts: readonly number[]) => counts.reduce((total, one) => total + one, 0);
+const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 
 /** Gives each part a state, from its problems and from the evidence that it works. */
-export function describeParts(seen: Examination): Part[] {
-  const { survey, fleet } = seen;
+export function describeParts(examination: Examination): Part[] {
+  const { survey, fleet } = examination;
   const redis = observeRedis(survey);
-  const evidence: Record<PartName, Evidence> = {
-    'pillar-api': survey ? observeService('pillar-api', seen) : { state: 'working' },
-    'pillar-merger': observeService('pillar-merger', seen),
-    'crypto-kms': observeService('crypto-kms', seen),
-    'hook-runner': observeService('hook-runner', seen),
-    'audit-sink': observeService('audit-sink', seen),
-    'tls-rotator': observeService('tls-rotator', seen),
+  const evidence: Record<PartName, PartEvidence> = {
+    'pillar-api': survey ? observeService('pillar-api', examination) : { state: 'working' },
+    'pillar-merger': observeService('pillar-merger', examination),
+    'crypto-kms': observeService('crypto-kms', examination),
+    'hook-runner': observeService('hook-runner', examination),
+    'audit-sink': observeService('audit-sink', examination),
+    'tls-rotator': observeService('tls-rotator', examination),
     nats: observeNats(survey),
     redis,
     store: fleet ? { state: 'working', count: fleet.tick } : { state: 'down' },
-    exchange: observeExchange(seen),
-    masters: observeMasters(seen, redis),
+    exchange: observeExchange(examination),
+    masters: observeMasters(examination, redis),
     'audit-log': observeBackend('file', survey),
     'audit-webhook': observeBackend('webhook', survey),
   };
-  const problems = Map.groupBy(seen.findings, ({ part }) => part);
-  return (Object.keys(evidence) as PartName[]).map((name) => judge(name, evidence[name], problems.get(name)));
+  const problems = Map.groupBy(examination.findings, ({ part }) => part);
+  return (Object.keys(evidence) as PartName[]).map((name) =>
+    evaluatePart(name, evidence[name], problems.get(name)),
+  );
 }
 
-function judge(name: PartName, evidence: Evidence, findings: readonly Finding<string>[] = []): Part {
+function evaluatePart(
+  name: PartName,
+  evidence: PartEvidence,
+  findings: readonly Finding<string>[] = [],
+): Part {
   const problems = findings.flatMap(({ problem }) => problem ?? []);
   const part = { name, ...evidence, problems: problems.map(({ title }) => title) };
   if (evidence.state === 'down' || problems.length === 0) return part;
   return { ...part, state: problems.some(({ urgency }) => urgency === 'now') ? 'failing' : 'warning' };
 }
 
-function observeService(service: PartName, { survey, findings, optional }: Examination): Evidence {
+function observeService(service: PartName, { survey, findings, optional }: Examination): PartEvidence {
   if (survey === undefined) return NO_NATS;
   const processes = survey.services.filter(({ name }) => name === service);
   if (processes.length === 0) {
@@ -48,59 +54,59 @@ function observeService(service: PartName, { survey, findings, optional }: Exami
     return optional === undefined ? NO_STORE : { state: 'absent' };
   }
   const reports = survey.vitals.filter(
-    (one) => one.service === service && one.hook_runner?.role !== 'standby',
+    (report) => report.service === service && report.hook_runner?.role !== 'standby',
   );
   if (reports.length < processes.length) return unknown('It answers pings, but sent no report.');
-  const count = countOf(service, survey);
-  const unready = new Set(reports.flatMap((one) => one.unready ?? []).map(({ check }) => check));
+  const count = getActivityCount(service, survey);
+  const unready = new Set(reports.flatMap((report) => report.unready ?? []).map(({ check }) => check));
   if (unready.size > 0)
     return { state: 'warning', note: `It is not ready. Failing checks: ${[...unready].join(', ')}.`, count };
-  const isUnread = findings.some(({ lacks = [] }) => lacks.some((one) => one === service));
-  return isUnread
+  const isUnchecked = findings.some(({ lacks = [] }) => lacks.some((lackedPart) => lackedPart === service));
+  return isUnchecked
     ? unknown('It answers pings, but its work cannot be checked.')
     : { state: 'working', count };
 }
 
-function countOf(service: PartName, { services, vitals, consumers }: Survey): number | undefined {
+function getActivityCount(service: PartName, { services, vitals, consumers }: Survey): number | undefined {
   if (service === 'tls-rotator') return undefined;
   if (service === 'crypto-kms')
-    return sum(services.filter(({ name }) => name === service).map((one) => one.requests));
+    return sum(services.filter(({ name }) => name === service).map((instance) => instance.requests));
   if (service === 'hook-runner' || service === 'audit-sink') {
     const readers = consumers.filter(({ name }) => name === (service === 'audit-sink' ? 'file' : service));
     return readers.length === 0 ? undefined : sum(readers.map(({ handledSeq }) => handledSeq));
   }
-  return sumIfKnown(vitals.filter((one) => one.service === service).map(({ requests }) => requests));
+  return sumIfKnown(vitals.filter((report) => report.service === service).map(({ requests }) => requests));
 }
 
 /** Processes from before 0.5.0 report no counts. */
 function sumIfKnown(counts: readonly (number | undefined)[]): number | undefined {
-  return counts.every((one) => one !== undefined) ? sum(counts) : undefined;
+  return counts.every((count) => count !== undefined) ? sum(counts) : undefined;
 }
 
-function observeNats(survey: Survey | undefined): Evidence {
+function observeNats(survey: Survey | undefined): PartEvidence {
   if (survey === undefined) return { state: 'down' };
   if (survey.storageFault !== undefined) return NO_STREAMS;
   return { state: 'working', count: sum(survey.streams.map(({ lastSeq }) => lastSeq)) };
 }
 
 /** Only the mergers talk to Redis, so their reports are the only evidence. */
-function observeRedis(survey: Survey | undefined): Evidence {
+function observeRedis(survey: Survey | undefined): PartEvidence {
   const mergers = survey?.vitals.filter(({ service }) => service === 'pillar-merger') ?? [];
   if (mergers.length === 0) return unknown('Only pillar-merger can see Redis, and it sent no report.');
-  const works = mergers.some(
+  const isWorking = mergers.some(
     ({ bridge_fault, unready = [] }) =>
       bridge_fault === undefined && !unready.some(({ check }) => check === 'bridge'),
   );
-  return works ? { state: 'working' } : unknown('The bridge of pillar-merger is not ready.');
+  return isWorking ? { state: 'working' } : unknown('The bridge of pillar-merger is not ready.');
 }
 
-function observeExchange({ config, fleet, findings }: Examination): Evidence {
+function observeExchange({ config, fleet, findings }: Examination): PartEvidence {
   if (config.exchangeUrl === undefined) return { state: 'absent' };
   if (findings.some(({ lacks }) => lacks?.includes('exchange'))) return { state: 'down' };
   return fleet ? { state: 'working' } : NO_STORE;
 }
 
-function observeMasters({ fleet }: Examination, redis: Evidence): Evidence {
+function observeMasters({ fleet }: Examination, redis: PartEvidence): PartEvidence {
   if (fleet === undefined) return NO_STORE;
   if (fleet.masters.length === 0) return { state: 'absent' };
   if (!fleet.counts.last_served_at) return unknown('No master has received a pillar yet.');
@@ -109,7 +115,7 @@ function observeMasters({ fleet }: Examination, redis: Evidence): Evidence {
     : unknown('Their requests may not reach pillar-merger.');
 }
 
-function observeBackend(backend: 'file' | 'webhook', survey: Survey | undefined): Evidence {
+function observeBackend(backend: 'file' | 'webhook', survey: Survey | undefined): PartEvidence {
   if (survey === undefined) return NO_NATS;
   if (survey.storageFault !== undefined) return NO_STREAMS;
   const reader = survey.consumers.find(({ stream, name }) => stream === AUDIT_STREAM && name === backend);
@@ -117,7 +123,8 @@ function observeBackend(backend: 'file' | 'webhook', survey: Survey | undefined)
   const sinks = survey.vitals.filter(({ service }) => service === 'audit-sink');
   if (sinks.length === 0) return unknown('Only audit-sink can see it, and it sent no report.');
   // The webhook's position proves nothing, because it also advances past the records that were skipped.
-  const count = backend === 'file' ? reader.handledSeq : sumIfKnown(sinks.map((one) => one.webhook_records));
+  const count =
+    backend === 'file' ? reader.handledSeq : sumIfKnown(sinks.map((sink) => sink.webhook_records));
   const failures = sinks
     .flatMap(({ flows = [] }) => flows)
     .find(({ name, about }) => name === 'audit_backend' && about === backend)?.failures;

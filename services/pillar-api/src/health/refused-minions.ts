@@ -6,22 +6,22 @@ import type { Seen } from './evidence.ts';
 import { adviseRoom } from './limits.ts';
 
 const { failingMs, recentMs, pastMs } = HEALTH_CHECKS.unregistered.limits;
-const CAUSES_NAMED = 5;
+const MAX_LISTED_CAUSES = 5;
 
 export const refusedMinions: Check<Seen> = {
   name: 'unregistered',
   part: 'masters',
   needs: ['store'],
-  async run(seen) {
-    const { incarnation } = await readClock(seen.store);
+  async run(evidence) {
+    const { incarnation } = await readClock(evidence.store);
     const findings: Finding[] = [];
-    for (const master of seen.fleet?.masters ?? [])
-      findings.push(...(await judgeMaster(seen, incarnation, master)));
+    for (const master of evidence.fleet?.masters ?? [])
+      findings.push(...(await checkMaster(evidence, incarnation, master)));
     return findings;
   },
 };
 
-async function judgeMaster({ store, config }: Seen, incarnation: string, master: string): Promise<Finding[]> {
+async function checkMaster({ store, config }: Seen, incarnation: string, master: string): Promise<Finding[]> {
   const recent = (await store.getRefusedMinions(incarnation, master)).filter(
     ({ atMs }) => Math.abs(Date.now() - atMs) < pastMs,
   );
@@ -30,12 +30,12 @@ async function judgeMaster({ store, config }: Seen, incarnation: string, master:
   if (refused.length === 0) return [];
   const isFull = (await store.countMinions({ master })) >= config.minionsPerMaster;
   const title = `New minions of the master ${master} get no pillar`;
-  const advice = new Set(refused.map((one) => advise(master, one, isFull)));
-  const detail = `${describe(refused)}. ${[...advice].join(' ')}`;
-  const found = { check: 'unregistered', about: master } as const;
-  if (refused.some((one) => isFailing(one, isFull)))
-    return [{ ...found, problem: { urgency: 'now', title, detail } }];
-  return [{ ...found, warning: describeProblem({ title, detail }) }];
+  const advice = new Set(refused.map((minion) => getAdvice(master, minion, isFull)));
+  const detail = `${describeRefusals(refused)}. ${[...advice].join(' ')}`;
+  const finding = { check: 'unregistered', about: master } as const;
+  if (refused.some((minion) => isFailing(minion, isFull)))
+    return [{ ...finding, problem: { urgency: 'now', title, detail } }];
+  return [{ ...finding, warning: describeProblem({ title, detail }) }];
 }
 
 /** A master that is set to refuse unknown minions is doing its job, and a single failure may have passed. */
@@ -44,16 +44,16 @@ function isFailing({ code, sinceMs, atMs }: RefusedMinion, isFull: boolean): boo
   return isFull || atMs - sinceMs >= failingMs;
 }
 
-function describe(refused: readonly RefusedMinion[]): string {
+function describeRefusals(refused: readonly RefusedMinion[]): string {
   const causes = Array.from(
     Map.groupBy(refused, ({ reason }) => reason.replace(/\.$/u, '')),
-    ([cause, some]) => `${some.map(({ id }) => id).join(', ')}: ${cause}`,
+    ([cause, minions]) => `${minions.map(({ id }) => id).join(', ')}: ${cause}`,
   );
-  const isCut = causes.length > CAUSES_NAMED || refused.length >= LIMITS.refusedNames;
-  return causes.slice(0, CAUSES_NAMED).join('; ') + (isCut ? '; and possibly others' : '');
+  const isTruncated = causes.length > MAX_LISTED_CAUSES || refused.length >= LIMITS.refusedNames;
+  return causes.slice(0, MAX_LISTED_CAUSES).join('; ') + (isTruncated ? '; and possibly others' : '');
 }
 
-function advise(master: string, { code }: RefusedMinion, isFull: boolean): string {
+function getAdvice(master: string, { code }: RefusedMinion, isFull: boolean): string {
   if (code === 'unknown_minion')
     return `Register a host with "colonnade minion set ${master} ID", or delete its Salt key.`;
   return isFull ? adviseRoom(master) : 'Once the cause is fixed, refresh their pillars.';

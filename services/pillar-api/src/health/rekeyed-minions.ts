@@ -3,8 +3,8 @@ import { LIMITS, minionEnv, quantity } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow } from '@colonnade/estate-store';
 import type { Seen } from './evidence.ts';
 
-const WARNED_MS = 14 * 86_400_000;
-const MINIONS_NAMED = 5;
+const WARNING_WINDOW_MS = 14 * 86_400_000;
+const MAX_LISTED_MINIONS = 5;
 
 export const rekeyedMinions: Check<Seen> = {
   name: 'rekeyed',
@@ -13,22 +13,22 @@ export const rekeyedMinions: Check<Seen> = {
     "a minion's Salt key has changed within 14 days, and it still has secrets of its own from before",
   async run({ store, fleet }) {
     if (fleet === undefined) return undefined;
-    const filter = { rekeyedAtMs: { from: fleet.nowMs - WARNED_MS } };
+    const filter = { rekeyedAtMs: { from: fleet.nowMs - WARNING_WINDOW_MS } };
     const names: string[] = [];
     for (const row of await store.findMinionStates(fleet.incarnation, filter, LIMITS.pageRows)) {
       if (await hasOlderSecret(store, row)) names.push(`${row.master}/${row.id}`);
-      if (names.length > MINIONS_NAMED) break;
+      if (names.length > MAX_LISTED_MINIONS) break;
     }
     if (names.length === 0) return undefined;
-    const named = names.slice(0, MINIONS_NAMED);
-    const count = `${names.length > named.length ? 'more than ' : ''}${quantity(named.length, 'minion')}`;
-    const warning = `The Salt key of ${count} has changed (${named.join(', ')}), and the new key receives the old per-minion secrets. If the machine was replaced, run "colonnade exposure --minion ${names[0]}" for the command that rotates each secret.`;
+    const listedNames = names.slice(0, MAX_LISTED_MINIONS);
+    const count = `${names.length > listedNames.length ? 'more than ' : ''}${quantity(listedNames.length, 'minion')}`;
+    const warning = `The Salt key of ${count} has changed (${listedNames.join(', ')}), and the new key receives the old per-minion secrets. If the machine was replaced, run "colonnade exposure --minion ${names[0]}" for the command that rotates each secret.`;
     return [{ about: 'minions', permission: 'estate:read', warning }];
   },
 };
 
 async function hasOlderSecret(store: EstateStore, { master, id, rekeyedAtMs = 0 }: MinionStateRow) {
-  const own = { tgtTypes: ['minion'], pillarenv: minionEnv(id, master) } as const;
-  const { rows } = await store.listPillars(own, { after: undefined, limit: LIMITS.pageRows });
+  const minionFilter = { tgtTypes: ['minion'], pillarenv: minionEnv(id, master) } as const;
+  const { rows } = await store.listPillars(minionFilter, { after: undefined, limit: LIMITS.pageRows });
   return rows.some(({ isSecret, updatedAtMs }) => isSecret && updatedAtMs < rekeyedAtMs);
 }

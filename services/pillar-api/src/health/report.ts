@@ -15,20 +15,20 @@ export function reportHealth(examination: Examination, { access, tokenId }: Prin
     ({ check, about, permission }) =>
       !permission || access.whole.has(permission) || (check === 'token' && about === tokenId),
   );
-  const ends = visible.flatMap(({ check, about: name, endsAtMs }) => {
+  const expiries = visible.flatMap(({ check, about: name, endsAtMs }) => {
     const kind = kindOfCheck(check);
     const isListed = endsAtMs !== undefined && (kind === 'certificate' || kind === 'token');
     return isListed ? { kind, name, at: viewTime(endsAtMs) } : [];
   });
   const warnings = visible.flatMap(({ warning }) => warning ?? []);
-  const reported = visible.flatMap(({ problem, warning, check, about, part }) =>
+  const reportedFindings = visible.flatMap(({ problem, warning, check, about, part }) =>
     [problem?.title, warning].flatMap((text) => (text ? { text, check, about, ...(part && { part }) } : [])),
   );
   return {
     at: viewTime(Date.now()),
     problems: listProblems(visible),
     ...(warnings.length > 0 && { warnings }),
-    ...(reported.length > 0 && { findings: reported }),
+    ...(reportedFindings.length > 0 && { findings: reportedFindings }),
     ...(fleet && { minions: fleet.counts }),
     parts: describeParts({ ...examination, findings: visible }),
     ...(tls && { rotations: tls.items }),
@@ -50,6 +50,6 @@ export function reportHealth(examination: Examination, { access, tokenId }: Prin
       max_bytes: Math.max(0, maxBytes),
     })),
     readers: consumers.map(({ stream, name, pending }) => ({ stream, name, waiting: pending })),
-    ends: ends.sort((a, b) => a.at.localeCompare(b.at)).slice(0, LIMITS.pageRows),
+    ends: expiries.sort((a, b) => a.at.localeCompare(b.at)).slice(0, LIMITS.pageRows),
   };
 }

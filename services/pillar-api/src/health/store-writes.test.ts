@@ -25,8 +25,8 @@ test('a locked store is urgent whoever writes to it, until a write succeeds', as
       atMs: 1,
     });
   const lease = () => store.acquireLease('job', 'me', 1000);
-  const note = () => noteMinions(store, { masters: [{ id: 'east' }] });
-  const problemsAfter = async (...writes: (() => Promise<unknown>)[]) => {
+  const recordEvidence = () => noteMinions(store, { masters: [{ id: 'east' }] });
+  const getProblemsAfter = async (...writes: (() => Promise<unknown>)[]) => {
     for (const write of writes) {
       nowMs += 10_000;
       await assert.rejects(write);
@@ -34,19 +34,23 @@ test('a locked store is urgent whoever writes to it, until a write succeeds', as
     return judgeStates(flows.readFlows()).map(({ problem }) => problem);
   };
   await create();
-  assert.deepEqual(await problemsAfter(create, create, create), [], 'a conflict is no failure of the store');
+  assert.deepEqual(
+    await getProblemsAfter(create, create, create),
+    [],
+    'a conflict is no failure of the store',
+  );
 
   using db = new DatabaseSync(path);
   db.exec('BEGIN IMMEDIATE');
-  const [problem] = await problemsAfter(lease, note, create);
+  const [problem] = await getProblemsAfter(lease, recordEvidence, create);
   assert.deepEqual([problem?.urgency, problem?.title], ['now', 'Writes to the store keep failing']);
   assert.match(String(problem?.detail), /locked by another writer.*fuser/u);
   db.exec('ROLLBACK');
   await lease();
-  assert.deepEqual(await problemsAfter(), []);
+  assert.deepEqual(await getProblemsAfter(), []);
 });
 
-for (const [what, more] of Object.entries({
+for (const [description, overrides] of Object.entries({
   "a lease or a token's use on MongoDB": {
     canKeepEvidence() {},
     acquireLease: async () => ({}),
@@ -54,7 +58,7 @@ for (const [what, more] of Object.entries({
   },
   'a lease that SQLite refuses': { acquireLease() {} },
 }))
-  test(`${what} does not clear failed transactions`, async () => {
+  test(`${description} does not clear failed transactions`, async () => {
     const flows = createFlows(
       { counter: () => ({ inc() {} }), gauge: () => ({}) } as unknown as Meters,
       () => 0,
@@ -63,10 +67,10 @@ for (const [what, more] of Object.entries({
     const write = async () => {
       if (isFull) throw new ColonnadeError('unavailable', 'the disk is full');
     };
-    const store = watchWrites({ write, ...more } as unknown as EstateStore, flows);
+    const store = watchWrites({ write, ...overrides } as unknown as EstateStore, flows);
     await assert.rejects(store.write({} as never));
     await store.acquireLease('job', 'me', 1000);
-    if ('noteTokenUse' in more) await store.noteTokenUse('id', 1);
+    if ('noteTokenUse' in overrides) await store.noteTokenUse('id', 1);
     assert.equal(flows.readFlows()[0]?.failures?.count, 1);
     isFull = false;
     await store.write({} as never);

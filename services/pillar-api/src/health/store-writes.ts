@@ -14,32 +14,32 @@ export function watchWrites(store: EstateStore, flows: Pick<Metrics, 'flow'>): E
   const isSqlite = store.canKeepEvidence === undefined;
   /** After a transaction fails, only another transaction counts as a recovery until this time. */
   let failingUntilMs = 0;
-  /** @param commits whether a call with this result, or a failed one without any, needed a transaction */
-  const watched =
-    <Given extends unknown[], Result>(
-      write: (...given: Given) => Promise<Result>,
-      commits: (result?: Result) => boolean = () => true,
+  /** @param needsTransaction whether a call with this result, or a failed one without any, needed a transaction */
+  const watchWrite =
+    <Args extends unknown[], Result>(
+      write: (...args: Args) => Promise<Result>,
+      needsTransaction: (result?: Result) => boolean = () => true,
     ) =>
-    async (...given: Given): Promise<Result> => {
+    async (...args: Args): Promise<Result> => {
       try {
-        const result = await write(...given);
-        if (commits(result)) failingUntilMs = 0;
+        const result = await write(...args);
+        if (needsTransaction(result)) failingUntilMs = 0;
         if (performance.now() >= failingUntilMs) flow.recovered();
         return result;
-      } catch (thrown) {
-        if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unavailable') throw thrown;
-        if (commits()) failingUntilMs = performance.now() + 2 * NEXT_WRITE_MS;
-        flow.failed(thrown, NEXT_WRITE_MS);
-        throw thrown;
+      } catch (error) {
+        if (!(error instanceof ColonnadeError) || error.code !== 'unavailable') throw error;
+        if (needsTransaction()) failingUntilMs = performance.now() + 2 * NEXT_WRITE_MS;
+        flow.failed(error, NEXT_WRITE_MS);
+        throw error;
       }
     };
   return {
     ...store,
-    write: watched(store.write),
+    write: watchWrite(store.write),
     // MongoDB needs no transaction for these two, and SQLite writes nothing for a lease that it refuses.
-    acquireLease: watched(store.acquireLease, (lease) => isSqlite && lease !== undefined),
-    noteTokenUse: watched(store.noteTokenUse, () => isSqlite),
+    acquireLease: watchWrite(store.acquireLease, (lease) => isSqlite && lease !== undefined),
+    noteTokenUse: watchWrite(store.noteTokenUse, () => isSqlite),
     // An outdated MongoDB role refuses only these writes, and has a check of its own.
-    noteMinions: isSqlite ? watched(store.noteMinions) : store.noteMinions,
+    noteMinions: isSqlite ? watchWrite(store.noteMinions) : store.noteMinions,
   };
 }

@@ -25,15 +25,15 @@ export type SubscriberParts = {
   config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
-type Seen = { findings: Finding[]; reached: Reached[] };
-type Fill = Awaited<ReturnType<Inbox['readFill']>>;
+type SubscriberHealth = { findings: Finding[]; reached: Reached[] };
+type InboxUsage = Awaited<ReturnType<Inbox['readFill']>>;
 
 const NO_EXCHANGE = unanswering(
   'The exchange',
   'There are subscriptions, but no exchange',
   `Service events cannot be removed to free up space. To get an exchange, ${ADD_EXCHANGE}. Otherwise run "colonnade subscription delete SERVICE".`,
 );
-const SILENT_EXCHANGE = unanswering(
+const UNREACHABLE_EXCHANGE = unanswering(
   'The exchange',
   'The exchange is unreachable',
   'Subscribers get no events. Start or restart its nats-server, or check the log of pillar-api.',
@@ -48,58 +48,59 @@ const SILENT_EXCHANGE = unanswering(
 export async function examineSubscribers(
   { store, subscriptions, config }: SubscriberParts,
   missingSince: Map<string, number>,
-): Promise<Seen> {
+): Promise<SubscriberHealth> {
   const subscribers = [...(await readSubscribers(store)).values()];
-  const reached = subscribers.map((one) => unasked(one, 'the exchange'));
+  const positions = subscribers.map((subscriber) => assumeStartPosition(subscriber, 'the exchange'));
   if (config.exchangeUrl === undefined)
-    return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], reached };
+    return { findings: subscribers.length > 0 ? [NO_EXCHANGE] : [], reached: positions };
   const exchange = await subscriptions.ping().then(
     () => subscriptions.deliveryParts()?.exchange,
     () => undefined,
   );
-  if (exchange === undefined) return { findings: [SILENT_EXCHANGE], reached };
+  if (exchange === undefined) return { findings: [UNREACHABLE_EXCHANGE], reached: positions };
   const missing = new Set<string>();
-  const looks = subscribers.map(async (one): Promise<Seen> => {
-    const reached = [unasked(one, `the inbox of ${one.service}`)];
+  const inspections = subscribers.map(async (subscriber): Promise<SubscriberHealth> => {
+    const positions = [assumeStartPosition(subscriber, `the inbox of ${subscriber.service}`)];
     try {
-      const found = await examineInbox(one, exchange.inboxOf(one.service), config);
-      if (found !== undefined) return found;
-    } catch (thrown) {
-      if (!isNotFound(thrown)) return { reached, findings: [unreadable(one, thrown)] };
+      const result = await examineInbox(subscriber, exchange.inboxOf(subscriber.service), config);
+      if (result !== undefined) return result;
+    } catch (error) {
+      if (!isNotFound(error))
+        return { reached: positions, findings: [toUnreadableFinding(subscriber, error)] };
     }
-    missing.add(one.id);
-    const sinceMs = missingSince.get(one.id) ?? performance.now();
-    missingSince.set(one.id, sinceMs);
-    return { reached, findings: judgeMissing(one, performance.now() - sinceMs) };
+    missing.add(subscriber.id);
+    const sinceMs = missingSince.get(subscriber.id) ?? performance.now();
+    missingSince.set(subscriber.id, sinceMs);
+    return { reached: positions, findings: checkMissingInbox(subscriber, performance.now() - sinceMs) };
   });
-  const seen = await Promise.all(looks);
+  const results = await Promise.all(inspections);
   for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
-  const copies = await exchange.listCopies().then(
+  const replicaFindings = await exchange.listCopies().then(
     (streams) => judgeCopies('exchange server', streams),
-    (thrown: Error) => [
-      unknownState("the exchange's streams", `${thrown.message}. Check the log of the exchange.`),
+    (error: Error) => [
+      unknownState("the exchange's streams", `${error.message}. Check the log of the exchange.`),
     ],
   );
   return {
-    findings: [...seen.flatMap(({ findings }) => findings), ...copies],
-    reached: seen.flatMap(({ reached }) => reached),
+    findings: [...results.flatMap(({ findings }) => findings), ...replicaFindings],
+    reached: results.flatMap(({ reached }) => reached),
   };
 }
 
 /** Assumes that an unreachable inbox still needs every event since its subscription began. */
-function unasked({ start }: Subscriber, reader: string): Reached {
+function assumeStartPosition({ start }: Subscriber, reader: string): Reached {
   return { reader, handledUntil: () => start[SERVICE_EVENTS_STREAM].seq };
 }
 
-function unreadable({ service }: Subscriber, thrown: unknown): Finding {
+function toUnreadableFinding({ service }: Subscriber, error: unknown): Finding {
   const about = `The inbox of ${service}`;
-  const detail = `Its subscriber may not be getting events. Check the log of the exchange. The error was: ${(thrown as Error).message}`;
+  const detail = `Its subscriber may not be getting events. Check the log of the exchange. The error was: ${(error as Error).message}`;
   return unanswering(about, `${about} cannot be read`, detail);
 }
 
 /** An inbox is briefly missing while it is being created or replaced. */
-function judgeMissing({ service }: Subscriber, forMs: number): Finding[] {
-  if (forMs < HEALTH_CHECKS.service.limits.inboxMissingMs) return [];
+function checkMissingInbox({ service }: Subscriber, missingMs: number): Finding[] {
+  if (missingMs < HEALTH_CHECKS.service.limits.inboxMissingMs) return [];
   const about = `The inbox of ${service}`;
   const detail =
     'Its subscriber gets no events. Check the log of pillar-api to see why it does not create the inbox.';
@@ -111,36 +112,36 @@ async function examineInbox(
   subscriber: Subscriber,
   inbox: Inbox,
   { inboxEvents, webhookOrigins }: SubscriberParts['config'],
-): Promise<Seen | undefined> {
+): Promise<SubscriberHealth | undefined> {
   const { service, id, wants } = subscriber;
-  const fill = await inbox.readFill();
-  if (fill.subscription !== id) return undefined;
-  const oldestAtMs = fill.events === 0 ? undefined : await inbox.readOldestAtMs();
-  const webhook =
+  const usage = await inbox.readFill();
+  if (usage.subscription !== id) return undefined;
+  const oldestAtMs = usage.events === 0 ? undefined : await inbox.readOldestAtMs();
+  const webhookFindings =
     wants.webhook === undefined
       ? []
       : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), oldestAtMs, webhookOrigins);
-  const waiting = judgeStates([
+  const backlogFindings = judgeStates([
     { name: 'inbox', about: service, waiting_ms: Date.now() - (oldestAtMs ?? Date.now()) },
   ]);
-  const { position } = await readProgress(inbox, subscriber, fill.incarnation);
-  const reached = {
+  const { position } = await readProgress(inbox, subscriber, usage.incarnation);
+  const readerPosition = {
     subscriber,
     reader: `the inbox of ${service}`,
     handledUntil: () => position[SERVICE_EVENTS_STREAM].seq,
   };
   return {
     findings: [
-      judgeInbox(service, fill, inboxEvents),
-      ...judgeDeadLetters(service, fill),
-      ...webhook,
-      ...waiting,
+      checkInboxUsage(service, usage, inboxEvents),
+      ...checkDeadLetters(service, usage),
+      ...webhookFindings,
+      ...backlogFindings,
     ],
-    reached: wants.events.some((pattern) => pattern.includes(':')) ? [reached] : [],
+    reached: wants.events.some((pattern) => pattern.includes(':')) ? [readerPosition] : [],
   };
 }
 
-function judgeInbox(about: string, { events, dead, bytes }: Fill, inboxEvents: number): Finding {
+function checkInboxUsage(about: string, { events, dead, bytes }: InboxUsage, inboxEvents: number): Finding {
   const used = Math.min(1, Math.max((events + dead) / inboxEvents, bytes / LIMITS.inboxBytes));
   const problem = {
     urgency: used === 1 ? 'now' : 'soon',
@@ -155,7 +156,7 @@ function judgeInbox(about: string, { events, dead, bytes }: Fill, inboxEvents: n
   };
 }
 
-function judgeDeadLetters(about: string, { dead }: Fill): Finding[] {
+function checkDeadLetters(about: string, { dead }: InboxUsage): Finding[] {
   if (dead === 0) return [];
   const title = `The subscriber ${about} has dead letters`;
   const detail = `"colonnade events dead --subscriber ${about}" lists them. Replay or discard them.`;

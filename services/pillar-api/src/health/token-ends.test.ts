@@ -12,15 +12,15 @@ test('the metric lists long-lived tokens that expire soon, until they are delete
   const token = (id: string, from: number, to: number) =>
     ({ id, createdAtMs: nowMs + from * DAY_MS, expiresAtMs: nowMs + to * DAY_MS }) as ApiTokenRecord;
   const metrics = createMetrics('pillar-api');
-  const events = createEvents({} as Logger, metrics);
-  const shown = async (tokens: ApiTokenRecord[]) => {
-    await measureTokenEnds({ listTokens: async () => tokens }, events);
+  const telemetry = createEvents({} as Logger, metrics);
+  const readExpiryMetrics = async (tokens: ApiTokenRecord[]) => {
+    await measureTokenEnds({ listTokens: async () => tokens }, telemetry);
     const lines = (await metrics.render()).matchAll(
       /^colonnade_api_token_expiry_seconds\{token="(\w+)".* (\d+)$/gmu,
     );
     return Array.from(lines, ([, id, seconds]) => [id, Number(seconds) * 1000 - nowMs]);
   };
   const others = [token('later', -90, 15), token('brief', -1, 1), token('ended', -90, -1)];
-  assert.deepEqual(await shown([token('soon', -90, 13), ...others]), [['soon', 13 * DAY_MS]]);
-  assert.deepEqual(await shown(others), []);
+  assert.deepEqual(await readExpiryMetrics([token('soon', -90, 13), ...others]), [['soon', 13 * DAY_MS]]);
+  assert.deepEqual(await readExpiryMetrics(others), []);
 });

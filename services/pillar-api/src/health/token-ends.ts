@@ -13,7 +13,7 @@ type Store = Pick<EstateStore, 'listTokens'>;
  * they are left out.
  * @throws ColonnadeError `unavailable`
  */
-async function readTokenEnds(store: Store): Promise<{ id: string; atMs: number }[]> {
+async function readTokenExpiries(store: Store): Promise<{ id: string; atMs: number }[]> {
   const tokens = (await store.listTokens()).filter((token) => !isRevocation(token));
   return tokens.flatMap(({ id, createdAtMs, expiresAtMs = 0 }) =>
     expiresAtMs > Date.now() && expiresAtMs - createdAtMs > HEALTH_CHECKS.token.limits.leftMs
@@ -26,29 +26,34 @@ async function readTokenEnds(store: Store): Promise<{ id: string; atMs: number }
  * Updates the metric for tokens that expire soon.
  * @throws ColonnadeError `unavailable`, leaving the metric unchanged
  */
-export async function measureTokenEnds(store: Store, events: Pick<Events, 'tokensEndSoon'>): Promise<void> {
-  const ends = await readTokenEnds(store);
-  events.tokensEndSoon(ends.filter(({ atMs }) => atMs - Date.now() <= HEALTH_CHECKS.token.limits.leftMs));
+export async function measureTokenEnds(
+  store: Store,
+  telemetry: Pick<Events, 'tokensEndSoon'>,
+): Promise<void> {
+  const expiries = await readTokenExpiries(store);
+  telemetry.tokensEndSoon(
+    expiries.filter(({ atMs }) => atMs - Date.now() <= HEALTH_CHECKS.token.limits.leftMs),
+  );
 }
 
 export async function judgeTokens({ store }: Seen): Promise<Finding[]> {
-  const ends = await readTokenEnds(store);
-  return ends.map(({ id, atMs }) => ({ ...judgeEnd('token', id, atMs), permission: 'token:read' }));
+  const expiries = await readTokenExpiries(store);
+  return expiries.map(({ id, atMs }) => ({ ...judgeEnd('token', id, atMs), permission: 'token:read' }));
 }
 
 export async function judgeMasterTokens({ store, events, vitals }: Seen): Promise<Finding[]> {
-  const tokens: Finding[] = [];
+  const findings: Finding[] = [];
   const uses = vitals
-    .flatMap((one) => one.master_tokens)
+    .flatMap((report) => report.master_tokens)
     .sort((a, b) => (a.used_at_ms ?? 0) - (b.used_at_ms ?? 0));
   const inUse = new Map(uses.map((token) => [token.id, token]));
   for (const { master, id, ends_at_ms, used_at_ms: usedAtMs } of inUse.values()) {
     const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
     if (!isValid) continue;
-    tokens.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
+    findings.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
     // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.
     if (usedAtMs !== undefined)
       void noteCredential(store, events, { master, id, kind: 'token', expiresAtMs: ends_at_ms, usedAtMs });
   }
-  return tokens;
+  return findings;
 }

@@ -11,10 +11,10 @@ export const unlistedKeys: Check<Seen> = {
     const findings: { about: string; warning: string }[] = [];
     for (const [index, master] of fleet.masters.entries()) {
       const report = fleet.reports[index];
-      const faulty = readHosts(report).hosts.find(({ keysFault, isSilent }) => keysFault && !isSilent);
-      if (faulty === undefined || report?.servedAtMs === undefined) continue;
+      const failingHost = readHosts(report).hosts.find(({ keysFault, isSilent }) => keysFault && !isSilent);
+      if (failingHost === undefined || report?.servedAtMs === undefined) continue;
       if (!(await store.hasMinion({ masters: [master], inEach: [] }))) continue;
-      const warning = `The master ${master} lists no Salt keys on ${faulty.host}, so deleted keys go unnoticed: ${faulty.keysFault}. Check "salt-key -l accepted" there. If its minions are retired, run "colonnade minion delete ${master} ID" for each.`;
+      const warning = `The master ${master} lists no Salt keys on ${failingHost.host}, so deleted keys go unnoticed: ${failingHost.keysFault}. Check "salt-key -l accepted" there. If its minions are retired, run "colonnade minion delete ${master} ID" for each.`;
       findings.push({ about: master, warning });
     }
     return findings;

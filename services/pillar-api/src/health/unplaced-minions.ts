@@ -11,18 +11,18 @@ export const unplacedMinions: Check<Seen> = {
     'the export has [stopped](export.md#stops) a minion, or an older export may have left it without some files',
   async run({ keep }) {
     const { warnings = [] } = await keep(watchUnplaced)();
-    const causes = Map.groupBy(await keep(watchStopped)(), describe);
-    const stops = Array.from(causes, ([cause, some]) => `${cause}: ${listMinions(some)}.`);
+    const causes = Map.groupBy(await keep(watchStopped)(), describeStop);
+    const stops = Array.from(causes, ([cause, minions]) => `${cause}: ${formatMinions(minions)}.`);
     const warning = [...warnings, ...stops.sort()].join(' ');
     return warning === '' ? [] : [{ about: 'minions', permission: 'estate:read', warning }];
   },
 };
 
-function describe({ reason, isPartial }: Stopped): string {
+function describeStop({ reason, isPartial }: Stopped): string {
   return `${reason}. Until then, these minions get ${isPartial ? 'a partial' : 'no'} pillar`;
 }
 
-function listMinions(stopped: readonly Stopped[]): string {
+function formatMinions(stopped: readonly Stopped[]): string {
   const keys = stopped.map(({ minion }) => minion);
   return keys.sort().join(', ');
 }

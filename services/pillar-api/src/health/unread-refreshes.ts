@@ -14,7 +14,7 @@ export const unreadRefreshes: Check<Seen> = {
   async run({ store, fleet, keep }) {
     if (!fleet?.counts.behind) return undefined;
     const { incarnation, masters, reports, nowMs } = fleet;
-    const found = [];
+    const findings = [];
     for (const [index, master] of masters.entries()) {
       const { rows } = await keep(watchRefreshes)({ incarnation, master, beforeMs: nowMs - OVERDUE_MS });
       const generation = rows
@@ -24,14 +24,14 @@ export const unreadRefreshes: Check<Seen> = {
       if (generation === undefined) continue;
       // If the engine runs and other minions have been served since, these ones are just offline.
       const hasEngine = readHosts(reports[index]).hosts.some(({ isSilent }) => !isSilent);
-      const beganMs = Date.parse(generation);
-      if (hasEngine && ((reports[index]?.servedAtMs ?? 0) > beganMs || isFromFuture(beganMs, nowMs)))
+      const startedMs = Date.parse(generation);
+      if (hasEngine && ((reports[index]?.servedAtMs ?? 0) > startedMs || isFromFuture(startedMs, nowMs)))
         continue;
-      const followed = { state: 'current', master, changedGeneration: generation } as const;
-      if ((await store.findMinionStates(incarnation, followed, 1)).length > 0) continue;
+      const refreshedFilter = { state: 'current', master, changedGeneration: generation } as const;
+      if ((await store.findMinionStates(incarnation, refreshedFilter, 1)).length > 0) continue;
       const warning = `No minion of the master ${master} has followed the refresh for generation ${generation}. Check that the master runs the colonnade engine, and that the minions in "colonnade minion list ${master} --state behind" are up.`;
-      found.push({ about: master, warning });
+      findings.push({ about: master, warning });
     }
-    return found;
+    return findings;
   },
 };

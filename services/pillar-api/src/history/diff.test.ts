@@ -42,15 +42,15 @@ test('a different type replaces the whole value, and an identical value is no ch
 
 test('truncates a diff that would be too long', () => {
   const zeros: Value = Array.from({ length: 5000 }, () => 0n);
-  const many = diffValues([], zeros);
-  assert.deepEqual([many.changes.length, many.more], [LIMITS.diffChanges, true]);
+  const longDiff = diffValues([], zeros);
+  assert.deepEqual([longDiff.changes.length, longDiff.more], [LIMITS.diffChanges, true]);
   const long = Object.fromEntries(Array.from({ length: 900 }, (_, i) => [String(i), i]));
   const key = 'k'.repeat(200 * 1024);
-  const wide = diffValues(
+  const wideDiff = diffValues(
     parseValue(JSON.stringify({ [key]: {} })),
     parseValue(JSON.stringify({ [key]: long })),
   );
-  assert.ok(wide.more && wide.changes.length < 10);
+  assert.ok(wideDiff.more && wideDiff.changes.length < 10);
 });
 
 test('there is a change exactly when the values differ', () => {

@@ -12,7 +12,7 @@ export function diffValues(before: Value, after: Value, isLeaf?: IsLeaf): Diff {
   const changes: Change[] = [];
   let bytes = 0;
   for (const change of everyChange(before, after, isLeaf)) {
-    bytes += sizeOf(change);
+    bytes += measureChange(change);
     if (changes.length === LIMITS.diffChanges || bytes > LIMITS.diffBytes) return { changes, more: true };
     changes.push(change);
   }
@@ -30,7 +30,7 @@ function escapeKey(key: string): string {
   return key.replaceAll('~', '~0').replaceAll('/', '~1');
 }
 
-function sizeOf({ path, before, after }: Change): number {
+function measureChange({ path, before, after }: Change): number {
   const values = [before, after].filter((value) => value !== undefined);
   return path.length + values.reduce<number>((sum, value) => sum + canonicalBytes(value).length, 0);
 }

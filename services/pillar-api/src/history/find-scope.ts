@@ -4,9 +4,12 @@ import type { EstateStore } from '@colonnade/estate-store';
 type Store = Pick<EstateStore, 'readScopePage' | 'getCollection' | 'getMinion' | 'getTask' | 'listMasters'>;
 
 /** Adds the owner to `collection:ID`. Any other scope is returned unchanged. */
-export async function completeScope(store: Pick<Store, 'getCollection'>, asked: string): Promise<string> {
-  const env = parseEnv(asked);
-  if (env.kind !== 'collection' || env.userSub !== undefined) return asked;
+export async function completeScope(
+  store: Pick<Store, 'getCollection'>,
+  requestedScope: string,
+): Promise<string> {
+  const env = parseEnv(requestedScope);
+  if (env.kind !== 'collection' || env.userSub !== undefined) return requestedScope;
   return collectionEnv(env.collectionId, (await store.getCollection(env.collectionId))?.owner);
 }
 
@@ -14,17 +17,17 @@ export async function completeScope(store: Pick<Store, 'getCollection'>, asked: 
  * Returns the full pillarenv of a scope that exists or has a history.
  * @throws ColonnadeError `not_found`
  */
-export async function findScope(store: Store, asked: string): Promise<string> {
+export async function findScope(store: Store, requestedScope: string): Promise<string> {
   // Pillars adopted from Salt.Box may really be stored under `collection:ID`.
-  const first = { pids: undefined, at: 0, after: undefined, limit: 1 };
-  if ((await store.readScopePage(asked, first)).marks.length > 0) return asked;
-  const pillarenv = await completeScope(store, asked);
-  if (await exists(store, pillarenv)) return pillarenv;
-  const how = 'give base, collection:ID, or the pillarenv of a current or deleted pillar';
-  throw new ColonnadeError('not_found', `pillarenv: no such scope; ${how}`, missing('scope', 'pillarenv'));
+  const firstPage = { pids: undefined, at: 0, after: undefined, limit: 1 };
+  if ((await store.readScopePage(requestedScope, firstPage)).marks.length > 0) return requestedScope;
+  const pillarenv = await completeScope(store, requestedScope);
+  if (await scopeExists(store, pillarenv)) return pillarenv;
+  const hint = 'give base, collection:ID, or the pillarenv of a current or deleted pillar';
+  throw new ColonnadeError('not_found', `pillarenv: no such scope; ${hint}`, missing('scope', 'pillarenv'));
 }
 
-async function exists(store: Store, pillarenv: string): Promise<boolean> {
+async function scopeExists(store: Store, pillarenv: string): Promise<boolean> {
   const env = parseEnv(pillarenv);
   switch (env.kind) {
     case 'collection':

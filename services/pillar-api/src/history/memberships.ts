@@ -8,20 +8,25 @@ import { viewTime } from '../estate/view-fields.ts';
  */
 export function viewMemberships(states: readonly State<MinionRecord>[]): MinionState[] {
   return states.flatMap(({ record, end }, i): MinionState[] => {
-    const before = states[i - 1]?.end;
-    const held = {
+    const previousEnd = states[i - 1]?.end;
+    const membership = {
       clock: record.tick,
       collections: [...namedCollections(record)],
       rule_collections: [...(record.byRule ?? [])],
     };
-    const begun: MinionState =
-      before?.tick === record.tick
-        ? { ...held, op: 'update', by: before.by, at: viewTime(before.atMs) }
-        : { ...held, op: before === undefined || before.isDeleted ? 'known' : 'gap', by: null, at: null };
+    const startState: MinionState =
+      previousEnd?.tick === record.tick
+        ? { ...membership, op: 'update', by: previousEnd.by, at: viewTime(previousEnd.atMs) }
+        : {
+            ...membership,
+            op: previousEnd === undefined || previousEnd.isDeleted ? 'known' : 'gap',
+            by: null,
+            at: null,
+          };
     // If an ended state has no successor, an older release changed or deleted the minion.
-    if (end === undefined || (!end.isDeleted && i < states.length - 1)) return [begun];
-    const gone = { clock: end.tick, collections: [], rule_collections: [] };
-    if (!end.isDeleted) return [begun, { ...gone, op: 'gap', by: null, at: null }];
-    return [begun, { ...gone, op: 'delete', by: end.by, at: viewTime(end.atMs) }];
+    if (end === undefined || (!end.isDeleted && i < states.length - 1)) return [startState];
+    const endState = { clock: end.tick, collections: [], rule_collections: [] };
+    if (!end.isDeleted) return [startState, { ...endState, op: 'gap', by: null, at: null }];
+    return [startState, { ...endState, op: 'delete', by: end.by, at: viewTime(end.atMs) }];
   });
 }

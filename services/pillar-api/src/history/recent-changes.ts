@@ -31,19 +31,19 @@ export async function listRecentChanges(
     async ({ after, limit }) => {
       const marks = await store.listNewestChanges(scopes, {
         ...period,
-        after: readKey(after),
+        after: parseSortKey(after),
         limit: limit + 1,
       });
-      const { rows, next } = cutPage(marks, { after, limit }, keyOf);
+      const { rows, next } = cutPage(marks, { after, limit }, toSortKey);
       return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
     },
     () => true,
-    ({ version }) => keyOf(version),
+    ({ version }) => toSortKey(version),
     ({ version, previous }) => [shownValue(version), previous === undefined ? null : shownValue(previous)],
   );
 }
 
-function readKey(key: string | undefined): Pick<VersionMark, 'pid' | 'tick'> | undefined {
+function parseSortKey(key: string | undefined): Pick<VersionMark, 'pid' | 'tick'> | undefined {
   if (key === undefined) return undefined;
   const [, rank, pid] = /^(\d{16})\/(.+)$/su.exec(key) ?? [];
   if (pid === undefined) throw refuse('cursor', 'does not belong to this list; start from the first page');
@@ -51,6 +51,6 @@ function readKey(key: string | undefined): Pick<VersionMark, 'pid' | 'tick'> | u
 }
 
 /** Builds a key that sorts the newest version first. */
-function keyOf({ tick, pid }: VersionMark): string {
+function toSortKey({ tick, pid }: VersionMark): string {
   return `${Number.MAX_SAFE_INTEGER - tick}/${pid}`;
 }

@@ -41,55 +41,55 @@ export type ScopePart = {
 };
 
 /** The maximum number of pillars in one transaction, including those restored early to free a name. */
-const MAX_PLACED = 2 * LIMITS.batchPillars;
+const MAX_TRANSACTION_PILLARS = 2 * LIMITS.batchPillars;
 /** The number of versions to read concurrently. */
-const READ_AT_ONCE = 20;
+const READ_CONCURRENCY = 20;
 
 /**
  * Loads the part at the cursor, or the first part. It has at most `limit` changes and `LIMITS.batchBytes` of values.
  * @throws ColonnadeError `unprocessable` (a future moment, or an invalid cursor) | `conflict` (trimmed history) |
  * `kms_unavailable`
  */
-export async function loadPart(deps: Deps, asked: z.output<typeof zScopeRestore>): Promise<ScopePart> {
-  const { pillarenv, pids, limit = LIMITS.batchPillars } = asked;
-  const cursor = readCursor(asked.cursor);
+export async function loadPart(deps: Deps, request: z.output<typeof zScopeRestore>): Promise<ScopePart> {
+  const { pillarenv, pids, limit = LIMITS.batchPillars } = request;
+  const cursor = readCursor(request.cursor);
   const start: PartStart =
     cursor === undefined
       ? {
           phase: 'delete',
           since: undefined,
           after: undefined,
-          at: await findClock(deps.store, pillarenv, { at: asked.at, pids }),
+          at: await findClock(deps.store, pillarenv, { at: request.at, pids }),
         }
       : readStart(cursor);
   const part = await planPart(deps.store, pillarenv, start, { pids, limit });
   const { clock, at } = part;
   const since = start.since ?? clock.tick;
-  const settled = await settle(deps, part.plan);
-  const { changes, last } = cutAt(LIMITS.batchBytes, pillarenv, part, settled);
+  const resolved = await resolveChanges(deps, part.plan);
+  const { changes, last } = truncateChanges(LIMITS.batchBytes, pillarenv, part, resolved);
   const next = last === undefined ? part.next : { phase: 'put' as const, after: last };
-  const text = next && writeStart({ ...next, at, since });
-  return { clock, at, since: start.since, changes, next: writeCursor(text) };
+  const nextStart = next && writeStart({ ...next, at, since });
+  return { clock, at, since: start.since, changes, next: writeCursor(nextStart) };
 }
 
-type Settled = ScopeChanges & { same: readonly ScopeChange[] };
+type ResolvedChanges = ScopeChanges & { same: readonly ScopeChange[] };
 
 /**
- * Keeps up to `max` bytes of values, but at least one value. If the part was cut short, `last` is the last pid kept.
+ * Keeps up to `maxBytes` bytes of values, but at least one value. If the part was cut short, `last` is the last pid kept.
  */
-function cutAt(
-  max: number,
+function truncateChanges(
+  maxBytes: number,
   pillarenv: string,
   { at, marks }: PartPlan,
-  { same, ...changes }: Settled,
+  { same, ...changes }: ResolvedChanges,
 ): { changes: ScopeChanges; last: string | undefined } {
-  const inOrder = [...changes.create, ...changes.update].sort((a, b) => (a.past.pid < b.past.pid ? -1 : 1));
+  const sorted = [...changes.create, ...changes.update].sort((a, b) => (a.past.pid < b.past.pid ? -1 : 1));
   let bytes = 0;
-  const over = inOrder.findIndex(({ past }, i) => {
+  const overflowIndex = sorted.findIndex(({ past }, i) => {
     bytes += canonicalBytes(past.value).length;
-    return bytes > max && i > 0;
+    return bytes > maxBytes && i > 0;
   });
-  const last = inOrder[over - 1]?.past.pid;
+  const last = sorted[overflowIndex - 1]?.past.pid;
   if (last === undefined) return { changes, last };
   const isKept = ({ pid }: { pid: string }) => pid <= last;
   const { unchanged } = planScope(pillarenv, at, marks.filter(isKept));
@@ -100,7 +100,7 @@ function cutAt(
       update: changes.update.filter(({ past }) => isKept(past)),
       unchanged: unchanged + same.filter(({ past }) => isKept(past)).length,
       conflicts: changes.conflicts.filter(
-        (one) => !['sealed', 'secrecy'].includes(one.reason) || isKept(one),
+        (conflict) => !['sealed', 'secrecy'].includes(conflict.reason) || isKept(conflict),
       ),
     },
     last,
@@ -111,39 +111,44 @@ function cutAt(
  * Compares each pillar's past and current values. Unchanged pillars are dropped, and a secret that can no longer be
  * decrypted becomes a conflict.
  */
-async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
+async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChanges> {
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);
-  const pairUp = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
-    const [past, now] = [await read(marks.map((m) => m.past)), await read(marks.map((m) => m.now))];
+  const readPairs = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
+    const [past, now] = [
+      await read(marks.map((mark) => mark.past)),
+      await read(marks.map((mark) => mark.now)),
+    ];
     return past.map((version, i) => ({ past: version, now: now[i] as PillarVersion }));
   };
-  const [updates, creations] = [await pairUp(plan.update), await pairUp(plan.create)];
+  const [updates, creations] = [await readPairs(plan.update), await readPairs(plan.create)];
   const keepsSecrecy = ({ past, now }: ScopeChange) => isWholeSecret(past) === isWholeSecret(now);
-  const ofSecrecy = [...updates, ...creations].filter((one) => !keepsSecrecy(one));
+  const secrecyConflicts = [...updates, ...creations].filter((change) => !keepsSecrecy(change));
   const update = updates.filter(keepsSecrecy);
   const isSame = ({ past, now }: ScopeChange) =>
     past.name === now.name && valuesIdentical(past.value, now.value);
-  const differing = update.filter((one) => !isSame(one));
+  const differing = update.filter((change) => !isSame(change));
   const same = update.filter(isSame);
   const create = creations.filter(keepsSecrecy);
   const secrets = [...create, ...differing].filter(({ past }) => past.isSecret).map(({ past }) => past);
-  const bad = await findUndecryptable(
+  const undecryptableIndexes = await findUndecryptable(
     deps.kms,
     secrets.map((version) => ({ context: version, value: version.value })),
     deps.call,
   );
-  const unopenable = new Set(secrets.filter((_, i) => bad.has(i)).map(({ pid }) => pid));
-  const opens = ({ past }: ScopeChange) => !unopenable.has(past.pid);
-  const sealed = secrets.filter(({ pid }) => unopenable.has(pid));
+  const undecryptablePids = new Set(
+    secrets.filter((_, i) => undecryptableIndexes.has(i)).map(({ pid }) => pid),
+  );
+  const isDecryptable = ({ past }: ScopeChange) => !undecryptablePids.has(past.pid);
+  const sealed = secrets.filter(({ pid }) => undecryptablePids.has(pid));
   return {
-    create: create.filter(opens),
-    update: differing.filter(opens),
+    create: create.filter(isDecryptable),
+    update: differing.filter(isDecryptable),
     remove: await read(plan.delete),
     unchanged: plan.unchanged + same.length,
     same,
     conflicts: [
       ...plan.conflicts,
-      ...ofSecrecy.map(({ past: { pid, name } }) => ({ pid, name, reason: 'secrecy' as const })),
+      ...secrecyConflicts.map(({ past: { pid, name } }) => ({ pid, name, reason: 'secrecy' as const })),
       ...sealed.map(({ pid, name }) => ({ pid, name, reason: 'sealed' as const })),
     ],
   };
@@ -155,41 +160,41 @@ async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
  */
 export async function arrange(
   deps: Deps,
-  asked: { pillarenv: string; at: number },
+  target: { pillarenv: string; at: number },
   changes: ScopeChanges,
 ): Promise<ScopeChange[]> {
-  const waiting = new Map([...changes.update, ...changes.create].map((one) => [one.past.pid, one]));
+  const waiting = new Map([...changes.update, ...changes.create].map((change) => [change.past.pid, change]));
   const seen = new Set([...waiting.keys(), ...changes.remove.map(({ pid }) => pid)]);
   const ordered: ScopeChange[] = [];
   const place = async (change: ScopeChange): Promise<void> => {
     const { past, now } = change;
     waiting.delete(past.pid);
-    if (seen.size > MAX_PLACED) throw tooEntangled();
-    const moves = now.op === 'delete' || past.name !== now.name;
-    const holder = moves
+    if (seen.size > MAX_TRANSACTION_PILLARS) throw tooManySwapsError();
+    const needsName = now.op === 'delete' || past.name !== now.name;
+    const holder = needsName
       ? await deps.store.findPillar(past.tgtType, past.tgtId, past.name, past.pillarenv)
       : undefined;
     if (holder !== undefined) {
-      const first =
+      const blockingChange =
         waiting.get(holder.pid) ??
-        (seen.has(holder.pid) ? undefined : await findOne(deps, asked, holder.pid));
+        (seen.has(holder.pid) ? undefined : await findPillarChange(deps, target, holder.pid));
       seen.add(holder.pid);
-      if (first !== undefined) await place(first);
+      if (blockingChange !== undefined) await place(blockingChange);
     }
     ordered.push(change);
-    if (ordered.length > MAX_PLACED) throw tooEntangled();
+    if (ordered.length > MAX_TRANSACTION_PILLARS) throw tooManySwapsError();
   };
   for (const change of [...waiting.values()]) if (waiting.has(change.past.pid)) await place(change);
   return ordered;
 }
 
-function tooEntangled(): ColonnadeError {
-  const why = `over ${MAX_PLACED} pillars have swapped names, which is too many to restore in one transaction`;
-  return new ColonnadeError('unprocessable', `${why}: rename some of them first`);
+function tooManySwapsError(): ColonnadeError {
+  const reason = `over ${MAX_TRANSACTION_PILLARS} pillars have swapped names, which is too many to restore in one transaction`;
+  return new ColonnadeError('unprocessable', `${reason}: rename some of them first`);
 }
 
 /** Returns the change that the restore would make to one pillar, if any. */
-async function findOne(
+async function findPillarChange(
   deps: Deps,
   { pillarenv, at }: { pillarenv: string; at: number },
   pid: string,
@@ -197,8 +202,8 @@ async function findOne(
   const page = { pids: [pid], at, after: undefined, limit: 1 };
   const { marks } = await deps.store.readScopePage(pillarenv, page);
   const { update } = planScope(pillarenv, at, marks);
-  const none = { create: [], delete: [], unchanged: 0, conflicts: [] };
-  return (await settle(deps, { ...none, update })).update[0];
+  const emptyPlan = { create: [], delete: [], unchanged: 0, conflicts: [] };
+  return (await resolveChanges(deps, { ...emptyPlan, update })).update[0];
 }
 
 async function readVersions(
@@ -206,15 +211,15 @@ async function readVersions(
   marks: readonly { pid: string; tick: number }[],
 ): Promise<PillarVersion[]> {
   const versions: PillarVersion[] = [];
-  for (let from = 0; from < marks.length; from += READ_AT_ONCE) {
-    const part = marks.slice(from, from + READ_AT_ONCE);
-    for (const found of await Promise.all(part.map(({ pid, tick }) => store.getVersion(pid, tick)))) {
-      if (found === undefined || found.purged)
+  for (let offset = 0; offset < marks.length; offset += READ_CONCURRENCY) {
+    const batch = marks.slice(offset, offset + READ_CONCURRENCY);
+    for (const version of await Promise.all(batch.map(({ pid, tick }) => store.getVersion(pid, tick)))) {
+      if (version === undefined || version.purged)
         throw new ColonnadeError(
           'conflict',
           "the scope's history was purged or trimmed during this request: try again",
         );
-      versions.push(found);
+      versions.push(version);
     }
   }
   return versions;
@@ -224,9 +229,9 @@ async function readVersions(
 export function checkFree({ conflicts }: ScopeChanges): void {
   const [first] = conflicts;
   if (first === undefined) return;
-  const why = `${quantity(conflicts.length, 'pillar')} cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
+  const reason = `${quantity(conflicts.length, 'pillar')} cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
   throw new ColonnadeError(
     'conflict',
-    `${why}: a dry run lists the conflicts; to restore the other pillars, name them in pids`,
+    `${reason}: a dry run lists the conflicts; to restore the other pillars, name them in pids`,
   );
 }

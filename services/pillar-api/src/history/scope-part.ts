@@ -28,8 +28,8 @@ export type PartPlan = {
 };
 
 /** Limits on the number of pillars whose versions are loaded in one store read and in one request. */
-const PILLARS_AT_ONCE = 250;
-const PILLARS_IN_PART = 10_000;
+const PILLARS_PER_READ = 250;
+const MAX_PILLARS_PER_PART = 10_000;
 
 /**
  * Resolves `at` to the clock that all parts use.
@@ -38,18 +38,18 @@ const PILLARS_IN_PART = 10_000;
 export async function findClock(
   store: Store,
   pillarenv: string,
-  asked: { at: number | string; pids: readonly string[] | undefined },
+  request: { at: number | string; pids: readonly string[] | undefined },
 ): Promise<number> {
-  const { at, pids } = asked;
+  const { at, pids } = request;
   const nowMs = Date.now();
-  const look = { pids: [], at: 0, after: undefined, limit: 1 };
+  const emptyQuery = { pids: [], at: 0, after: undefined, limit: 1 };
   if (typeof at === 'number') {
-    const { clock, historyFloor: floor } = await store.readScopePage(pillarenv, look);
+    const { clock, historyFloor: floor } = await store.readScopePage(pillarenv, emptyQuery);
     return tickAt({ tick: at }, { marks: [], now: clock.tick, nowMs, floor });
   }
   const timeMs = Date.parse(at);
   const { clock, tick } = await store.findScopeChange(pillarenv, { pids, afterMs: timeMs });
-  const { historyFloor: floor } = await store.readScopePage(pillarenv, look);
+  const { historyFloor: floor } = await store.readScopePage(pillarenv, emptyQuery);
   const marks = tick === undefined ? [] : [{ tick, updatedAtMs: timeMs + 1 }];
   return tickAt({ timeMs }, { marks, now: clock.tick, nowMs, floor });
 }
@@ -64,31 +64,36 @@ export async function planPart(
   start: PartStart,
   { pids, limit }: { pids: readonly string[] | undefined; limit: number },
 ): Promise<PartPlan> {
-  const all = emptyPlan();
-  const looked: VersionMark[] = [];
-  let room = PILLARS_IN_PART;
+  const plan = emptyPlan();
+  const scannedMarks: VersionMark[] = [];
+  let remainingPillars = MAX_PILLARS_PER_PART;
   let clock: Clock | undefined;
   let { phase, after } = start;
   for (;;) {
-    const ask = { pids, at: start.at, after, limit: PILLARS_AT_ONCE };
-    const page = await store.readScopePage(pillarenv, ask);
+    const query = { pids, at: start.at, after, limit: PILLARS_PER_READ };
+    const page = await store.readScopePage(pillarenv, query);
     clock ??= page.clock;
-    checkFloor(page, start.at, clock);
-    room -= PILLARS_AT_ONCE;
-    const taken = takeUpTo(limit - countOf(all), pillarenv, start.at, phase, page.marks);
-    addTo(all, taken.plan);
-    if (phase === 'put') looked.push(...taken.marks);
-    after = taken.isWhole ? page.next : taken.marks.at(-1)?.pid;
-    const isOver = taken.isWhole && page.next === undefined;
-    if (isOver && phase === 'put') return { clock, at: start.at, plan: all, marks: looked, next: undefined };
-    if (isOver) [phase, after] = ['put', undefined];
-    if (countOf(all) >= limit || room <= 0)
-      return { clock, at: start.at, plan: all, marks: looked, next: { phase, after } };
+    assertHistoryAvailable(page, start.at, clock);
+    remainingPillars -= PILLARS_PER_READ;
+    const batch = takeUpTo(limit - countChanges(plan), pillarenv, start.at, phase, page.marks);
+    appendPlan(plan, batch.plan);
+    if (phase === 'put') scannedMarks.push(...batch.marks);
+    after = batch.isWhole ? page.next : batch.marks.at(-1)?.pid;
+    const isPhaseDone = batch.isWhole && page.next === undefined;
+    if (isPhaseDone && phase === 'put')
+      return { clock, at: start.at, plan, marks: scannedMarks, next: undefined };
+    if (isPhaseDone) [phase, after] = ['put', undefined];
+    if (countChanges(plan) >= limit || remainingPillars <= 0)
+      return { clock, at: start.at, plan, marks: scannedMarks, next: { phase, after } };
   }
 }
 
-function checkFloor(page: { clock: Clock; historyFloor: HistoryFloor }, at: number, first: Clock): void {
-  if (page.clock.incarnation !== first.incarnation)
+function assertHistoryAvailable(
+  page: { clock: Clock; historyFloor: HistoryFloor },
+  at: number,
+  firstClock: Clock,
+): void {
+  if (page.clock.incarnation !== firstClock.incarnation)
     throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
   tickAt({ tick: at }, { marks: [], now: page.clock.tick, nowMs: 0, floor: page.historyFloor });
 }
@@ -102,17 +107,18 @@ function takeUpTo(
   marks: readonly VersionMark[],
 ): { plan: ScopePlan; marks: readonly VersionMark[]; isWhole: boolean } {
   const plan = emptyPlan();
-  const taken: VersionMark[] = [];
+  const takenMarks: VersionMark[] = [];
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
-    const one = ofPhase(phase, planScope(pillarenv, at, versions));
-    if (countOf(plan) + countOf(one) > limit) return { plan, marks: taken, isWhole: false };
-    addTo(plan, one);
-    taken.push(...versions);
+    const pillarPlan = filterByPhase(phase, planScope(pillarenv, at, versions));
+    if (countChanges(plan) + countChanges(pillarPlan) > limit)
+      return { plan, marks: takenMarks, isWhole: false };
+    appendPlan(plan, pillarPlan);
+    takenMarks.push(...versions);
   }
-  return { plan, marks: taken, isWhole: true };
+  return { plan, marks: takenMarks, isWhole: true };
 }
 
-function ofPhase(phase: PartStart['phase'], plan: ScopePlan): ScopePlan {
+function filterByPhase(phase: PartStart['phase'], plan: ScopePlan): ScopePlan {
   return phase === 'delete'
     ? { ...emptyPlan(), delete: plan.delete, conflicts: plan.conflicts }
     : { ...plan, delete: [], conflicts: [] };
@@ -122,16 +128,16 @@ function emptyPlan(): ScopePlan {
   return { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
 }
 
-function countOf(plan: ScopePlan): number {
+function countChanges(plan: ScopePlan): number {
   return plan.create.length + plan.update.length + plan.delete.length + plan.conflicts.length;
 }
 
-function addTo(all: ScopePlan, plan: ScopePlan): void {
-  all.create.push(...plan.create);
-  all.update.push(...plan.update);
-  all.delete.push(...plan.delete);
-  all.conflicts.push(...plan.conflicts);
-  all.unchanged += plan.unchanged;
+function appendPlan(target: ScopePlan, plan: ScopePlan): void {
+  target.create.push(...plan.create);
+  target.update.push(...plan.update);
+  target.delete.push(...plan.delete);
+  target.conflicts.push(...plan.conflicts);
+  target.unchanged += plan.unchanged;
 }
 
 /** Serializes the start of a part for use in a cursor. */

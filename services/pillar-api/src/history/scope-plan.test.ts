@@ -17,18 +17,18 @@ const history = (pid: string, ...versions: Draft[]): VersionMark[] =>
     ...version,
   }));
 
-const planOf = (tick: number, ...marks: VersionMark[][]) => {
+const summarizePlan = (tick: number, ...marks: VersionMark[][]) => {
   const plan = planScope('base', tick, marks.flat());
   return {
     create: plan.create.map(({ past, now }) => [past.pid, past.tick, now.tick]),
     update: plan.update.map(({ past, now }) => [past.pid, past.tick, now.tick]),
-    delete: plan.delete.map(({ pid, tick: was }) => [pid, was]),
+    delete: plan.delete.map(({ pid, tick: versionTick }) => [pid, versionTick]),
     unchanged: plan.unchanged,
     conflicts: plan.conflicts.map(({ pid, reason }) => [pid, reason]),
   };
 };
 
-const nothing = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
+const emptyPlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
 
 test('recreates deleted pillars, reverts changed ones and deletes new ones', () => {
   const marks = [
@@ -40,7 +40,7 @@ test('recreates deleted pillars, reverts changed ones and deletes new ones', () 
     history('before', { op: 'create', tick: 1 }, { op: 'delete', tick: 2 }),
     history('again', { op: 'create', tick: 1 }, { op: 'delete', tick: 3 }, { op: 'restore', tick: 9 }),
   ];
-  assert.deepEqual(planOf(5, ...marks), {
+  assert.deepEqual(summarizePlan(5, ...marks), {
     create: [['deleted', 1, 7]],
     update: [['changed', 4, 8]],
     delete: [
@@ -50,13 +50,13 @@ test('recreates deleted pillars, reverts changed ones and deletes new ones', () 
     unchanged: 1,
     conflicts: [],
   });
-  assert.deepEqual(planOf(9, ...marks), { ...nothing, unchanged: 4 });
-  assert.equal(planOf(0, ...marks).delete.length, 4);
+  assert.deepEqual(summarizePlan(9, ...marks), { ...emptyPlan, unchanged: 4 });
+  assert.equal(summarizePlan(0, ...marks).delete.length, 4);
 });
 
 test('lists the pillars that cannot be restored, with the reason', () => {
   const elsewhere = { pillarenv: 'minion_id:a;master:m1' };
-  const plan = planOf(
+  const plan = summarizePlan(
     5,
     history('went', { op: 'create', tick: 1 }, { op: 'move', tick: 6, ...elsewhere }),
     history('came', { op: 'create', tick: 1, ...elsewhere }, { op: 'move', tick: 6 }),
@@ -84,22 +84,22 @@ test('lists the pillars that cannot be restored, with the reason', () => {
 
 test('a time resolves to the last matching clock, and future or trimmed moments are rejected', () => {
   const marks = history('p', { op: 'create', tick: 2 }, { op: 'update', tick: 5 }, { op: 'update', tick: 9 });
-  const at = (asked: Parameters<typeof tickAt>[0], floor = { tick: 0, atMs: 0 }) =>
-    tickAt(asked, { marks, now: 20, nowMs: 20_000, floor });
+  const resolve = (moment: Parameters<typeof tickAt>[0], floor = { tick: 0, atMs: 0 }) =>
+    tickAt(moment, { marks, now: 20, nowMs: 20_000, floor });
   assert.deepEqual(
-    [1999, 2000, 4999, 5000, 9000, 20_000].map((timeMs) => at({ timeMs })),
+    [1999, 2000, 4999, 5000, 9000, 20_000].map((timeMs) => resolve({ timeMs })),
     [1, 4, 4, 8, 20, 20],
   );
-  assert.equal(at({ tick: 7 }), 7);
-  const refused = (
-    asked: Parameters<typeof tickAt>[0],
+  assert.equal(resolve({ tick: 7 }), 7);
+  const assertRefused = (
+    moment: Parameters<typeof tickAt>[0],
     code: string,
     floor?: { tick: number; atMs: number },
-  ) => assert.throws(() => at(asked, floor), { code });
-  refused({ tick: 21 }, 'unprocessable');
-  refused({ timeMs: 20_001 }, 'unprocessable');
+  ) => assert.throws(() => resolve(moment, floor), { code });
+  assertRefused({ tick: 21 }, 'unprocessable');
+  assertRefused({ timeMs: 20_001 }, 'unprocessable');
   const floor = { tick: 6, atMs: 6000 };
-  refused({ tick: 5 }, 'conflict', floor);
-  refused({ timeMs: 5999 }, 'conflict', floor);
-  assert.deepEqual([at({ tick: 6 }, floor), at({ timeMs: 6000 }, floor)], [6, 8]);
+  assertRefused({ tick: 5 }, 'conflict', floor);
+  assertRefused({ timeMs: 5999 }, 'conflict', floor);
+  assert.deepEqual([resolve({ tick: 6 }, floor), resolve({ timeMs: 6000 }, floor)], [6, 8]);
 });

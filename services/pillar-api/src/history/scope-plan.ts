@@ -40,8 +40,8 @@ export function tickAt(
     );
   }
   if (isTick) return at.tick;
-  const later = marks.filter(({ updatedAtMs }) => updatedAtMs > at.timeMs).map(({ tick }) => tick);
-  return later.reduce((first, tick) => Math.min(first, tick - 1), now);
+  const laterTicks = marks.filter(({ updatedAtMs }) => updatedAtMs > at.timeMs).map(({ tick }) => tick);
+  return laterTicks.reduce((first, tick) => Math.min(first, tick - 1), now);
 }
 
 /** Plans from version marks alone, so it cannot tell yet whether values differ. */
@@ -66,24 +66,24 @@ function planPillar(
   // Only Colonnade writes a minion's own generated values.
   if (now.isSecret && isGeneratedName(now.name)) return;
   const past = versions.findLast((version) => version.tick <= tick);
-  const isIn = (version: VersionMark) => version.op !== 'delete' && version.pillarenv === pillarenv;
+  const isInScope = (version: VersionMark) => version.op !== 'delete' && version.pillarenv === pillarenv;
   const isElsewhere = (version: VersionMark) => version.op !== 'delete' && version.pillarenv !== pillarenv;
-  const refuse = (reason: ScopeConflict['reason']) => {
+  const addConflict = (reason: ScopeConflict['reason']) => {
     plan.conflicts.push({ pid: now.pid, name: (past ?? now).name, reason });
   };
   if (past === undefined && first.op !== 'create') {
-    refuse('trimmed');
-  } else if (past === undefined || !isIn(past)) {
-    if (!isIn(now)) return;
-    if (past !== undefined && isElsewhere(past)) refuse('moved');
+    addConflict('trimmed');
+  } else if (past === undefined || !isInScope(past)) {
+    if (!isInScope(now)) return;
+    if (past !== undefined && isElsewhere(past)) addConflict('moved');
     else plan.delete.push(now);
   } else if (past.tick === now.tick) {
     plan.unchanged += 1;
   } else if (isElsewhere(now)) {
-    refuse('moved');
+    addConflict('moved');
   } else if (past.purged) {
-    refuse('purged');
+    addConflict('purged');
   } else {
-    (isIn(now) ? plan.update : plan.create).push({ past, now });
+    (isInScope(now) ? plan.update : plan.create).push({ past, now });
   }
 }

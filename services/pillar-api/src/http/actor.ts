@@ -9,11 +9,11 @@ import { currentReason } from '../estate/reasons.ts';
  */
 export function readActor(operation: Operation, query: unknown, principal: Principal, call: Call): Actor {
   const isReviewable = operation.reviewable === true;
-  const way = isReviewable ? readWay(query) : 'write';
+  const mode = isReviewable ? readWriteMode(query) : 'write';
   return {
     name: principal.sub,
-    way,
-    isForGit: way === 'propose' && (query as { propose: string }).propose === 'git',
+    way: mode,
+    isForGit: mode === 'propose' && (query as { propose: string }).propose === 'git',
     force: asksForce({ query }),
     request: { principal, call, isReviewable },
   };
@@ -27,15 +27,16 @@ export function asksForce({ query }: { query: unknown }): boolean {
   return (query as { force?: unknown } | null | undefined)?.force === 'true';
 }
 
-function readWay(query: unknown): Actor['way'] {
+function readWriteMode(query: unknown): Actor['way'] {
   const fields = query as Record<string, unknown>;
-  const [way, other] = (['propose', 'emergency'] as const).filter(
+  const [mode, otherMode] = (['propose', 'emergency'] as const).filter(
     (field) => (fields[field] ?? 'false') !== 'false',
   );
-  if (way === undefined) return 'write';
-  const refuse = (why: string) => new ColonnadeError('unprocessable', `${way}: ${why}`, { field: way });
-  if (other !== undefined) throw refuse(`cannot be combined with ${other}`);
+  if (mode === undefined) return 'write';
+  const toError = (reason: string) =>
+    new ColonnadeError('unprocessable', `${mode}: ${reason}`, { field: mode });
+  if (otherMode !== undefined) throw toError(`cannot be combined with ${otherMode}`);
   if (currentReason() === undefined)
-    throw refuse('needs a reason: use --reason or the Colonnade-Reason header');
-  return way;
+    throw toError('needs a reason: use --reason or the Colonnade-Reason header');
+  return mode;
 }

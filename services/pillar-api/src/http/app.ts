@@ -118,7 +118,7 @@ export function createApp(options: AppOptions): FastifyInstance {
   acceptJsonOnly(app);
   acceptStreams(app, Object.values(BULK_MEDIA_TYPES));
   addHooks(app, options);
-  const noRoute = (request: FastifyRequest, reply: FastifyReply) =>
+  const toNoRouteError = (request: FastifyRequest, reply: FastifyReply) =>
     noRouteError(
       app,
       unrouted.reasonOf(request) ?? (options.isForEvents ? wrongRoleError() : undefined),
@@ -127,14 +127,14 @@ export function createApp(options: AppOptions): FastifyInstance {
     );
   app.setErrorHandler(
     options.audit.errorHandler((error, request, reply) => {
-      const thrown = isForeignMethod(error, request) ? noRoute(request, reply) : error;
-      const telling = runRefusalHandler(options.audit, thrown, request, reply);
-      if (telling === undefined) return answerError(options, thrown, request, reply);
-      return telling.then((told) => answerError(options, told, request, reply));
+      const failure = isUnroutedMethodError(error, request) ? toNoRouteError(request, reply) : error;
+      const pendingError = runRefusalHandler(options.audit, failure, request, reply);
+      if (pendingError === undefined) return respondWithError(options, failure, request, reply);
+      return pendingError.then((finalError) => respondWithError(options, finalError, request, reply));
     }),
   );
   app.setNotFoundHandler((request, reply) => {
-    throw noRoute(request, reply);
+    throw toNoRouteError(request, reply);
   });
   for (const route of options.routes) {
     if ('runOpen' in route) registerOpenRoute(app, route);
@@ -161,12 +161,12 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
     options.opsRoutes.map(({ path }) => path),
   );
   limitArrival(app);
-  app.addHook('onRequest', (request) => identify(options, request));
+  app.addHook('onRequest', (request) => identifyCaller(options, request));
   // Rate-limit before the audit record starts. Otherwise, requests over the limit could fill the audit stream.
   app.addHook('onRequest', async (request, reply) => countRequest(options, request, reply));
   options.audit.register(app);
   app.addHook('onRequest', async (request) => {
-    authorise(request);
+    authorize(request);
     requireHost(request);
   });
   let closing = false;
@@ -195,11 +195,11 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
 }
 
 function countRequest(options: AppOptions, request: FastifyRequest, reply: FastifyReply): void {
-  const { permission, rates: own } = request.routeOptions.config;
-  if (permission === 'anonymous' && own !== undefined) limitRate(own, request.ip, reply);
+  const { permission, rates: routeRates } = request.routeOptions.config;
+  if (permission === 'anonymous' && routeRates !== undefined) limitRate(routeRates, request.ip, reply);
   if (request.principal === undefined) return;
   const { workload, rateKey } = request.principal;
-  const rates = own ?? options.rates;
+  const rates = routeRates ?? options.rates;
   const key = workload?.kind === 'enrolment' ? rateKeyOfHost(rates, workload.token, request.ip) : rateKey;
   limitRate(rates, key, reply);
 }
@@ -223,14 +223,14 @@ function acceptJsonOnly(app: FastifyInstance): void {
   );
 }
 
-async function identify(options: AppOptions, request: FastifyRequest): Promise<void> {
+async function identifyCaller(options: AppOptions, request: FastifyRequest): Promise<void> {
   request.startedMs = performance.now();
   request.call = startCall(options.requestBudgetMs);
   if (request.routeOptions.config.permission === 'anonymous') return;
   try {
     request.principal = await authenticateRequest(options, request);
-  } catch (thrown) {
-    request.denial = fromHttpError(thrown);
+  } catch (error) {
+    request.denial = fromHttpError(error);
   }
 }
 
@@ -241,15 +241,15 @@ function authenticateRequest(
 ): Promise<Principal> {
   const { headers } = request;
   const hasToken = headers.authorization !== undefined || headers['x-colonnade-token'] !== undefined;
-  const inCookie = hasToken ? undefined : consoleCookieOf(request, publicUrl)?.token;
-  if (inCookie !== undefined) return authenticateCookie(authenticator, inCookie, Date.now());
+  const cookieToken = hasToken ? undefined : consoleCookieOf(request, publicUrl)?.token;
+  if (cookieToken !== undefined) return authenticateCookie(authenticator, cookieToken, Date.now());
   return authenticate(authenticator, headers, Date.now());
 }
 
 /**
  * Denies by default: a route without a permission is closed. Only authenticated callers learn that a path is unknown.
  */
-function authorise(request: FastifyRequest): void {
+function authorize(request: FastifyRequest): void {
   const { permission, scope = 'estate' } = request.routeOptions.config;
   if (permission === 'anonymous') return;
   if (request.denial !== undefined) throw request.denial;
@@ -265,12 +265,12 @@ function authorise(request: FastifyRequest): void {
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
   const { permissions, access } = request.principal;
-  const held = scope === 'estate' ? access.whole : permissions;
-  if (access.inventoriesOf !== undefined && !held.has(permission))
+  const grantedPermissions = scope === 'estate' ? access.whole : permissions;
+  if (access.inventoriesOf !== undefined && !grantedPermissions.has(permission))
     throw onlyInventories(access.inventoriesOf);
   const isScoped = permissions.has(permission);
   requirePermission(
-    held,
+    grantedPermissions,
     permission,
     isScoped ? 'the caller has it only within a scope, not for the whole estate' : undefined,
   );
@@ -289,22 +289,22 @@ function registerRoute(
       const { principal, call } = callerOf(request);
       refuseEmptyId(request);
       const handle = () =>
-        run(request, reply, principal, call).catch((thrown) => answerWaiting(reply, thrown));
+        run(request, reply, principal, call).catch((error) => respondWithProposal(reply, error));
       const notes = notesOf(request);
-      const answer = await collectNotes(notes, () =>
+      const response = await collectNotes(notes, () =>
         collectChanges(operation, request.audit?.changed, handle),
       );
       const emergency = notes[AUDIT_EMERGENCY] && notes[AUDIT_PROPOSAL];
       if (emergency) reply.header('colonnade-emergency', emergency);
-      return answer;
+      return response;
     },
   });
 }
 
 /** Responds with 202 if the write became a proposal, and rethrows any other error. */
-function answerWaiting(reply: FastifyReply, thrown: unknown): string {
-  if (!(thrown instanceof Waiting)) throw thrown;
-  const body = thrown.proposal;
+function respondWithProposal(reply: FastifyReply, error: unknown): string {
+  if (!(error instanceof Waiting)) throw error;
+  const body = error.proposal;
   return writeAnswer(reply, zProposalView, { status: 202, body, location: `/proposals/${body.id}` });
 }
 
@@ -314,7 +314,7 @@ function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runO
     method,
     url,
     config: { permission, scope, audit, rates },
-    handler: (request, reply) => runOpen(request, reply, recordedCall(request)),
+    handler: (request, reply) => runOpen(request, reply, getAuditedCall(request)),
   });
 }
 
@@ -325,56 +325,56 @@ function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runO
 export function callerOf(request: FastifyRequest): { principal: Principal; call: Call } {
   const { principal } = request;
   if (principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
-  return { principal, call: { ...recordedCall(request), user: principal.sub } };
+  return { principal, call: { ...getAuditedCall(request), user: principal.sub } };
 }
 
-function recordedCall({ call, audit }: FastifyRequest): Call {
+function getAuditedCall({ call, audit }: FastifyRequest): Call {
   return audit === undefined ? call : { ...call, auditID: audit.auditID };
 }
 
 function registerOpsRoute(app: FastifyInstance, route: OpsRoute, metricsAnonymous: boolean): void {
-  const open = route.path !== '/metrics' || metricsAnonymous;
+  const isPublic = route.path !== '/metrics' || metricsAnonymous;
   app.route({
     method: 'GET',
     url: route.path,
-    config: { permission: open ? 'anonymous' : 'metrics:read', scope: 'none' },
+    config: { permission: isPublic ? 'anonymous' : 'metrics:read', scope: 'none' },
     handler: async (_request, reply) => {
-      const answer = await route.answer();
+      const response = await route.answer();
       reply
-        .code(answer.status)
-        .header('content-type', answer.contentType)
-        .headers(answer.headers ?? {});
-      return answer.body;
+        .code(response.status)
+        .header('content-type', response.contentType)
+        .headers(response.headers ?? {});
+      return response.body;
     },
   });
 }
 
 /** Whether Fastify refused the body of a method that has no route here, such as a QUERY without a body. */
-function isForeignMethod(error: unknown, { is404 }: FastifyRequest): boolean {
+function isUnroutedMethodError(error: unknown, { is404 }: FastifyRequest): boolean {
   if ((error as { code?: unknown } | null)?.code === 'FST_ERR_ROUTE_MISSING_CONTENT_TYPE') return true;
   return is404 && fromHttpError(error).code === 'unsupported_media_type';
 }
 
 /** Sets up the problem response for an error, and returns its body. */
-function answerError(
+function respondWithError(
   { denials, events }: AppOptions,
-  thrown: unknown,
+  cause: unknown,
   request: FastifyRequest,
   reply: FastifyReply,
 ): string {
   const error = limitDenials(
     denials,
     events,
-    fromHttpError(thrown, request.routeOptions.config.sizeHint),
+    fromHttpError(cause, request.routeOptions.config.sizeHint),
     request,
     reply,
   );
   request.problemCode = error.code;
   request.problemReason = error.reason;
   if (PROBLEMS[error.code].status >= 500) {
-    const what = `${request.method} ${request.routeOptions.url ?? 'none'}: ${error.message}`;
-    events.serverError(new ColonnadeError(error.code, what, { cause: error }));
+    const message = `${request.method} ${request.routeOptions.url ?? 'none'}: ${error.message}`;
+    events.serverError(new ColonnadeError(error.code, message, { cause: error }));
   }
-  if (error.code === 'internal') events.faulted({ requestId: request.id, error: thrown });
+  if (error.code === 'internal') events.faulted({ requestId: request.id, error: cause });
   return writeProblem(reply, error, request.id);
 }

@@ -33,7 +33,7 @@ import type { Suppressed } from './denials.ts';
 import { PROBLEMS, writeProblem } from './problem.ts';
 
 /** The number of sources listed in the summary record of suppressed denials, busiest first. */
-const SOURCES_NAMED = 10;
+const MAX_LISTED_SOURCES = 10;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
 /** For requests that address a pillar by pid: the pillar's pillarenv before the request ran. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
@@ -44,25 +44,25 @@ const notes = new WeakMap<FastifyRequest, Record<string, string>>();
  * @throws ColonnadeError `bad_request`
  */
 export function notesOf(request: FastifyRequest): Record<string, string> {
-  const own = readReason(request.headers['colonnade-reason']);
-  notes.set(request, own);
-  return own;
+  const annotations = readReason(request.headers['colonnade-reason']);
+  notes.set(request, annotations);
+  return annotations;
 }
 
 /** Records every request according to the audit policy. This file adds the parts that are specific to pillar-api. */
-export function createAudit(parts: {
+export function createAudit(deps: {
   auditor: AuditRecorder;
   watch: AuditWatch;
   mode: AuditMode | undefined;
   store: Pick<EstateStore, 'getPillar'>;
 }): AuditPlugin {
-  const { auditor, watch, mode, store } = parts;
+  const { auditor, watch, mode, store } = deps;
   return auditPlugin({
     auditor,
     watch,
     mode,
     userOf: ({ principal }) =>
-      principal === undefined ? ANONYMOUS : { username: principal.sub, groups: groupsOf(principal) },
+      principal === undefined ? ANONYMOUS : { username: principal.sub, groups: getGroups(principal) },
     bodyOf: (request) => (request.body as ParsedBody | undefined)?.tree,
     locate: (request, { objectRef }) => locatePillar(store, request, objectRef),
     outcomeOf: describeOutcome,
@@ -72,7 +72,7 @@ export function createAudit(parts: {
   });
 }
 
-function groupsOf({ workload, roles }: Principal): readonly string[] {
+function getGroups({ workload, roles }: Principal): readonly string[] {
   return workload === undefined ? roles : [groupOf(workload)];
 }
 
@@ -80,16 +80,20 @@ function groupsOf({ workload, roles }: Principal): readonly string[] {
  * Writes one record that summarizes a minute's suppressed denials.
  * @throws ColonnadeError `bus_unavailable`
  */
-export async function recordSuppressed(auditor: Auditor, service: string, what: Suppressed): Promise<void> {
-  const loudest = [...what.sources].sort(([, a], [, b]) => b - a).slice(0, SOURCES_NAMED);
+export async function recordSuppressed(
+  auditor: Auditor,
+  service: string,
+  suppressed: Suppressed,
+): Promise<void> {
+  const topSources = [...suppressed.sources].sort(([, a], [, b]) => b - a).slice(0, MAX_LISTED_SOURCES);
   const span = auditor.begin({ verb: 'suppress', requestURI: '*', user: { username: service, groups: [] } });
   await span.complete({
     code: PROBLEMS.rate_limited.status,
     reason: 'rate_limited',
     annotations: {
       'colonnade/decision': 'forbid',
-      'colonnade/suppressed': String(what.total),
-      'colonnade/sources': loudest.map(([source, count]) => `${source}=${count}`).join(' '),
+      'colonnade/suppressed': String(suppressed.total),
+      'colonnade/sources': topSources.map(([source, count]) => `${source}=${count}`).join(' '),
     },
   });
 }
@@ -116,12 +120,12 @@ async function locatePillar(
  * Returns the environment of the minion or root pillar that the request tried to create. The body is known to be valid
  * only if the request succeeded.
  */
-function createdEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
+function getCreatedEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
   if (routeOptions.url !== '/pillars') return undefined;
-  const asked = (body as ParsedBody | undefined)?.tree as PillarCreate | null | undefined;
-  if (asked?.tgt_type === 'root') return zOwnEnv.safeParse(asked.env).data;
-  if (asked?.tgt_type !== 'minion' || reply.statusCode >= 400) return undefined;
-  return minionEnv(asked.minion_id ?? asked.tgt_id ?? '', asked.master ?? '');
+  const pillar = (body as ParsedBody | undefined)?.tree as PillarCreate | null | undefined;
+  if (pillar?.tgt_type === 'root') return zOwnEnv.safeParse(pillar.env).data;
+  if (pillar?.tgt_type !== 'minion' || reply.statusCode >= 400) return undefined;
+  return minionEnv(pillar.minion_id ?? pillar.tgt_id ?? '', pillar.master ?? '');
 }
 
 export function serviceOf({ principal }: FastifyRequest): string | undefined {
@@ -141,7 +145,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
       ...(reply.statusCode === 202 && notes.get(request)?.[AUDIT_PROPOSAL]
         ? { [AUDIT_RESULT]: 'proposed' }
         : {}),
-      ...scopeNote(pillarenvs.get(request) ?? createdEnv(request, reply)).annotations,
+      ...scopeNote(pillarenvs.get(request) ?? getCreatedEnv(request, reply)).annotations,
       ...(request.problemReason === undefined ? {} : { [AUDIT_CAUSE]: request.problemReason }),
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
       ...(asksForce(request) ? { 'colonnade/forced': 'true' } : {}),
@@ -158,7 +162,8 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
  * `dry_run` field.
  */
 function isDryRun({ query, body }: FastifyRequest, reply: FastifyReply): boolean {
-  const flagOf = (fields: unknown) => (fields as { dry_run?: unknown } | null | undefined)?.dry_run;
-  const isAsked = flagOf(query) === 'true' || flagOf((body as ParsedBody | undefined)?.tree) === true;
-  return isAsked && reply.statusCode < 400;
+  const getDryRunFlag = (fields: unknown) => (fields as { dry_run?: unknown } | null | undefined)?.dry_run;
+  const isRequested =
+    getDryRunFlag(query) === 'true' || getDryRunFlag((body as ParsedBody | undefined)?.tree) === true;
+  return isRequested && reply.statusCode < 400;
 }

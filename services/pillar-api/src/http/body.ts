@@ -28,16 +28,16 @@ export function parseBody(bytes: Buffer): ParsedBody | undefined {
   try {
     const tree = parseValue(bytes, { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.httpBodyBytes });
     return { tree, sha256: createHash('sha256').update(bytes).digest('hex') };
-  } catch (thrown) {
-    throw fromValueError(thrown, 'the body is not acceptable JSON');
+  } catch (error) {
+    throw fromValueError(error, 'the body is not acceptable JSON');
   }
 }
 
 /** Converts a ValueError to a ColonnadeError, and returns any other error unchanged. */
-export function fromValueError(thrown: unknown, what: string, field?: string): unknown {
-  if (!(thrown instanceof ValueError)) return thrown;
-  const options = field === undefined ? { cause: thrown } : { cause: thrown, field };
-  return new ColonnadeError(CODES[thrown.code], `${what}: ${thrown.message}`, options);
+export function fromValueError(error: unknown, context: string, field?: string): unknown {
+  if (!(error instanceof ValueError)) return error;
+  const options = field === undefined ? { cause: error } : { cause: error, field };
+  return new ColonnadeError(CODES[error.code], `${context}: ${error.message}`, options);
 }
 
 /**
@@ -47,10 +47,10 @@ export function fromValueError(thrown: unknown, what: string, field?: string): u
 export function decodeInput<S extends z.ZodType>(schema: S, tree: unknown): z.output<S> {
   try {
     return decodeTree(schema, tree);
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'bad_request') throw thrown;
-    const { message, field } = thrown;
-    throw new ColonnadeError('unprocessable', message, { field, cause: thrown });
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.code !== 'bad_request') throw error;
+    const { message, field } = error;
+    throw new ColonnadeError('unprocessable', message, { field, cause: error });
   }
 }
 

@@ -8,7 +8,7 @@ import { limitArrival } from './connection.ts';
 import { acceptStreams } from './streamed-route.ts';
 
 /** Longer than any stall that a busy machine causes in this process, which is both the server and the client. */
-const SILENCE_MS = 2500;
+const IDLE_TIMEOUT_MS = 2500;
 const TYPE = 'application/x-ndjson';
 const BYTES = 4 * 2 ** 20;
 
@@ -16,12 +16,12 @@ const BYTES = 4 * 2 ** 20;
 async function post(t: TestContext, body: Readable): Promise<Response> {
   const app = fastify({ forceCloseConnections: true });
   t.after(() => app.close());
-  limitArrival(app, SILENCE_MS);
+  limitArrival(app, IDLE_TIMEOUT_MS);
   acceptStreams(app, [TYPE]);
   app.post('/', { config: { accepts: [TYPE] } }, async (request) => {
-    const ahead = (request.body as Readable).pipe(new PassThrough());
-    await delay(3 * SILENCE_MS);
-    return (await buffer(ahead)).length;
+    const readAhead = (request.body as Readable).pipe(new PassThrough());
+    await delay(3 * IDLE_TIMEOUT_MS);
+    return (await buffer(readAhead)).length;
   });
   const url = await app.listen({ host: '127.0.0.1', port: 0 });
   return await fetch(url, { method: 'POST', headers: { 'content-type': TYPE }, body, duplex: 'half' });
@@ -29,8 +29,8 @@ async function post(t: TestContext, body: Readable): Promise<Response> {
 
 describe('a streamed body', () => {
   it('may wait for a slow handler', async (t) => {
-    const answer = await post(t, Readable.from([Buffer.alloc(BYTES)]));
-    assert.deepEqual([answer.status, await answer.text()], [200, String(BYTES)]);
+    const response = await post(t, Readable.from([Buffer.alloc(BYTES)]));
+    assert.deepEqual([response.status, await response.text()], [200, String(BYTES)]);
   });
 
   it('is refused when the client stops sending, even after waiting for the handler', async (t) => {

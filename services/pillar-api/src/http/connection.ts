@@ -11,7 +11,7 @@ import { fromHttpError } from './problem.ts';
  */
 
 /** A path that matches no route. */
-const NOWHERE = '/nowhere';
+const UNMATCHED_PATH = '/nowhere';
 
 /**
  * Requests that Node or the router would answer without running the hooks. They are rerouted to a path that matches no
@@ -30,7 +30,7 @@ export function createUnrouted(): Unrouted {
     take(app, error, raw, response) {
       reasons.set(raw, fromHttpError(error));
       // Save the original URL where Fastify's `request.originalUrl` looks for it.
-      Object.assign(raw, { originalUrl: raw.url, url: NOWHERE });
+      Object.assign(raw, { originalUrl: raw.url, url: UNMATCHED_PATH });
       app.routing(raw, response);
     },
     reasonOf: ({ raw }) => reasons.get(raw),
@@ -63,33 +63,33 @@ export function requireHost({ raw, headers }: FastifyRequest): void {
 }
 
 /** The time allowed between a request's headers and the end of its body. */
-const BODY_MS = 30_000;
+const BODY_TIMEOUT_MS = 30_000;
 /** How long a streamed body may be idle. */
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
 /** Stops a client that sends its body slowly, or never, from holding a connection forever. */
-export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_MS): void {
+export function limitArrival(app: FastifyInstance, idleTimeoutMs: number = IDLE_TIMEOUT_MS): void {
   const timers = new WeakMap<FastifyRequest, NodeJS.Timeout>();
   app.addHook('onRequest', async (request) => {
     if (request.raw.complete) return;
     if (request.routeOptions.config.accepts === undefined) {
-      timers.set(request, setTimeout(() => giveUp(request), BODY_MS).unref());
+      timers.set(request, setTimeout(() => timeOutRequest(request), BODY_TIMEOUT_MS).unref());
       return;
     }
-    request.raw.setTimeout(silenceMs, () => {
+    request.raw.setTimeout(idleTimeoutMs, () => {
       // A paused body is waiting for the handler, so the client is not to blame.
-      if (request.raw.isPaused()) request.raw.setTimeout(silenceMs);
-      else giveUp(request);
+      if (request.raw.isPaused()) request.raw.setTimeout(idleTimeoutMs);
+      else timeOutRequest(request);
     });
     // Restart the idle timer when the body resumes.
-    request.raw.on('resume', () => request.raw.complete || request.raw.setTimeout(silenceMs));
+    request.raw.on('resume', () => request.raw.complete || request.raw.setTimeout(idleTimeoutMs));
     // Do not limit the time that the handler itself takes.
     request.raw.once('end', () => request.raw.setTimeout(0));
   });
   app.addHook('preValidation', async (request) => clearTimeout(timers.get(request)));
 }
 
-function giveUp({ raw }: FastifyRequest): void {
+function timeOutRequest({ raw }: FastifyRequest): void {
   if (raw.complete) return;
   // Send the same response as Node's own request timeout.
   answerBrokenRequest(Object.assign(new Error(), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), raw.socket);
@@ -102,21 +102,21 @@ function giveUp({ raw }: FastifyRequest): void {
  */
 export function answerBrokenRequest(error: Error & { code?: string }, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
-  const [line, detail] =
+  const [statusLine, detail] =
     error.code === 'HPE_HEADER_OVERFLOW'
       ? ['431 Request Header Fields Too Large', 'the headers are too large']
       : error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
         ? ['408 Request Timeout', 'the request did not arrive in time']
         : ['400 Bad Request', 'this is not well-formed HTTP'];
-  const status = Number(line?.slice(0, 3));
+  const status = Number(statusLine?.slice(0, 3));
   const body = JSON.stringify({
     code: 'bad_request',
     detail,
     instance: `urn:uuid:${randomUUID()}`,
     status,
-    title: line?.slice(4),
+    title: statusLine?.slice(4),
     type: 'urn:colonnade:error:bad_request',
   });
-  const head = `HTTP/1.1 ${line}\r\ncontent-type: application/problem+json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n`;
+  const head = `HTTP/1.1 ${statusLine}\r\ncontent-type: application/problem+json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n`;
   socket.end(head + body);
 }

@@ -7,8 +7,9 @@ function setUp(perMinute: number) {
   const reports: Suppressed[] = [];
   const report = (suppressed: Suppressed) => void reports.push(suppressed);
   const limit = createDenialLimit({ perMinute, report, nowMs: () => clock.nowMs });
-  const tries = (source: string, count: number) => Array.from({ length: count }, () => limit.count(source));
-  return { clock, reports, limit, tries };
+  const countDenials = (source: string, count: number) =>
+    Array.from({ length: count }, () => limit.count(source));
+  return { clock, reports, limit, tries: countDenials };
 }
 
 test('each source has its own quota per minute and is told how long to wait', async () => {

@@ -39,10 +39,10 @@ export function createDenialLimit(options: {
   let counts = new Map<string, number>();
   let windowEndsMs = 0;
 
-  const close = async () => {
-    const over = [...counts].filter(([, count]) => count > perMinute);
+  const flush = async () => {
+    const overLimit = [...counts].filter(([, count]) => count > perMinute);
     counts = new Map();
-    const sources = new Map(over.map(([source, count]) => [source, count - perMinute]));
+    const sources = new Map(overLimit.map(([source, count]) => [source, count - perMinute]));
     const total = [...sources.values()].reduce((sum, count) => sum + count, 0);
     if (total > 0) await report({ total, sources });
   };
@@ -50,7 +50,7 @@ export function createDenialLimit(options: {
     count(source) {
       const now = nowMs();
       if (now >= windowEndsMs) {
-        void close();
+        void flush();
         windowEndsMs = now + WINDOW_MS;
       }
       const key = counts.has(source) || counts.size < MAX_SOURCES ? source : OTHERS;
@@ -60,9 +60,9 @@ export function createDenialLimit(options: {
       return Math.max(1, Math.ceil((windowEndsMs - now) / 1000));
     },
     async closeIfOver() {
-      if (nowMs() >= windowEndsMs) await close();
+      if (nowMs() >= windowEndsMs) await flush();
     },
-    [Symbol.asyncDispose]: close,
+    [Symbol.asyncDispose]: flush,
   };
 }
 
@@ -72,7 +72,7 @@ export function createDenialLimit(options: {
  */
 export function limitDenials(
   denials: DenialLimit,
-  events: Pick<Events, 'denialSuppressed'>,
+  telemetry: Pick<Events, 'denialSuppressed'>,
   error: ColonnadeError,
   request: FastifyRequest,
   reply: FastifyReply,
@@ -80,12 +80,12 @@ export function limitDenials(
   if (![401, 403].includes(PROBLEMS[error.code].status)) return error;
   const { principal, ip } = request;
   // A one-time token does not identify its holder until it is used.
-  const isStranger = principal === undefined || principal.workload?.kind === 'enrolment';
-  const source = isStranger ? `address:${ip}` : `user:${principal.sub}`;
+  const isAnonymous = principal === undefined || principal.workload?.kind === 'enrolment';
+  const source = isAnonymous ? `address:${ip}` : `user:${principal.sub}`;
   const waitS = denials.count(source);
   if (waitS === undefined) return error;
-  events.denialSuppressed({ kind: isStranger ? 'address' : 'user' });
+  telemetry.denialSuppressed({ kind: isAnonymous ? 'address' : 'user' });
   reply.header('retry-after', String(waitS));
-  const who = isStranger ? 'without a valid token from this address' : 'that this user may not make';
-  return new ColonnadeError('rate_limited', `too many requests ${who}`, { cause: error });
+  const qualifier = isAnonymous ? 'without a valid token from this address' : 'that this user may not make';
+  return new ColonnadeError('rate_limited', `too many requests ${qualifier}`, { cause: error });
 }

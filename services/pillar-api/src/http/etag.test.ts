@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { checkIfMatch, etagOf, readConditions } from './etag.ts';
 
-const code = (wanted: string) => (thrown: unknown) =>
-  thrown instanceof ColonnadeError && thrown.code === wanted;
+const hasCode = (expected: string) => (error: unknown) =>
+  error instanceof ColonnadeError && error.code === expected;
 
 test('an ETag distinguishes record, estate incarnation and tick, whatever characters the ID contains', () => {
   const tags = [etagOf('a', '11111111-x', 1), etagOf('a', '22222222-x', 1), etagOf('a', '11111111-x', 2)];
@@ -18,15 +18,18 @@ test('If-Match accepts lists and *, and uses strong comparison', () => {
     checkIfMatch(readConditions(header, undefined), tag);
   }
   for (const header of ['"other"', `W/${tag}`, tag.toUpperCase()]) {
-    assert.throws(() => checkIfMatch(readConditions(header, undefined), tag), code('precondition_failed'));
+    assert.throws(() => checkIfMatch(readConditions(header, undefined), tag), hasCode('precondition_failed'));
   }
-  assert.throws(() => checkIfMatch(readConditions(undefined, undefined), tag), code('precondition_required'));
+  assert.throws(
+    () => checkIfMatch(readConditions(undefined, undefined), tag),
+    hasCode('precondition_required'),
+  );
 });
 
 test('malformed headers are refused', () => {
   for (const header of ['', 'x', '"x', '"x" "y"', '"x",', 'w/"x"', '*, "x"', '"\u0001"']) {
-    assert.throws(() => readConditions(header, undefined), code('bad_request'), header);
+    assert.throws(() => readConditions(header, undefined), hasCode('bad_request'), header);
   }
-  assert.throws(() => readConditions(undefined, '"x"'), code('bad_request'));
+  assert.throws(() => readConditions(undefined, '"x"'), hasCode('bad_request'));
   assert.deepEqual(readConditions(undefined, ' * '), { ifMatch: undefined, ifNoneMatch: '*' });
 });

@@ -18,12 +18,12 @@ export function readConditions(ifMatch: string | undefined, ifNoneMatch: string 
     throw new ColonnadeError('bad_request', 'only If-None-Match: * is supported', { field: 'If-None-Match' });
   }
   return {
-    ifMatch: ifMatch === undefined ? undefined : readTags(ifMatch.trim()),
+    ifMatch: ifMatch === undefined ? undefined : parseTags(ifMatch.trim()),
     ifNoneMatch: ifNoneMatch === undefined ? undefined : '*',
   };
 }
 
-function readTags(text: string): '*' | readonly string[] {
+function parseTags(text: string): '*' | readonly string[] {
   if (text === '*') return '*';
   if (!TAG_LIST.test(text)) {
     throw new ColonnadeError('bad_request', 'If-Match is not a list of quoted ETags', { field: 'If-Match' });
@@ -34,8 +34,9 @@ function readTags(text: string): '*' | readonly string[] {
 /** @throws ColonnadeError `precondition_required` if If-Match is missing */
 export function requireIfMatch(conditions: Conditions): void {
   if (conditions.ifMatch !== undefined) return;
-  const how = "send If-Match with the ETag that you read, so that you do not overwrite someone else's change";
-  throw new ColonnadeError('precondition_required', how, { field: 'If-Match' });
+  const message =
+    "send If-Match with the ETag that you read, so that you do not overwrite someone else's change";
+  throw new ColonnadeError('precondition_required', message, { field: 'If-Match' });
 }
 
 /** Weak tags never match (RFC 9110, strong comparison). @throws ColonnadeError `precondition_required` or `precondition_failed` */
@@ -54,30 +55,30 @@ export function checkIfMatch(conditions: Conditions, etag: string): void {
  * @throws ColonnadeError `precondition_required` or `precondition_failed`
  */
 export function checkPut(
-  what: string,
+  noun: string,
   conditions: Conditions,
   etag: string | undefined,
   verb = 'create',
 ): void {
   if (etag !== undefined && conditions.ifNoneMatch !== undefined) {
-    throw new ColonnadeError('precondition_failed', `the ${what} exists`, { field: 'If-None-Match' });
+    throw new ColonnadeError('precondition_failed', `the ${noun} exists`, { field: 'If-None-Match' });
   }
   if (etag !== undefined) {
     checkIfMatch(conditions, etag);
     return;
   }
   if (conditions.ifMatch !== undefined) {
-    throw new ColonnadeError('precondition_failed', `the ${what} does not exist`, { field: 'If-Match' });
+    throw new ColonnadeError('precondition_failed', `the ${noun} does not exist`, { field: 'If-Match' });
   }
   if (conditions.ifNoneMatch === undefined) {
-    const how = `the ${what} does not exist: send If-None-Match: * to ${verb} it`;
-    throw new ColonnadeError('precondition_required', how, { field: 'If-None-Match' });
+    const message = `the ${noun} does not exist: send If-None-Match: * to ${verb} it`;
+    throw new ColonnadeError('precondition_required', message, { field: 'If-None-Match' });
   }
 }
 
 /** Turns `already_exists` into the failed precondition that a client with If-None-Match: * expects. */
-export function asFailedCreate(thrown: unknown, conditions: Conditions): unknown {
-  if (conditions.ifNoneMatch === undefined || !(thrown instanceof ColonnadeError)) return thrown;
-  if (thrown.code !== 'already_exists') return thrown;
-  return new ColonnadeError('precondition_failed', thrown.message, { field: 'If-None-Match', cause: thrown });
+export function asFailedCreate(error: unknown, conditions: Conditions): unknown {
+  if (conditions.ifNoneMatch === undefined || !(error instanceof ColonnadeError)) return error;
+  if (error.code !== 'already_exists') return error;
+  return new ColonnadeError('precondition_failed', error.message, { field: 'If-None-Match', cause: error });
 }

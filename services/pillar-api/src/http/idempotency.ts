@@ -11,9 +11,9 @@ type IdempotentRequest = Pick<
 >;
 
 /** A write's result, and the data stored to replay its response. That data never includes a pillar's value. */
-type Written = { result: WriteResult; kept: Value };
+type IdempotentWrite = { result: WriteResult; kept: Value };
 /** Builds the idempotency row for the write's transaction, or returns undefined if the request has no key. */
-type Keep = (kept: Value) => AnswerDraft | undefined;
+type BuildReplayRow = (replayData: Value) => AnswerDraft | undefined;
 
 /**
  * Runs a request at most once per principal, route and Idempotency-Key. The idempotency row is written in the same
@@ -21,10 +21,10 @@ type Keep = (kept: Value) => AnswerDraft | undefined;
  */
 export type Idempotency = {
   once<A extends object>(
-    asked: IdempotentRequest,
+    request: IdempotentRequest,
     route: string,
-    write: (keep: Keep) => Promise<Written>,
-    answer: (kept: Value, tick: number) => Promise<A>,
+    write: (buildReplayRow: BuildReplayRow) => Promise<IdempotentWrite>,
+    buildResponse: (replayData: Value, tick: number) => Promise<A>,
   ): Promise<A & { replayed: boolean }>;
 };
 
@@ -34,12 +34,12 @@ export function createIdempotency(
 ): Idempotency {
   const inFlight = new Set<string>();
   return {
-    async once(asked, route, write, answer) {
-      if (asked.idempotencyKey === undefined) {
-        const { result, kept } = await write(() => undefined);
-        return { ...(await answer(kept, result.clock.tick)), replayed: false };
+    async once(request, route, write, buildResponse) {
+      if (request.idempotencyKey === undefined) {
+        const { result, kept: replayData } = await write(() => undefined);
+        return { ...(await buildResponse(replayData, result.clock.tick)), replayed: false };
       }
-      const scope = scopeOf(asked.principal.sub, route, asked.idempotencyKey);
+      const scope = hashKeyScope(request.principal.sub, route, request.idempotencyKey);
       if (inFlight.has(scope)) {
         throw new ColonnadeError(
           'in_flight',
@@ -48,11 +48,11 @@ export function createIdempotency(
       }
       inFlight.add(scope);
       try {
-        return await carryOut(
+        return await writeOrReplay(
           store,
-          { scope, fingerprint: await kms.mac(asked.bodySha256, asked.call) },
+          { scope, fingerprint: await kms.mac(request.bodySha256, request.call) },
           write,
-          answer,
+          buildResponse,
         );
       } finally {
         inFlight.delete(scope);
@@ -61,31 +61,31 @@ export function createIdempotency(
   };
 }
 
-async function carryOut<A extends object>(
+async function writeOrReplay<A extends object>(
   store: Pick<EstateStore, 'findIdempotent'>,
   key: { scope: string; fingerprint: string },
-  write: (keep: Keep) => Promise<Written>,
-  answer: (kept: Value, tick: number) => Promise<A>,
+  write: (buildReplayRow: BuildReplayRow) => Promise<IdempotentWrite>,
+  buildResponse: (replayData: Value, tick: number) => Promise<A>,
 ): Promise<A & { replayed: boolean }> {
-  const earlier = await store.findIdempotent(key.scope);
-  if (earlier !== undefined) {
-    if (earlier.fingerprint !== key.fingerprint) throw mismatch();
-    return { ...(await answer(earlier.response, earlier.tick)), replayed: true };
+  const existing = await store.findIdempotent(key.scope);
+  if (existing !== undefined) {
+    if (existing.fingerprint !== key.fingerprint) throw mismatchError();
+    return { ...(await buildResponse(existing.response, existing.tick)), replayed: true };
   }
   const expiresAtMs = Date.now() + LIMITS.idempotencyKeepMs;
-  const { result, kept } = await write((response) => ({ ...key, response, expiresAtMs }));
+  const { result, kept: replayData } = await write((response) => ({ ...key, response, expiresAtMs }));
   // Another process got there first, so replay its response.
-  if (result.replayed) return { ...(await answer(result.response, result.tick)), replayed: true };
-  return { ...(await answer(kept, result.clock.tick)), replayed: false };
+  if (result.replayed) return { ...(await buildResponse(result.response, result.tick)), replayed: true };
+  return { ...(await buildResponse(replayData, result.clock.tick)), replayed: false };
 }
 
-function mismatch(): ColonnadeError {
-  const why = 'this Idempotency-Key was already used for a request with a different body';
-  return new ColonnadeError('idempotency_mismatch', why, { field: 'Idempotency-Key' });
+function mismatchError(): ColonnadeError {
+  const reason = 'this Idempotency-Key was already used for a request with a different body';
+  return new ColonnadeError('idempotency_mismatch', reason, { field: 'Idempotency-Key' });
 }
 
 /** Hashes the parts of an idempotency key to a fixed length. JSON keeps the boundaries between them unambiguous. */
-function scopeOf(sub: string, route: string, key: string): string {
+function hashKeyScope(sub: string, route: string, key: string): string {
   return createHash('sha256')
     .update(JSON.stringify([sub, route, key]))
     .digest('hex');

@@ -2,7 +2,7 @@ import { ColonnadeError, type Method, OPERATIONS } from '@colonnade/contracts';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 
 const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
-const NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
+const OPERATION_NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
 
 /** Returns the error for a request that matches no route, and sets `Allow` if the path supports other methods. */
 export function noRouteError(
@@ -13,11 +13,13 @@ export function noRouteError(
 ): ColonnadeError {
   if (reason?.code === 'method_not_allowed') reply.header('allow', METHODS.join(', '));
   if (reason !== undefined) return reason;
-  const url = pathOf(request);
+  const url = getPath(request);
   // Check exact paths first, because the router also matches /pillars/list as /pillars/:pid.
-  const own = METHODS.filter((method) => NAMES.has(`${method} ${url}`));
+  const exactMethods = METHODS.filter((method) => OPERATION_NAMES.has(`${method} ${url}`));
   const allowed: string[] =
-    own.length > 0 ? own : METHODS.filter((method) => app.findRoute({ url, method }) !== null);
+    exactMethods.length > 0
+      ? exactMethods
+      : METHODS.filter((method) => app.findRoute({ url, method }) !== null);
   if (allowed.length === 0)
     return new ColonnadeError('not_found', 'there is no such path; /docs lists all paths');
   if (allowed[0] === 'GET') allowed.splice(1, 0, 'HEAD');
@@ -37,16 +39,16 @@ export function wrongRoleError(): ColonnadeError {
  * @throws ColonnadeError `not_found`, pointing to the list route
  */
 export function refuseEmptyId(request: FastifyRequest): void {
-  const path = pathOf(request);
+  const path = getPath(request);
   if (request.method !== 'GET' || !path.endsWith('/')) return;
   const list = `GET ${path.slice(0, -1)}`;
-  if (NAMES.has(list))
+  if (OPERATION_NAMES.has(list))
     throw new ColonnadeError(
       'not_found',
       `the id after the last slash is empty; to get the list, use ${list}`,
     );
 }
 
-function pathOf({ url }: FastifyRequest): string {
+function getPath({ url }: FastifyRequest): string {
   return url.split('?', 1)[0] ?? '/';
 }

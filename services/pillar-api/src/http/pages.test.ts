@@ -21,7 +21,7 @@ test('an invalid cursor is refused', () => {
   ]) {
     assert.throws(
       () => readCursor(bad),
-      (thrown) => thrown instanceof ColonnadeError && thrown.field === 'cursor',
+      (error) => error instanceof ColonnadeError && error.field === 'cursor',
       bad,
     );
   }
@@ -33,8 +33,8 @@ test('paging through a changing list returns each remaining row exactly once', (
       fc.uniqueArray(fc.string(), { minLength: 1 }),
       fc.integer({ min: 1, max: 5 }),
       fc.nat(),
-      (keys, limit, at) => {
-        const dropped = keys[at % keys.length];
+      (keys, limit, dropIndex) => {
+        const dropped = keys[dropIndex % keys.length];
         const seen: string[] = [];
         let cursor: string | null = null;
         let pages = 0;

@@ -21,33 +21,33 @@ export function readCursor(cursor: string | undefined): string | undefined {
   });
 }
 
-export function pageOptions(asked: { limit?: string | number | undefined; cursor?: string | undefined }): {
+export function pageOptions(query: { limit?: string | number | undefined; cursor?: string | undefined }): {
   after: string | undefined;
   limit: number;
 } {
-  return { after: readCursor(asked.cursor), limit: Number(asked.limit ?? DEFAULT_PAGE_ROWS) };
+  return { after: readCursor(query.cursor), limit: Number(query.limit ?? DEFAULT_PAGE_ROWS) };
 }
 
 /** Takes one page from a list that is already in memory. Rows are sorted by key, in code unit order. */
 export function cutPage<T>(
-  all: readonly T[],
+  allRows: readonly T[],
   page: { after: string | undefined; limit: number },
-  keyOf: (row: T) => string,
+  getKey: (row: T) => string,
 ): { rows: readonly T[]; next: string | undefined } {
-  const sorted = all
-    .filter((row) => page.after === undefined || keyOf(row) > page.after)
-    .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+  const sorted = allRows
+    .filter((row) => page.after === undefined || getKey(row) > page.after)
+    .sort((a, b) => (getKey(a) < getKey(b) ? -1 : 1));
   const rows = sorted.slice(0, Math.min(page.limit, LIMITS.pageRows));
   const last = rows.at(-1);
-  return { rows, next: sorted.length > rows.length && last !== undefined ? keyOf(last) : undefined };
+  return { rows, next: sorted.length > rows.length && last !== undefined ? getKey(last) : undefined };
 }
 
 /** The number of rows per store read, small enough to fit in memory even if every value has the maximum size. */
 const CHUNK_ROWS = 50;
 /** Caps the size of the values in one response. A value can be 256 KiB, so 500 of them would take 128 MiB. */
-const PAGE_BYTES = 4 * 1024 * 1024;
+const MAX_PAGE_BYTES = 4 * 1024 * 1024;
 /** Caps the chunks scanned for one response, in case most rows are filtered out. */
-const CHUNKS = 100;
+const MAX_CHUNKS = 100;
 
 export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
 
@@ -58,24 +58,24 @@ export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
 export async function fillPage<T, K>(
   page: { after: K | undefined; limit: number },
   read: (page: { after: K | undefined; limit: number }) => Promise<Filled<T, K>>,
-  keep: (row: T) => boolean | Promise<boolean>,
-  keyOf: (row: T) => K,
-  shown: (row: T) => Value,
+  shouldInclude: (row: T) => boolean | Promise<boolean>,
+  getKey: (row: T) => K,
+  getSizedValue: (row: T) => Value,
 ): Promise<Filled<T, K>> {
   const rows: T[] = [];
   let bytes = 0;
   let { after } = page;
-  for (let chunk = 0; chunk < CHUNKS; chunk += 1) {
-    const found = await read({ after, limit: Math.min(page.limit, CHUNK_ROWS) });
-    for (const [index, row] of found.rows.entries()) {
-      if (!(await keep(row))) continue;
+  for (let chunkIndex = 0; chunkIndex < MAX_CHUNKS; chunkIndex += 1) {
+    const chunk = await read({ after, limit: Math.min(page.limit, CHUNK_ROWS) });
+    for (const [index, row] of chunk.rows.entries()) {
+      if (!(await shouldInclude(row))) continue;
       rows.push(row);
-      bytes += canonicalBytes(shown(row)).length;
-      if (rows.length < page.limit && bytes < PAGE_BYTES) continue;
-      const last = index === found.rows.length - 1 && found.next === undefined;
-      return { rows, next: last ? undefined : keyOf(row) };
+      bytes += canonicalBytes(getSizedValue(row)).length;
+      if (rows.length < page.limit && bytes < MAX_PAGE_BYTES) continue;
+      const isLast = index === chunk.rows.length - 1 && chunk.next === undefined;
+      return { rows, next: isLast ? undefined : getKey(row) };
     }
-    after = found.next;
+    after = chunk.next;
     if (after === undefined) return { rows, next: undefined };
   }
   return { rows, next: after };

@@ -20,15 +20,15 @@ test("an unknown error becomes internal with its message hidden, and a library's
   const client = toProblem(fromHttpError(Object.assign(new Error('SECRET'), { statusCode: 418 })), 'id');
   assert.deepEqual([client.status, client.code], [400, 'bad_request']);
   assert.doesNotMatch(JSON.stringify(client), /SECRET/u);
-  for (const thrown of [undefined, null, 'text', 7]) assert.equal(fromHttpError(thrown).code, 'internal');
+  for (const error of [undefined, null, 'text', 7]) assert.equal(fromHttpError(error).code, 'internal');
 });
 
 test('reports the position of an error in the body', () => {
   assert.throws(
     () => parseBody(Buffer.from('{"a":1,\n"a":2}')),
-    (thrown) => {
-      assert.ok(thrown instanceof ColonnadeError);
-      const { position, code } = toProblem(thrown, 'id');
+    (error) => {
+      assert.ok(error instanceof ColonnadeError);
+      const { position, code } = toProblem(error, 'id');
       assert.deepEqual([code, position?.line, position?.column], ['bad_request', 2, 1]);
       return true;
     },

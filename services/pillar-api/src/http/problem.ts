@@ -12,10 +12,10 @@ import { currentTraceId } from '@colonnade/service-kit/spans';
 import { ValueError } from '@colonnade/value';
 import type { FastifyReply } from 'fastify';
 
-type Row = { status: number; title: string };
+type ProblemType = { status: number; title: string };
 
 /** The only mapping from error codes to HTTP statuses. */
-export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
+export const PROBLEMS: Readonly<Record<ErrorCode, ProblemType>> = {
   bad_request: { status: 400, title: 'Bad request' },
   unauthorized: { status: 401, title: 'Not authenticated' },
   forbidden: { status: 403, title: 'Not allowed' },
@@ -66,21 +66,21 @@ export function toProblem(error: ColonnadeError, requestId: string): Problem {
     said: error.said?.toWellFormed(),
     code: error.code,
     reason: error.reason,
-    details: error.details && wellFormed(error.details),
+    details: error.details && toWellFormedDetails(error.details),
     instance: `urn:uuid:${requestId}`,
     trace_id: currentTraceId(),
     field: error.field?.toWellFormed(),
-    position: positionOf(error.cause),
+    position: getParsePosition(error.cause),
   };
 }
 
 /** Repairs the strings in an error's details, because a truncated name can end in half a surrogate pair. */
-function wellFormed(details: object): Problem['details'] {
+function toWellFormedDetails(details: object): Problem['details'] {
   const repair = (value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value);
   return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, repair(value)]));
 }
 
-function positionOf(cause: unknown): Problem['position'] {
+function getParsePosition(cause: unknown): Problem['position'] {
   if (!(cause instanceof ValueError)) return undefined;
   const { offset, line, column } = cause;
   return offset === undefined || line === undefined || column === undefined
@@ -98,7 +98,7 @@ export function writeProblem(reply: FastifyReply, error: ColonnadeError, request
 }
 
 /** Replaces Fastify's errors with our own, because its messages may echo the client's input. */
-const FASTIFY: Readonly<Record<string, (sizeHint?: string) => ColonnadeError>> = {
+const FASTIFY_ERRORS: Readonly<Record<string, (sizeHint?: string) => ColonnadeError>> = {
   FST_ERR_CTP_INVALID_MEDIA_TYPE: () =>
     new ColonnadeError('unsupported_media_type', 'the body must be application/json in UTF-8'),
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: () =>
@@ -118,13 +118,13 @@ const FASTIFY: Readonly<Record<string, (sizeHint?: string) => ColonnadeError>> =
  * Converts anything that a handler or Fastify throws into a ColonnadeError.
  * @param sizeHint see `Route`
  */
-export function fromHttpError(thrown: unknown, sizeHint?: string): ColonnadeError {
-  if (thrown instanceof ColonnadeError) return thrown;
-  const { code, statusCode } = (thrown ?? {}) as { code?: unknown; statusCode?: unknown };
-  const known = typeof code === 'string' ? FASTIFY[code] : undefined;
-  if (known !== undefined) return known(sizeHint);
+export function fromHttpError(error: unknown, sizeHint?: string): ColonnadeError {
+  if (error instanceof ColonnadeError) return error;
+  const { code, statusCode } = (error ?? {}) as { code?: unknown; statusCode?: unknown };
+  const createError = typeof code === 'string' ? FASTIFY_ERRORS[code] : undefined;
+  if (createError !== undefined) return createError(sizeHint);
   if (typeof statusCode === 'number' && statusCode >= 400 && statusCode < 500) {
-    return new ColonnadeError('bad_request', 'the request is not well formed', { cause: thrown });
+    return new ColonnadeError('bad_request', 'the request is not well formed', { cause: error });
   }
-  return toColonnadeError(thrown);
+  return toColonnadeError(error);
 }

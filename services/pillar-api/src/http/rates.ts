@@ -15,6 +15,6 @@ export function limitRate(rates: RateLimiter, key: string, reply: FastifyReply, 
   reply.header('ratelimit-reset', String(resetS));
   if (allowed) return;
   reply.header('retry-after', String(Math.max(1, resetS)));
-  const whose = reply.request.principal === undefined ? 'from this address' : 'with this token';
-  throw new ColonnadeError('rate_limited', `too many requests ${whose}: see GET /limits`);
+  const source = reply.request.principal === undefined ? 'from this address' : 'with this token';
+  throw new ColonnadeError('rate_limited', `too many requests ${source}: see GET /limits`);
 }

@@ -34,13 +34,13 @@ type RecordRequest<P> = Pick<
   Input<P, unknown, unknown>,
   'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
 >;
-type Changing<P> = RecordRequest<P> & Pick<Change, 'actor'>;
+type RecordChangeRequest<P> = RecordRequest<P> & Pick<Change, 'actor'>;
 /** A change without its actor, which comes from the request. */
 export type Draft = Omit<Change, 'actor'>;
 type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'permission'>;
-type PageAsked = Parameters<typeof pageOptions>[0];
-type Read<R> = (
-  ask: { after: string | undefined; limit: number },
+type PageQuery = Parameters<typeof pageOptions>[0];
+type PageReader<R> = (
+  options: { after: string | undefined; limit: number },
   isVisible: (record: R) => boolean,
 ) => Promise<Filled<R, string>>;
 
@@ -73,16 +73,22 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
   /** Returns a page of the records that the caller may see. */
   const page = async (
     { principal, permission }: Caller,
-    asked: PageAsked,
-    readPage: Read<R>,
+    query: PageQuery,
+    readPage: PageReader<R>,
   ): Promise<Answer<{ items: V[]; next_cursor: string | null }>> => {
     const select = target === undefined ? undefined : await selectOn(principal, permission);
     const isVisible = (record: R) => target === undefined || select?.(target(record)) === true;
-    const ask = pageOptions(asked);
+    const options = pageOptions(query);
     const { rows, next } =
       large === undefined
-        ? await readPage(ask, isVisible)
-        : await fillPage(ask, (part) => readPage(part, isVisible), isVisible, large.cursorOf, large.shown);
+        ? await readPage(options, isVisible)
+        : await fillPage(
+            options,
+            (chunk) => readPage(chunk, isVisible),
+            isVisible,
+            large.cursorOf,
+            large.shown,
+          );
     const incarnation = await estate.incarnation();
     const items = rows.filter(isVisible).map((record) => view(record, incarnation));
     return { body: { items, next_cursor: writeCursor(next) } };
@@ -94,27 +100,30 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     get: async (input: RecordRequest<P>): Promise<Answer<V>> => {
       return { body: view(await find(input), await estate.incarnation()) };
     },
-    list: (readPage: Read<R>) => (input: Caller & { query: PageAsked }) => page(input, input.query, readPage),
-    /** @param to returns the updated record and the change to write */
+    list: (readPage: PageReader<R>) => (input: Caller & { query: PageQuery }) =>
+      page(input, input.query, readPage),
+    /** @param buildChange returns the updated record and the change to write */
     change:
-      <I extends Changing<P>>(to: (before: R, input: I) => Promise<Draft & { record: Omit<R, 'tick'> }>) =>
+      <I extends RecordChangeRequest<P>>(
+        buildChange: (before: R, input: I) => Promise<Draft & { record: Omit<R, 'tick'> }>,
+      ) =>
       async (input: I): Promise<Answer<V> & { warnings: readonly string[] }> => {
-        const { record, ...drafts } = await to(await findToChange(input), input);
+        const { record, ...drafts } = await buildChange(await findToChange(input), input);
         const { clock, atMs, warnings } = await estate.submit({ actor: input.actor, ...drafts });
-        const written = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
-        return { body: view({ ...record, ...written } as unknown as R, clock.incarnation), warnings };
+        const metadata = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
+        return { body: view({ ...record, ...metadata } as unknown as R, clock.incarnation), warnings };
       },
-    /** @param asFault turns a failed write into the client's error */
+    /** @param mapError turns a failed write into the client's error */
     remove:
-      <I extends Changing<P>>(
+      <I extends RecordChangeRequest<P>>(
         write: (record: R, input: I) => Promise<Draft>,
-        asFault = (thrown: unknown, _record: R): unknown => thrown,
+        mapError = (error: unknown, _record: R): unknown => error,
       ) =>
       async (input: I): Promise<Answer<undefined>> => {
         const record = await findToChange(input);
         const drafts = await write(record, input);
-        await estate.submit({ actor: input.actor, ...drafts }).catch((thrown) => {
-          throw asFault(thrown, record);
+        await estate.submit({ actor: input.actor, ...drafts }).catch((error) => {
+          throw mapError(error, record);
         });
         return {};
       },

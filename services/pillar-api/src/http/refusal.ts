@@ -30,26 +30,26 @@ export type OnRefused = (refusal: Refusal) => (() => Promise<void>) | undefined;
  */
 export function runRefusalHandler(
   audit: Pick<AuditPlugin, 'begin'>,
-  thrown: unknown,
+  cause: unknown,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<unknown> | undefined {
   const { principal } = request;
   const { onRefused } = request.routeOptions.config;
   if (onRefused === undefined || principal === undefined) return undefined;
-  const error = fromHttpError(thrown);
-  const tell = onRefused({ principal, error, body: bodyTextOf(request) });
-  if (tell === undefined) return undefined;
+  const error = fromHttpError(cause);
+  const reaction = onRefused({ principal, error, body: getBodyText(request) });
+  if (reaction === undefined) return undefined;
   return audit
     .begin(request, reply)
-    .then(tell)
+    .then(reaction)
     .then(
-      () => thrown,
-      (failed: unknown) => failed,
+      () => cause,
+      (reactionError: unknown) => reactionError,
     );
 }
 
-function bodyTextOf({ body, unparsed }: FastifyRequest): string {
+function getBodyText({ body, unparsed }: FastifyRequest): string {
   const parsed = body as ParsedBody | undefined;
   return parsed === undefined ? (unparsed?.toString('utf8') ?? '') : canonicalText(parsed.tree);
 }

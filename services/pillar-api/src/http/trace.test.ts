@@ -5,10 +5,10 @@ import Fastify from 'fastify';
 import { traceRequests } from './trace.ts';
 
 test('a span has the scheme and the path, but neither the query nor a path that matches no route', async () => {
-  const seen: unknown[] = [];
+  const spanUrls: unknown[] = [];
   setTracer({
     start(_name, { attributes = {} }) {
-      seen.push([attributes['url.scheme'], attributes['url.path']]);
+      spanUrls.push([attributes['url.scheme'], attributes['url.path']]);
       return { run: (work) => work(), end() {} };
     },
     current: () => undefined,
@@ -19,7 +19,7 @@ test('a span has the scheme and the path, but neither the query nor a path that 
   app.get('/masters/:id', async () => ({}));
   await app.inject('/masters/east?cursor=abc');
   await app.inject('/pasted-by-mistake');
-  assert.deepEqual(seen, [
+  assert.deepEqual(spanUrls, [
     ['http', '/masters/east'],
     ['http', 'REDACTED'],
   ]);

@@ -8,24 +8,24 @@ import type { Kms } from '../kms/kms.ts';
 import type { Events } from '../telemetry.ts';
 import { isRetired } from './retired-token.ts';
 
-type Parts = {
+type Deps = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
   file: string | undefined;
   events: Pick<Events, 'bootstrapped'>;
 };
 
-const ASK_MS = 5000;
+const KMS_TIMEOUT_MS = 5000;
 
 /**
  * Registers the token if there is no valid admin token, which happens on the first start and after the last one
  * expires. Once a bootstrap token has been retired, only `registerNewAdmin` can register another.
  * @throws ColonnadeError `misconfigured`
  */
-export async function registerFirstAdmin(parts: Parts): Promise<void> {
-  if (parts.file === undefined) return;
+export async function registerFirstAdmin(deps: Deps): Promise<void> {
+  if (deps.file === undefined) return;
   const nowMs = Date.now();
-  if ((await parts.store.listTokens()).some((token) => isLiveAdmin(token, nowMs) || isRetired(token))) return;
-  await register(parts, readToken(parts.file));
+  if ((await deps.store.listTokens()).some((token) => isLiveAdmin(token, nowMs) || isRetired(token))) return;
+  await register(deps, readToken(deps.file));
 }
 
 /**
@@ -36,20 +36,21 @@ export async function registerFirstAdmin(parts: Parts): Promise<void> {
  * @throws ColonnadeError if crypto-kms, the store or the audit stream does not respond
  */
 export async function registerNewAdmin(
-  parts: Parts & { kms: Pick<Kms, 'hasBootstrap'>; auditor: Auditor },
+  deps: Deps & { kms: Pick<Kms, 'hasBootstrap'>; auditor: Auditor },
 ): Promise<boolean> {
-  const read = parts.file === undefined ? undefined : findToken(parts.file);
-  if (read === undefined || (await parts.store.getToken(read.id)) !== undefined) return true;
-  if (!(await parts.kms.hasBootstrap(read.id, startCall(ASK_MS)))) return false;
-  const span = parts.auditor.begin({
+  const bootstrapToken = deps.file === undefined ? undefined : findToken(deps.file);
+  if (bootstrapToken === undefined || (await deps.store.getToken(bootstrapToken.id)) !== undefined)
+    return true;
+  if (!(await deps.kms.hasBootstrap(bootstrapToken.id, startCall(KMS_TIMEOUT_MS)))) return false;
+  const span = deps.auditor.begin({
     verb: 'create',
     requestURI: '/tokens',
     user: { username: BOOTSTRAP_SUB, groups: ['pillar-api'] },
-    objectRef: { resource: 'tokens', name: read.id, subresource: 'bootstrap' },
+    objectRef: { resource: 'tokens', name: bootstrapToken.id, subresource: 'bootstrap' },
   });
   // Write the audit record first, so that no admin is ever created without one.
   await span.complete({ code: 201 });
-  await register(parts, read);
+  await register(deps, bootstrapToken);
   return true;
 }
 
@@ -72,10 +73,7 @@ function findToken(file: string): ReturnType<typeof readToken> | undefined {
   }
 }
 
-async function register(
-  { store, events }: Parts,
-  { id, token }: ReturnType<typeof readToken>,
-): Promise<void> {
+async function register({ store, events }: Deps, { id, token }: ReturnType<typeof readToken>): Promise<void> {
   const nowMs = Date.now();
   const record = {
     id,
@@ -91,8 +89,8 @@ async function register(
   try {
     await store.write({ mutations, events: [], by: BOOTSTRAP_SUB, atMs: nowMs });
     events.bootstrapped({ tokenId: id });
-  } catch (thrown) {
+  } catch (error) {
     // Another process on the same store got there first.
-    if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) throw thrown;
+    if (!(error instanceof ColonnadeError && error.code === 'already_exists')) throw error;
   }
 }

@@ -9,11 +9,11 @@ import { noteMinions, readClock } from '../minions/states/record.ts';
 import type { Events } from '../telemetry.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'noteMinions' | 'getCredentials'>;
-type Note = NonNullable<MinionNotes['credentials']>[number];
-export type Credential = Omit<Note, 'master' | 'service'>;
+type CredentialNote = NonNullable<MinionNotes['credentials']>[number];
+export type Credential = Omit<CredentialNote, 'master' | 'service'>;
 
 /** A use is stored at most this often. */
-const USE_EVERY_MS = 300_000;
+const USE_RECORD_INTERVAL_MS = 300_000;
 
 export const hasExpired = ({ expiresAtMs }: Credential): boolean =>
   expiresAtMs !== undefined && expiresAtMs < Date.now();
@@ -39,10 +39,10 @@ export async function revokeExpired(
     try {
       await kms.revokeUnlessEnrolled(principal, id, call);
       return [id];
-    } catch (thrown) {
+    } catch (error) {
       // An older crypto-kms can't do the check, and answers `bad_request`.
-      if (['conflict', 'bad_request'].includes(toColonnadeError(thrown).code)) return [];
-      throw thrown;
+      if (['conflict', 'bad_request'].includes(toColonnadeError(error).code)) return [];
+      throw error;
     }
   };
   const expired = (await readCredentials(store, ids)).filter(
@@ -54,15 +54,16 @@ export async function revokeExpired(
 /** Stores a new credential or its use. A failure is only logged, because the credential works without the note. */
 export async function noteCredential(
   store: Store,
-  events: Pick<Events, 'jobFailed'>,
-  credential: Note,
+  telemetry: Pick<Events, 'jobFailed'>,
+  credential: CredentialNote,
 ): Promise<void> {
   const { id, usedAtMs = 0 } = credential;
   try {
-    const [known] = await readCredentials(store, [id]);
-    if (known?.usedAtMs !== undefined && Math.abs(usedAtMs - known.usedAtMs) < USE_EVERY_MS) return;
+    const [existing] = await readCredentials(store, [id]);
+    if (existing?.usedAtMs !== undefined && Math.abs(usedAtMs - existing.usedAtMs) < USE_RECORD_INTERVAL_MS)
+      return;
     await noteMinions(store, { credentials: [credential] });
-  } catch (thrown) {
-    events.jobFailed('noteCredential', thrown);
+  } catch (error) {
+    telemetry.jobFailed('noteCredential', error);
   }
 }

@@ -11,7 +11,7 @@ export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
     {
       path: '/.well-known/openid-configuration',
       answer: () =>
-        publicly(async () => {
+        buildPublicResponse(async () => {
           const { issuer, keys: published } = await keys.published();
           const algorithms = new Set(['EdDSA', 'ES256', ...published.map(({ alg }) => alg)]);
           return {
@@ -27,17 +27,20 @@ export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
     {
       path: '/.well-known/jwks.json',
       answer: () =>
-        publicly(async () => ({ keys: (await keys.published()).keys }), 'application/jwk-set+json'),
+        buildPublicResponse(
+          async () => ({ keys: (await keys.published()).keys }),
+          'application/jwk-set+json',
+        ),
     },
   ];
 }
 
-async function publicly(read: () => Promise<object>, contentType: string): Promise<OpsAnswer> {
+async function buildPublicResponse(read: () => Promise<object>, contentType: string): Promise<OpsAnswer> {
   try {
     const headers = { 'cache-control': `public, max-age=${JWKS_KEEP_S}` };
     return { status: 200, contentType, body: JSON.stringify(await read()), headers };
-  } catch (thrown) {
-    const { code } = toColonnadeError(thrown);
+  } catch (error) {
+    const { code } = toColonnadeError(error);
     return { status: 503, contentType: 'application/json', body: JSON.stringify({ code }) };
   }
 }

@@ -16,8 +16,8 @@ export async function issueToken(
   lifetimeS: number | undefined,
   call: Call,
 ): Promise<z.output<typeof zMasterToken>> {
-  const asked = { master, lifetime_s: lifetimeS ?? DEFAULT_LIFETIME_S };
-  const issued = await kms.issueMaster(principal, asked, call);
+  const request = { master, lifetime_s: lifetimeS ?? DEFAULT_LIFETIME_S };
+  const issued = await kms.issueMaster(principal, request, call);
   return { jti: issued.jti, token: issued.token, expires_at: viewTime(issued.expires_at_ms) };
 }
 
@@ -27,14 +27,14 @@ export async function revokeQuietly<T>(
   principal: Principal,
   jti: string,
   call: Call,
-  written: Promise<T>,
+  pendingWrite: Promise<T>,
 ): Promise<T> {
   try {
-    return await written;
-  } catch (thrown) {
+    return await pendingWrite;
+  } catch (error) {
     // A failed revocation is harmless: the token was never shown, and no record lists it.
     await kms.revokeIdentity(principal, jti, restartCall(CLEANUP_BUDGET_MS, call)).catch(() => {});
-    throw thrown;
+    throw error;
   }
 }
 
@@ -42,10 +42,10 @@ export async function revokeQuietly<T>(
  * Builds the error for a deletion that hit a concurrent change after it had already revoked tokens in crypto-kms. Those
  * tokens stay revoked.
  */
-export function asHalfDeleted(thrown: unknown, what: string, how: string): unknown {
-  if (!(thrown instanceof ColonnadeError)) return thrown;
-  if (thrown.code !== 'conflict' && thrown.code !== 'precondition_failed') return thrown;
-  return new ColonnadeError('conflict', `${what}: ${thrown.message}. Read it again; ${how}`, {
-    cause: thrown,
+export function asHalfDeleted(error: unknown, summary: string, advice: string): unknown {
+  if (!(error instanceof ColonnadeError)) return error;
+  if (error.code !== 'conflict' && error.code !== 'precondition_failed') return error;
+  return new ColonnadeError('conflict', `${summary}: ${error.message}. Read it again; ${advice}`, {
+    cause: error,
   });
 }

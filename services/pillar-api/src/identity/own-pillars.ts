@@ -39,22 +39,28 @@ export async function readOwnPillars(
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });
   // Records from before IDs were restricted may share a pillarenv with a different target, so filter by target too.
-  const all = scopes.flatMap(({ tgtType, tgtId, pillarenv }) =>
-    (snapshot.scopes.get(pillarenv) ?? []).filter((one) => one.tgtType === tgtType && one.tgtId === tgtId),
+  const pillars = scopes.flatMap(({ tgtType, tgtId, pillarenv }) =>
+    (snapshot.scopes.get(pillarenv) ?? []).filter(
+      (pillar) => pillar.tgtType === tgtType && pillar.tgtId === tgtId,
+    ),
   );
-  const rows = all.filter(isSelfContained);
+  const rows = pillars.filter(isSelfContained);
   checkSize(rows);
-  const opened = await openAll(deps.kms, token, rows.filter(holdsSecrets), call);
+  const decrypted = await decryptAll(deps.kms, token, rows.filter(holdsSecrets), call);
   const items = rows.map((row) => ({
     name: row.name,
     tgt_type: row.tgtType,
     is_secret: row.isSecret,
-    value: row.isSecret ? openedOf(opened, row) : row.value,
+    value: row.isSecret ? getDecryptedValue(decrypted, row) : row.value,
   }));
-  const leftOut = all
+  const omittedNames = pillars
     .filter((row) => !isSelfContained(row) && !readOutline(row.value)?.generated)
     .map(({ name }) => name);
-  return { items, ...(leftOut.length === 0 ? {} : { left_out: leftOut }), clock: snapshot.clock.tick };
+  return {
+    items,
+    ...(omittedNames.length === 0 ? {} : { left_out: omittedNames }),
+    clock: snapshot.clock.tick,
+  };
 }
 
 /**
@@ -71,48 +77,48 @@ function checkSize(rows: readonly PillarRecord[]): void {
   throw new ColonnadeError('too_large', `the pillars add up to more than ${LIMITS.ownPillarsBytes} bytes`);
 }
 
-function openedOf(opened: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
+function getDecryptedValue(decrypted: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
   if (readOutline(row.value) !== undefined) {
     const key = { name: row.name, strategy: 'whole', layers: [row] } as const;
-    const resolver = createResolver(() => key, { facts: factsOf('', ''), opened });
+    const resolver = createResolver(() => key, { facts: factsOf('', ''), opened: decrypted });
     const { value } = resolver.resolve(row.name);
     if (resolver.faults[0] !== undefined) throw faultError(resolver.faults[0]);
     return value;
   }
-  const value = opened.get(row);
+  const value = decrypted.get(row);
   // Unreachable: either every secret was decrypted or an error was thrown.
   if (value === undefined) throw new ColonnadeError('internal', 'a secret could not be decrypted');
   return value;
 }
 
-async function openAll(
+async function decryptAll(
   kms: Pick<Kms, 'openForWorkload'>,
   token: string,
   rows: readonly PillarRecord[],
   call: Call,
 ): Promise<ReadonlyMap<PillarRecord, Value>> {
-  const opened = new Map<PillarRecord, Value>();
-  for (const batch of batchesOf(rows)) {
+  const decrypted = new Map<PillarRecord, Value>();
+  for (const batch of splitIntoBatches(rows)) {
     const items = batch.map((row): { context: OpenContext; enc: Value } => ({
       context: toWire(row),
       enc: sealedPart(row.value),
     }));
-    const answer = await kms.openForWorkload({ token, items }, call);
-    for (const [at, row] of batch.entries()) {
-      const item = answer.items[at];
+    const reply = await kms.openForWorkload({ token, items }, call);
+    for (const [index, row] of batch.entries()) {
+      const item = reply.items[index];
       if (item === undefined) throw new ColonnadeError('internal', 'crypto-kms returned too few items');
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
-      opened.set(row, restoreOrder(item.result, row.value));
+      decrypted.set(row, restoreOrder(item.result, row.value));
     }
   }
-  return opened;
+  return decrypted;
 }
 
 /**
  * Splits rows into batches that fit one request, by count and by size. Responses fit too, because plaintext is smaller
  * than ciphertext.
  */
-function batchesOf(rows: readonly PillarRecord[]): PillarRecord[][] {
+function splitIntoBatches(rows: readonly PillarRecord[]): PillarRecord[][] {
   const batches: PillarRecord[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const row of rows) {

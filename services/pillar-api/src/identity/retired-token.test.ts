@@ -26,12 +26,12 @@ test('a bootstrap token that another process has registered is refused after the
   await writeFile(file, token, { mode: 0o600 });
   await registerFirstAdmin({ store, file, events: { bootstrapped() {} } });
   const workloads = { authenticate: async () => undefined } as unknown as Authenticator['workloads'];
-  const ask = (isBootstrapRetired: boolean) =>
+  const authenticateToken = (isBootstrapRetired: boolean) =>
     authenticate(
       { store, oidc: undefined, workloads, noteUse() {}, isBootstrapRetired },
       { authorization: `Bearer ${token}` },
       Date.now(),
     );
-  assert.equal((await ask(false)).tokenId, 'revived0');
-  await assert.rejects(ask(true), { code: 'unauthorized' });
+  assert.equal((await authenticateToken(false)).tokenId, 'revived0');
+  await assert.rejects(authenticateToken(true), { code: 'unauthorized' });
 });

@@ -10,12 +10,12 @@ import { isRevocation } from '../auth/revocations.ts';
  * The ID of a placeholder record that marks the retirement if the store has no bootstrap token, for example because an
  * admin deleted it. No real token can have this ID.
  */
-const MARK = 'retired.bootstrap';
+const RETIREMENT_MARKER_ID = 'retired.bootstrap';
 
-const isOfBootstrap = (token: ApiTokenRecord) =>
+const isBootstrapToken = (token: ApiTokenRecord) =>
   token.sub === BOOTSTRAP_SUB && !isSignIn(token) && !isRevocation(token);
 
-export const isRetired = (token: ApiTokenRecord): boolean => isOfBootstrap(token) && token.hash === '';
+export const isRetired = (token: ApiTokenRecord): boolean => isBootstrapToken(token) && token.hash === '';
 
 /**
  * Removes the hash and roles from every bootstrap token, including any that a restore brought back.
@@ -25,7 +25,7 @@ export const isRetired = (token: ApiTokenRecord): boolean => isOfBootstrap(token
 export async function retireBootstrapTokens(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
 ): Promise<string[]> {
-  const tokens = (await store.listTokens()).filter(isOfBootstrap);
+  const tokens = (await store.listTokens()).filter(isBootstrapToken);
   const put = (id: string, expect: 'absent' | undefined) => {
     const atMs = Date.now();
     const times = { createdAtMs: atMs, expiresAtMs: atMs, lastUsedAtMs: undefined };
@@ -38,9 +38,9 @@ export async function retireBootstrapTokens(
     });
   };
   if (tokens.length === 0)
-    await put(MARK, 'absent').catch((thrown: unknown) => {
+    await put(RETIREMENT_MARKER_ID, 'absent').catch((error: unknown) => {
       // Another process on the same store got there first.
-      if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) throw thrown;
+      if (!(error instanceof ColonnadeError && error.code === 'already_exists')) throw error;
     });
   const ids = tokens.filter((token) => !isRetired(token)).map(({ id }) => id);
   for (const id of ids) await put(id, undefined);

@@ -13,7 +13,7 @@ export type SignInParts = { estate: Estate; kms: Kms };
 type NewSignIn = { token: string; record: TokenDraft };
 
 /** The maximum number of expired token records that one write removes. */
-const SWEPT = 100;
+const SWEEP_BATCH_SIZE = 100;
 
 const randomId = () => randomBytes(16).toString('hex');
 
@@ -27,24 +27,24 @@ export async function signIn(
   proof: SignInProof,
   rule: string | null,
   call: Call,
-  seen?: SeenClaims,
+  seenClaims?: SeenClaims,
 ): Promise<NewSignIn> {
   const createdAtMs = Date.now();
   const {
     tokenId = randomId(),
     usedUserInfo,
     ...signedIn
-  } = await checkSignIn(proof, rule, createdAtMs, seen);
-  const begun = newToken(tokenId, { ...signedIn, createdAtMs });
-  const key = { token_id: tokenId, grant_key_hex: grantKeyHex(begun.token) };
+  } = await checkSignIn(proof, rule, createdAtMs, seenClaims);
+  const newSignIn = newToken(tokenId, { ...signedIn, createdAtMs });
+  const key = { token_id: tokenId, grant_key_hex: grantKeyHex(newSignIn.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.
   const access = usedUserInfo && { access_token: proof.accessToken };
   await kms.signIn({ proof: proof.token, rule, ...key, ...access }, call).catch((cause: unknown) => {
     if (!(usedUserInfo && cause instanceof ColonnadeError && cause.code === 'bad_request')) throw cause;
-    const why = "this sign-in needs the issuer's UserInfo endpoint: upgrade crypto-kms to 0.4.0 or later";
-    throw new ColonnadeError('kms_unavailable', why, { cause });
+    const reason = "this sign-in needs the issuer's UserInfo endpoint: upgrade crypto-kms to 0.4.0 or later";
+    throw new ColonnadeError('kms_unavailable', reason, { cause });
   });
-  return await keep(estate, begun);
+  return await saveSignIn(estate, newSignIn);
 }
 
 /**
@@ -58,17 +58,17 @@ export async function tradeToken(
   call: Call,
 ): Promise<NewSignIn> {
   const createdAtMs = Date.now();
-  const live = (await estate.store.listTokens()).filter((token) => isLive(token, createdAtMs));
-  const parent = live.find(({ id }) => id === principal.tokenId);
+  const liveTokens = (await estate.store.listTokens()).filter((token) => isLive(token, createdAtMs));
+  const parent = liveTokens.find(({ id }) => id === principal.tokenId);
   if (parent === undefined)
     throw new ColonnadeError('conflict', 'only an API token can be traded for a sign-in');
   // crypto-kms enforces this limit too, but it is never told about a viewer's sign-ins.
-  if (live.filter(({ parentId }) => parentId === parent.id).length >= LIMITS.signInsPerName)
+  if (liveTokens.filter(({ parentId }) => parentId === parent.id).length >= LIMITS.signInsPerName)
     throw new ColonnadeError(
       'rate_limited',
       `this token already has ${LIMITS.signInsPerName} sign-ins: sign out of one first`,
     );
-  const begun = newToken(randomId(), {
+  const newSignIn = newToken(randomId(), {
     sub: parent.sub,
     parentId: parent.id,
     roles: [],
@@ -82,20 +82,20 @@ export async function tradeToken(
   if (readerRights(parent).length > 0)
     await kms.tradeToken(
       principal,
-      { token_id: begun.record.id, grant_key_hex: grantKeyHex(begun.token) },
+      { token_id: newSignIn.record.id, grant_key_hex: grantKeyHex(newSignIn.token) },
       call,
     );
-  return await keep(estate, begun);
+  return await saveSignIn(estate, newSignIn);
 }
 
-async function keep(estate: Estate, begun: NewSignIn): Promise<NewSignIn> {
-  const { record } = begun;
+async function saveSignIn(estate: Estate, newSignIn: NewSignIn): Promise<NewSignIn> {
+  const { record } = newSignIn;
   await estate.write({
     by: record.sub,
     mutations: [{ kind: 'token.put', expect: 'absent', record }],
     events: [],
   });
-  return begun;
+  return newSignIn;
 }
 
 /**
@@ -111,7 +111,7 @@ export async function endSignIns(
 ): Promise<void> {
   if (signIns.length === 0) return;
   const mutations = signIns.map(
-    (one) => ({ kind: 'token.put', expect: undefined, record: ended(one) }) as const,
+    (token) => ({ kind: 'token.put', expect: undefined, record: ended(token) }) as const,
   );
   await estate.write({ by: principal.sub, mutations, events: [] });
   await forgetSignIns(kms, principal, signIns, call);
@@ -132,10 +132,10 @@ export async function forgetSignIns(
   const others = signIns.filter(({ id }) => id !== principal.signIn?.id);
   await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
   // The caller's own sign-in comes last, because it signs the grants.
-  const own = signIns.find(({ id }) => id === principal.signIn?.id);
+  const ownSignIn = signIns.find(({ id }) => id === principal.signIn?.id);
   const rights = readerRights({ roles: principal.roles, scopedRoles: [] });
-  if (own !== undefined && (own.identity !== undefined || rights.length > 0))
-    await kms.deleteReader(principal, own.id, call);
+  if (ownSignIn !== undefined && (ownSignIn.identity !== undefined || rights.length > 0))
+    await kms.deleteReader(principal, ownSignIn.id, call);
 }
 
 /** @throws ColonnadeError if the store fails */
@@ -148,11 +148,11 @@ export async function sweepSignIns(
   const mutations = deletionsOfExpired((await store.listTokens()).filter(isSignIn), atMs);
   if (mutations.length === 0) return undefined;
   await store.write({ by: 'pillar-api', mutations, events: [], atMs });
-  return mutations.length === SWEPT ? 'more' : undefined;
+  return mutations.length === SWEEP_BATCH_SIZE ? 'more' : undefined;
 }
 
 /** Builds the deletions for the expired tokens in a list, up to the limit for one write. */
 export function deletionsOfExpired(tokens: readonly ApiTokenRecord[], nowMs: number) {
-  const expired = tokens.filter((token) => !isLive(token, nowMs)).slice(0, SWEPT);
+  const expired = tokens.filter((token) => !isLive(token, nowMs)).slice(0, SWEEP_BATCH_SIZE);
   return expired.map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }) as const);
 }

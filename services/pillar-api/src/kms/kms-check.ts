@@ -17,7 +17,7 @@ const CHUNK_BYTES = LIMITS.kmsBatchBytes - 256 * 1024;
 /** An encrypted value and the context in which it must decrypt. */
 export type Sealed = { context: PillarContext; value: Value };
 
-type Check = {
+type KmsChecker = {
   check(message: z.output<typeof kmsCheck.request>, call: Call): Promise<z.output<typeof kmsCheck.response>>;
 };
 
@@ -32,27 +32,27 @@ export function toWire(context: PillarContext): OpenContext {
  * @throws ColonnadeError `kms_unavailable` | `key_not_configured`
  */
 export async function findUndecryptable(
-  kms: Check,
+  kms: KmsChecker,
   values: readonly Sealed[],
   call: Call,
 ): Promise<ReadonlySet<number>> {
-  const bad = new Set<number>();
-  let at = 0;
+  const failedIndexes = new Set<number>();
+  let index = 0;
   for (const chunk of chunksOf(values)) {
     const items = chunk.map(({ context, value }) => ({
       context: toWire(context),
       enc: sealedPart(value),
     }));
-    const answer = await kms.check({ items }, call);
-    checkCount(answer.items, chunk);
-    for (const item of answer.items) {
+    const reply = await kms.check({ items }, call);
+    checkCount(reply.items, chunk);
+    for (const item of reply.items) {
       if (!item.ok && item.error.code === 'key_not_configured')
         throw new ColonnadeError(item.error.code, item.error.message);
-      if (!item.ok) bad.add(at);
-      at += 1;
+      if (!item.ok) failedIndexes.add(index);
+      index += 1;
     }
   }
-  return bad;
+  return failedIndexes;
 }
 
 /**
@@ -60,18 +60,22 @@ export async function findUndecryptable(
  * until it was needed.
  * @throws ColonnadeError `kms_unavailable`, in which case nothing may be stored; a retry may reach a healthy process
  */
-export async function requireDecryptable(kms: Check, sealed: readonly Sealed[], call: Call): Promise<void> {
-  const bad = await findUndecryptable(kms, sealed, call);
-  if (bad.size === 0) return;
+export async function requireDecryptable(
+  kms: KmsChecker,
+  sealed: readonly Sealed[],
+  call: Call,
+): Promise<void> {
+  const failedIndexes = await findUndecryptable(kms, sealed, call);
+  if (failedIndexes.size === 0) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms encrypted ${bad.size} of ${quantity(sealed.length, 'value')} that it cannot decrypt again; nothing is stored`,
+    `crypto-kms encrypted ${failedIndexes.size} of ${quantity(sealed.length, 'value')} that it cannot decrypt again; nothing is stored`,
   );
 }
 
 /** @throws ColonnadeError `internal` */
-export function checkCount(answered: readonly unknown[], asked: readonly unknown[]): void {
-  if (answered.length === asked.length) return;
+export function checkCount(replyItems: readonly unknown[], requestItems: readonly unknown[]): void {
+  if (replyItems.length === requestItems.length) return;
   throw new ColonnadeError('internal', 'crypto-kms returned the wrong number of items');
 }
 

@@ -60,33 +60,33 @@ type Granter = Pick<Principal, 'granted'>;
 /** An encrypted value that is moving to another context. */
 export type Relocation = { from: PillarContext; to: PillarContext; value: Value };
 export type PlacedChange = Omit<FieldsChange, 'context'> & { context: PillarContext };
-type Resealed = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
+type ResealResult = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
 
 /** pillar-api's client for crypto-kms. A call that times out fails with `kms_unavailable`. */
 export type Kms = ReturnType<typeof createKms>;
 
 export function createKms(bus: Pick<Bus, 'request'>) {
-  async function ask<Req extends z.ZodType, Res extends z.ZodType>(
+  async function send<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
     call: Call,
   ): Promise<z.output<Res>> {
     try {
       return await bus.request(endpoint, message, call);
-    } catch (thrown) {
-      throw asKmsError(thrown);
+    } catch (error) {
+      throw toKmsError(error);
     }
   }
   // For endpoints that need a grant from the user. Throws if the user cannot sign one.
-  async function askFor<Req extends z.ZodType, Res extends z.ZodType>(
-    by: Granter,
+  async function sendWithGrant<Req extends z.ZodType, Res extends z.ZodType>(
+    granter: Granter,
     endpoint: GrantedEndpoint<Req, Res>,
     message: Ungranted<Req>,
     call: Call,
   ): Promise<z.output<Res>> {
-    return ask(endpoint, (await by.granted(endpoint, message)) as z.output<Req>, call);
+    return send(endpoint, (await granter.granted(endpoint, message)) as z.output<Req>, call);
   }
-  const check = (message: z.output<typeof kmsCheck.request>, call: Call) => ask(kmsCheck, message, call);
+  const check = (message: z.output<typeof kmsCheck.request>, call: Call) => send(kmsCheck, message, call);
   return {
     /**
      * @returns the encrypted value, verified to be decryptable
@@ -101,8 +101,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
      * @throws the errors of `seal`, if any value fails
      */
     async sealAll(values: readonly { context: PillarContext; value: Value }[], call: Call): Promise<Value[]> {
-      const asked = values.map(({ context, value }) => ({ context: toWire(context), value }));
-      const { items } = await ask(kmsSeal, { items: asked }, call);
+      const requestItems = values.map(({ context, value }) => ({ context: toWire(context), value }));
+      const { items } = await send(kmsSeal, { items: requestItems }, call);
       checkCount(items, values);
       const sealed = items.map((item, i) => {
         if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
@@ -111,19 +111,19 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       await requireDecryptable({ check }, sealed, call);
       return sealed.map(({ value }, i) => keepOrder(value, values[i]?.value ?? null));
     },
-    async open(by: Granter, context: PillarContext, stored: Value, call: Call): Promise<Value> {
-      const asked = { context: toWire(context), enc: sealedPart(stored) };
-      return restoreOrder((await askFor(by, kmsOpenForApi, asked, call)).value, stored);
+    async open(granter: Granter, context: PillarContext, stored: Value, call: Call): Promise<Value> {
+      const request = { context: toWire(context), enc: sealedPart(stored) };
+      return restoreOrder((await sendWithGrant(granter, kmsOpenForApi, request, call)).value, stored);
     },
     /** Decrypts selected secret fields of a structured value, and returns them by ID. */
     async openFields(
-      by: Granter,
+      granter: Granter,
       pillar: PillarContext & { value: Value },
       ids: readonly string[],
       call: Call,
     ) {
-      const asked = { context: toWire(pillar), enc: sealedPart(pillar.value), fields: [...ids] };
-      return (await askFor(by, kmsOpenForApi, asked, call)).value as ValueObject;
+      const request = { context: toWire(pillar), enc: sealedPart(pillar.value), fields: [...ids] };
+      return (await sendWithGrant(granter, kmsOpenForApi, request, call)).value as ValueObject;
     },
     /**
      * Changes the secret fields of structured values.
@@ -134,42 +134,42 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       changes: readonly PlacedChange[],
       call: Call,
     ): Promise<{ enc: Value; made: Value[] }[]> {
-      return (await this.tryChangeFields(changes, call)).map((done) => {
-        if (done instanceof ColonnadeError) throw done;
-        return done;
+      return (await this.tryChangeFields(changes, call)).map((result) => {
+        if (result instanceof ColonnadeError) throw result;
+        return result;
       });
     },
     /** Like `changeFields`, but returns an error for each failed change instead of throwing. */
     async tryChangeFields(changes: readonly PlacedChange[], call: Call) {
-      const asked = changes.map((change) => ({ ...change, context: toWire(change.context) }));
-      const { items } = await ask(kmsFields, { items: asked }, call);
+      const requestItems = changes.map((change) => ({ ...change, context: toWire(change.context) }));
+      const { items } = await send(kmsFields, { items: requestItems }, call);
       checkCount(items, changes);
-      const done = items.map((item) =>
+      const results = items.map((item) =>
         item.ok
           ? { enc: encodeTree(zEnc, item.result.enc), made: item.result.made }
           : new ColonnadeError(item.error.code, item.error.message),
       );
-      const sealed = done.flatMap((one, i) =>
-        one instanceof ColonnadeError
+      const sealed = results.flatMap((result, i) =>
+        result instanceof ColonnadeError
           ? []
-          : [{ context: changes[i]?.context as PillarContext, value: one.enc }],
+          : [{ context: changes[i]?.context as PillarContext, value: result.enc }],
       );
       await requireDecryptable({ check }, sealed, call);
-      return done;
+      return results;
     },
-    async verify(by: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
-      await askFor(by, kmsVerifyForApi, { context: toWire(context), enc: sealedPart(enc) }, call);
+    async verify(granter: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
+      await sendWithGrant(granter, kmsVerifyForApi, { context: toWire(context), enc: sealedPart(enc) }, call);
     },
     /** Re-encrypts values for their new contexts, and returns a separate result or error for each. */
-    async reseal(by: Granter, moves: readonly Relocation[], call: Call): Promise<Resealed[]> {
-      const asked = moves.map(({ from, to, value }) => ({
+    async reseal(granter: Granter, moves: readonly Relocation[], call: Call): Promise<ResealResult[]> {
+      const requestItems = moves.map(({ from, to, value }) => ({
         from: toWire(from),
         to: toWire(to),
         enc: sealedPart(value),
       }));
-      const { items } = await askFor(by, kmsReseal, { items: asked }, call);
+      const { items } = await sendWithGrant(granter, kmsReseal, { items: requestItems }, call);
       checkCount(items, moves);
-      const done = items.map((item, i) => {
+      const results = items.map((item, i) => {
         if (!item.ok) return item;
         const before = moves[i]?.value ?? null;
         return {
@@ -177,83 +177,84 @@ export function createKms(bus: Pick<Bus, 'request'>) {
           result: carryOutline(carryOrder(encodeTree(zEnc, item.result), before), before),
         };
       });
-      const sealed = done.flatMap((item, i) =>
+      const sealed = results.flatMap((item, i) =>
         item.ok ? [{ context: moves[i]?.to as PillarContext, value: item.result }] : [],
       );
       await requireDecryptable({ check }, sealed, call);
-      return done;
+      return results;
     },
     check,
-    types: (message: z.output<typeof kmsTypes.request>, call: Call) => ask(kmsTypes, message, call),
+    types: (message: z.output<typeof kmsTypes.request>, call: Call) => send(kmsTypes, message, call),
     async mac(sha256Hex: string, call: Call): Promise<string> {
-      return (await ask(kmsMac, { sha256_hex: sha256Hex }, call)).mac_hex;
+      return (await send(kmsMac, { sha256_hex: sha256Hex }, call)).mac_hex;
     },
-    putReader: (by: Granter, reader: Ungranted<typeof kmsPutReader.request>, call: Call) =>
-      askFor(by, kmsPutReader, reader, call),
+    putReader: (granter: Granter, reader: Ungranted<typeof kmsPutReader.request>, call: Call) =>
+      sendWithGrant(granter, kmsPutReader, reader, call),
     hasBootstrap: async (tokenId: string, call: Call) =>
-      (await ask(kmsHasBootstrap, { token_id: tokenId }, call)).registered,
-    deleteReader: (by: Granter, tokenId: string, call: Call) =>
-      askFor(by, kmsDeleteReader, { token_id: tokenId }, call),
-    signIn: (message: z.output<typeof kmsSignIn.request>, call: Call) => ask(kmsSignIn, message, call),
-    tradeToken: (by: Granter, asked: Ungranted<typeof kmsTradeToken.request>, call: Call) =>
-      askFor(by, kmsTradeToken, asked, call),
-    issueMaster: (by: Granter, asked: Ungranted<typeof kmsIssueMaster.request>, call: Call) =>
-      askFor(by, kmsIssueMaster, asked, call),
-    revokeIdentity: (by: Granter, jti: string, call: Call) => askFor(by, kmsRevokeIdentity, { jti }, call),
-    revokeUnlessEnrolled: (by: Granter, jti: string, call: Call) =>
-      askFor(by, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
-    issueTask: (by: Granter, asked: Ungranted<typeof kmsIssueTask.request>, call: Call) =>
-      askFor(by, kmsIssueTask, asked, call),
-    permitDelivery: (by: Granter, asked: Ungranted<typeof kmsPermitDelivery.request>, call: Call) =>
-      askFor(by, kmsPermitDelivery, asked, call),
+      (await send(kmsHasBootstrap, { token_id: tokenId }, call)).registered,
+    deleteReader: (granter: Granter, tokenId: string, call: Call) =>
+      sendWithGrant(granter, kmsDeleteReader, { token_id: tokenId }, call),
+    signIn: (message: z.output<typeof kmsSignIn.request>, call: Call) => send(kmsSignIn, message, call),
+    tradeToken: (granter: Granter, request: Ungranted<typeof kmsTradeToken.request>, call: Call) =>
+      sendWithGrant(granter, kmsTradeToken, request, call),
+    issueMaster: (granter: Granter, request: Ungranted<typeof kmsIssueMaster.request>, call: Call) =>
+      sendWithGrant(granter, kmsIssueMaster, request, call),
+    revokeIdentity: (granter: Granter, jti: string, call: Call) =>
+      sendWithGrant(granter, kmsRevokeIdentity, { jti }, call),
+    revokeUnlessEnrolled: (granter: Granter, jti: string, call: Call) =>
+      sendWithGrant(granter, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
+    issueTask: (granter: Granter, request: Ungranted<typeof kmsIssueTask.request>, call: Call) =>
+      sendWithGrant(granter, kmsIssueTask, request, call),
+    permitDelivery: (granter: Granter, request: Ungranted<typeof kmsPermitDelivery.request>, call: Call) =>
+      sendWithGrant(granter, kmsPermitDelivery, request, call),
     deliverTask: (message: z.output<typeof kmsDeliverTask.request>, call: Call) =>
-      ask(kmsDeliverTask, message, call),
+      send(kmsDeliverTask, message, call),
     renewWorkload: (message: z.output<typeof kmsRenewWorkload.request>, call: Call) =>
-      ask(kmsRenewWorkload, message, call),
-    makeEnrolment: (by: Granter, asked: Ungranted<typeof kmsMakeEnrolment.request>, call: Call) =>
-      askFor(by, kmsMakeEnrolment, asked, call),
-    enrol: (message: z.output<typeof kmsEnrol.request>, call: Call) => ask(kmsEnrol, message, call),
-    useHostKey: (key: string, call: Call) => ask(kmsUseHostKey, { key }, call),
+      send(kmsRenewWorkload, message, call),
+    makeEnrolment: (granter: Granter, request: Ungranted<typeof kmsMakeEnrolment.request>, call: Call) =>
+      sendWithGrant(granter, kmsMakeEnrolment, request, call),
+    enrol: (message: z.output<typeof kmsEnrol.request>, call: Call) => send(kmsEnrol, message, call),
+    useHostKey: (key: string, call: Call) => send(kmsUseHostKey, { key }, call),
     openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: Call) =>
-      ask(kmsOpenForWorkload, message, call),
+      send(kmsOpenForWorkload, message, call),
     async listKeys(call: Call) {
-      return (await ask(kmsListKeys, {}, call)).keys;
+      return (await send(kmsListKeys, {}, call)).keys;
     },
-    async rotateKey(by: Granter, name: string, call: Call) {
-      return (await askFor(by, kmsRotateKey, { name }, call)).version;
+    async rotateKey(granter: Granter, name: string, call: Call) {
+      return (await sendWithGrant(granter, kmsRotateKey, { name }, call)).version;
     },
-    rewrap: (message: z.output<typeof kmsRewrap.request>, call: Call) => ask(kmsRewrap, message, call),
+    rewrap: (message: z.output<typeof kmsRewrap.request>, call: Call) => send(kmsRewrap, message, call),
     /** @param message must include its grant, which the caller signs earlier */
     setMinVersion: (message: z.output<typeof kmsSetMinVersion.request>, call: Call) =>
-      ask(kmsSetMinVersion, message, call),
-    async destroyKey(by: Granter, asked: Ungranted<typeof kmsDestroyKey.request>, call: Call) {
-      return (await askFor(by, kmsDestroyKey, asked, call)).version;
+      send(kmsSetMinVersion, message, call),
+    async destroyKey(granter: Granter, request: Ungranted<typeof kmsDestroyKey.request>, call: Call) {
+      return (await sendWithGrant(granter, kmsDestroyKey, request, call)).version;
     },
-    async undestroyKey(by: Granter, asked: Ungranted<typeof kmsUndestroyKey.request>, call: Call) {
-      return (await askFor(by, kmsUndestroyKey, asked, call)).version;
+    async undestroyKey(granter: Granter, request: Ungranted<typeof kmsUndestroyKey.request>, call: Call) {
+      return (await sendWithGrant(granter, kmsUndestroyKey, request, call)).version;
     },
-    listAuthorities: async (call: Call) => (await ask(kmsListAuthorities, {}, call)).authorities,
-    createAuthority: (by: Granter, asked: Ungranted<typeof kmsCreateAuthority.request>, call: Call) =>
-      askFor(by, kmsCreateAuthority, asked, call),
-    rotateAuthority: (by: Granter, asked: Ungranted<typeof kmsRotateAuthority.request>, call: Call) =>
-      askFor(by, kmsRotateAuthority, asked, call),
-    jwks: (call: Call) => ask(kmsJwks, {}, call),
+    listAuthorities: async (call: Call) => (await send(kmsListAuthorities, {}, call)).authorities,
+    createAuthority: (granter: Granter, request: Ungranted<typeof kmsCreateAuthority.request>, call: Call) =>
+      sendWithGrant(granter, kmsCreateAuthority, request, call),
+    rotateAuthority: (granter: Granter, request: Ungranted<typeof kmsRotateAuthority.request>, call: Call) =>
+      sendWithGrant(granter, kmsRotateAuthority, request, call),
+    jwks: (call: Call) => send(kmsJwks, {}, call),
   };
 }
 
 /** Keeps a timeout or a refused grant from looking like a problem with the caller's own API token. */
-function asKmsError(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError) || isOverMaxPayload(thrown)) return thrown;
-  switch (thrown.code) {
+function toKmsError(error: unknown): unknown {
+  if (!(error instanceof ColonnadeError) || isOverMaxPayload(error)) return error;
+  switch (error.code) {
     case 'bus_unavailable':
     case 'unavailable':
-      return new ColonnadeError('kms_unavailable', 'crypto-kms does not answer', { cause: thrown });
+      return new ColonnadeError('kms_unavailable', 'crypto-kms does not answer', { cause: error });
     case 'unauthorized':
     case 'forbidden':
-      return new ColonnadeError('kms_refused', `crypto-kms refuses: ${thrown.message}`, {
-        cause: thrown,
+      return new ColonnadeError('kms_refused', `crypto-kms refuses: ${error.message}`, {
+        cause: error,
       });
     default:
-      return thrown;
+      return error;
   }
 }

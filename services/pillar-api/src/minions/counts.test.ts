@@ -55,15 +55,15 @@ test('a later scope overrides a pillar unless it is merged, and a policy definit
   ];
   await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
 
-  const overriddenFor = async (name: string) => {
+  const countOverridden = async (name: string) => {
     const pillar = await store.getPillar(`root-${name}`);
     assert.ok(pillar !== undefined);
     const { overrides } = await measureImpact(store, pillar);
     return overrides.map(({ minion_id }) => minion_id);
   };
-  assert.deepEqual(await overriddenFor('motd'), ['web-1']);
-  assert.deepEqual(await overriddenFor('nginx'), ['web-2']);
-  assert.deepEqual(await overriddenFor('directive/ntp'), ['web-1', 'web-2']);
+  assert.deepEqual(await countOverridden('motd'), ['web-1']);
+  assert.deepEqual(await countOverridden('nginx'), ['web-2']);
+  assert.deepEqual(await countOverridden('directive/ntp'), ['web-1', 'web-2']);
 });
 
 test('minions are counted again only after a minion, a master or a collection has changed', async (t) => {

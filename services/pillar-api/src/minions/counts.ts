@@ -10,8 +10,8 @@ import type { Filled } from '../http/pages.ts';
 import { readerOfReach } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;
-type Counted<T> = { clock: Clock; counts: T };
-export type MasterSizes = Counted<ReadonlyMap<string, number>>;
+type CountsSnapshot<T> = { clock: Clock; counts: T };
+export type MasterSizes = CountsSnapshot<ReadonlyMap<string, number>>;
 
 export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promise<Counts> {
   const count = cacheCounts(estate, countMinions);
@@ -31,13 +31,13 @@ export function watchMasterSizes(estate: Pick<Estate, 'store'>): () => Promise<M
 function cacheCounts<T>(
   estate: Pick<Estate, 'store'>,
   count: (store: Estate['store']) => Promise<T>,
-): () => Promise<Counted<T>> {
-  let last: Counted<T> | undefined;
+): () => Promise<CountsSnapshot<T>> {
+  let last: CountsSnapshot<T> | undefined;
   return async () => {
-    const known = last;
-    const { clock, changed } = await readChanges(estate.store, known?.clock);
-    const isSame = changed !== 'all' && changed.every((key) => /^(?:scope|task|inventory):/u.test(key));
-    const counts = isSame && known !== undefined ? known.counts : await count(estate.store);
+    const previous = last;
+    const { clock, changed } = await readChanges(estate.store, previous?.clock);
+    const isUnaffected = changed !== 'all' && changed.every((key) => /^(?:scope|task|inventory):/u.test(key));
+    const counts = isUnaffected && previous !== undefined ? previous.counts : await count(estate.store);
     last = { clock, counts };
     return last;
   };
@@ -45,10 +45,10 @@ function cacheCounts<T>(
 
 /** Counts minions in total, per master, and per collection including its descendants. Reads each minion once. */
 async function countMinions(store: Estate['store']) {
-  const all = await store.listCollections();
-  const { tree } = indexCollections(all);
+  const allCollections = await store.listCollections();
+  const { tree } = indexCollections(allCollections);
   const masters = new Map((await store.listMasters()).map(({ id }) => [id, 0]));
-  const collections = new Map(all.map(({ id }) => [id, 0]));
+  const collections = new Map(allCollections.map(({ id }) => [id, 0]));
   let minions = 0;
   await visitAll(
     (page) => store.listMinions({}, page),
@@ -59,15 +59,15 @@ async function countMinions(store: Estate['store']) {
         collections.set(id, (collections.get(id) ?? 0) + 1);
     },
   );
-  const listOf = (counts: Map<string, number>) => [...counts].map(([id, count]) => ({ id, minions: count }));
-  return { minions, masters: listOf(masters), collections: listOf(collections) };
+  const toList = (counts: Map<string, number>) => [...counts].map(([id, count]) => ({ id, minions: count }));
+  return { minions, masters: toList(masters), collections: toList(collections) };
 }
 
 /** Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely. */
 export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
-  const asked = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
-  const scopesOf = createScopeFinder(asked, indexCollections(await store.listCollections()).tree);
-  const rivals = await readByScope(store, pillar.name, () => true);
+  const requestedEnv = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
+  const listScopes = createScopeFinder(requestedEnv, indexCollections(await store.listCollections()).tree);
+  const competingScopes = await readByScope(store, pillar.name, () => true);
   // Keep only the entries that matter, because every minion may have options of its own.
   const options = await readByScope(store, MERGE_OPTIONS, ({ value }) =>
     objectOf(
@@ -80,12 +80,12 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
   const impact = { reached: 0, overridden: 0, overrides };
   await visitAll(await readerOfReach(store, pillar), ({ minion }) => {
     impact.reached += 1;
-    const scopes = scopesOf(minion);
-    const own = scopes.indexOf(pillar.pillarenv);
-    const pillarenv = scopes.slice(own + 1).findLast((scope) => rivals.has(scope));
-    if (own === -1 || pillarenv === undefined) return;
-    const chosen = readMergeOptions(scopes.flatMap((scope) => options.get(scope) ?? []))(pillar.name);
-    if (strategyOf(pillar.name, chosen) !== 'whole') return;
+    const scopes = listScopes(minion);
+    const ownIndex = scopes.indexOf(pillar.pillarenv);
+    const pillarenv = scopes.slice(ownIndex + 1).findLast((scope) => competingScopes.has(scope));
+    if (ownIndex === -1 || pillarenv === undefined) return;
+    const mergeOption = readMergeOptions(scopes.flatMap((scope) => options.get(scope) ?? []))(pillar.name);
+    if (strategyOf(pillar.name, mergeOption) !== 'whole') return;
     impact.overridden += 1;
     if (overrides.length < LIMITS.pageRows)
       overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });
@@ -95,12 +95,12 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
 
 /** Maps each scope that has a pillar with this name to the result of `pick`. */
 async function readByScope<T>(store: Estate['store'], name: string, pick: (pillar: PillarRecord) => T) {
-  const found = new Map<string, T>();
+  const byScope = new Map<string, T>();
   await visitAll(
     (page) => store.listPillars({ tgtTypes: ['root', 'collection', 'minion'], name }, page),
-    (pillar) => found.set(pillar.pillarenv, pick(pillar)),
+    (pillar) => byScope.set(pillar.pillarenv, pick(pillar)),
   );
-  return found;
+  return byScope;
 }
 
 /**

@@ -22,7 +22,7 @@ export type Lifecycle = {
    * Runs the `node-pre-deletion` hooks. If this throws, nothing is deleted.
    * @throws ColonnadeError `conflict` naming the hook that refused | `unavailable` if hook-runner does not respond
    */
-  beforeDeletion(minion: MinionRecord, by: string, call: Call): Promise<void>;
+  beforeDeletion(minion: MinionRecord, author: string, call: Call): Promise<void>;
 };
 
 export const DELETION_HOOKS = ['required', 'off'] as const;
@@ -32,31 +32,33 @@ export function createLifecycle(
   bus: Pick<Bus, 'request'>,
   hooks: (typeof DELETION_HOOKS)[number],
 ): Lifecycle {
-  const factsOf: Lifecycle['factsOf'] = async (master, id) => {
+  const readFacts: Lifecycle['factsOf'] = async (master, id) => {
     const inventory = await store.getInventory(master, id);
     return inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
   };
   return {
-    factsOf,
-    async beforeDeletion(minion, by, call) {
+    factsOf: readFacts,
+    async beforeDeletion(minion, author, call) {
       if (hooks === 'off') return;
       const { master, id, tick } = minion;
-      const asked = {
+      const request = {
         event: 'node-pre-deletion',
         run: `${master}/${id}@${tick}`,
         subject: minionPath(minion),
-        by,
-        parameters: parametersOf(minion, await factsOf(master, id)),
+        by: author,
+        parameters: buildHookParameters(minion, await readFacts(master, id)),
       } as const;
       const advice =
         'the minion is still registered; repeat the request now to keep waiting for the same run';
-      const result = await waitForHooks(call, advice, (longer) => bus.request(hooksRun, asked, longer));
-      if (result.status === 'error') throw refusalOf(result);
+      const result = await waitForHooks(call, advice, (extendedCall) =>
+        bus.request(hooksRun, request, extendedCall),
+      );
+      if (result.status === 'error') throw toRefusalError(result);
     },
   };
 }
 
-function parametersOf({ master, id }: MinionRecord, facts: InventoryFacts | undefined) {
+function buildHookParameters({ master, id }: MinionRecord, facts: InventoryFacts | undefined) {
   return {
     RUDDER_NODE_ID: id,
     RUDDER_NODE_HOSTNAME: facts?.hostname || id,
@@ -67,14 +69,14 @@ function parametersOf({ master, id }: MinionRecord, facts: InventoryFacts | unde
 }
 
 /** Builds the error for a refused deletion. The hook's output is meant only for the user who requested the deletion. */
-function refusalOf({ results, fault }: HookRun): ColonnadeError {
+function toRefusalError({ results, fault }: HookRun): ColonnadeError {
   const last = results.at(-1);
   if (last === undefined) {
-    const why = `the pre-deletion hooks could not be run: ${fault ?? 'no reason given'}`;
-    return new ColonnadeError('conflict', why);
+    const reason = `the pre-deletion hooks could not be run: ${fault ?? 'no reason given'}`;
+    return new ColonnadeError('conflict', reason);
   }
-  const said = last.message === '' ? undefined : clipText(last.message, 2000);
+  const hookOutput = last.message === '' ? undefined : clipText(last.message, 2000);
   return new ColonnadeError('conflict', `the hook ${last.hook} refused the deletion (${last.reason})`, {
-    said,
+    said: hookOutput,
   });
 }

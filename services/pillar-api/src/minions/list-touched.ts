@@ -14,13 +14,13 @@ type Store = Pick<EstateStore, 'getMinion' | 'listMinions' | 'listCollections' |
 /** The bus endpoint that tells hook-runner which minions a change affects, along with the facts to pass to hooks. */
 export function listTouchedRoute(store: Store): Route {
   return route(estateListTouched, async ({ touched, after, limit }) => {
-    const { rows, next } = await pageOf(store, touched, { after, limit });
-    const minions = await Promise.all(rows.map((minion) => describe(store, minion)));
+    const { rows, next } = await readPage(store, touched, { after, limit });
+    const minions = await Promise.all(rows.map((minion) => toTouchedMinion(store, minion)));
     return { minions, ...(next === undefined ? {} : { next }) };
   });
 }
 
-async function pageOf(
+async function readPage(
   store: Store,
   touched: Touched,
   page: { after: string | undefined; limit: number },
@@ -34,7 +34,7 @@ async function pageOf(
   return await store.listMinions(filter, page);
 }
 
-async function describe(store: Store, { master, id }: MinionRecord): Promise<TouchedMinion> {
+async function toTouchedMinion(store: Store, { master, id }: MinionRecord): Promise<TouchedMinion> {
   const inventory = await store.getInventory(master, id);
   const facts = inventory === undefined ? {} : decodeTree(zInventoryFacts, inventory.facts);
   return {

@@ -15,34 +15,40 @@ import { pickSnapshot } from '../estate/read-snapshot.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
 type Page = { after: string | undefined; limit: number };
-type Reached = { minion: MinionRecord; collection: string | undefined };
-type Rows = { rows: readonly Reached[]; next: string | undefined };
+type ReachedMinion = { minion: MinionRecord; collection: string | undefined };
+type ReachPage = { rows: readonly ReachedMinion[]; next: string | undefined };
 
-type Read = (page: Page) => Promise<Rows>;
+type ReachReader = (page: Page) => Promise<ReachPage>;
 
 /**
  * Pages through the minions that can receive a pillar under the current tree and memberships, ordered by master and ID.
  */
-export async function readerOfReach(store: Store, pillar: PillarRecord): Promise<Read> {
+export async function readerOfReach(store: Store, pillar: PillarRecord): Promise<ReachReader> {
   switch (pillar.tgtType) {
     case 'root':
-      return await readRoot(store, pillar.pillarenv);
+      return await createRootReader(store, pillar.pillarenv);
     case 'collection':
-      return await readTargets(store, { minions: [], collections: [pillar.tgtId] });
+      return await createTargetReader(store, { minions: [], collections: [pillar.tgtId] });
     case 'minion':
-      return await readTargets(store, { minions: namedIn(pillar.pillarenv), collections: [] });
+      return await createTargetReader(store, {
+        minions: parseMinionTargets(pillar.pillarenv),
+        collections: [],
+      });
     case 'task': {
       const task = await store.getTask(pillar.tgtId);
-      return await readTargets(store, task !== undefined && isLiveTask(task, Date.now()) ? task : NOBODY);
+      return await createTargetReader(
+        store,
+        task !== undefined && isLiveTask(task, Date.now()) ? task : NO_TARGETS,
+      );
     }
     case 'task_tpl':
-      return await readTargets(store, NOBODY);
+      return await createTargetReader(store, NO_TARGETS);
   }
 }
 
-const NOBODY: TaskTargets = { minions: [], collections: [] };
+const NO_TARGETS: TaskTargets = { minions: [], collections: [] };
 
-function namedIn(pillarenv: string): TaskTargets['minions'] {
+function parseMinionTargets(pillarenv: string): TaskTargets['minions'] {
   const env = parseEnv(pillarenv);
   return env.kind === 'minion' ? [{ master: env.master, id: env.minionId }] : [];
 }
@@ -51,10 +57,11 @@ function namedIn(pillarenv: string): TaskTargets['minions'] {
  * Pages through the minions that get a root pillar: all of them for `base`, or else those whose master lists the
  * environment.
  */
-async function readRoot(store: Store, pillarenv: string): Promise<Read> {
+async function createRootReader(store: Store, pillarenv: string): Promise<ReachReader> {
   const masters = await store.listMasters();
-  const isFor = pillarenv === BASE_ENV ? () => true : ({ envs }: MasterRecord) => envs.includes(pillarenv);
-  const allowed = new Set(masters.filter(isFor).map(({ id }) => id));
+  const servesEnv =
+    pillarenv === BASE_ENV ? () => true : ({ envs }: MasterRecord) => envs.includes(pillarenv);
+  const allowed = new Set(masters.filter(servesEnv).map(({ id }) => id));
   return async (page) => {
     const { rows, next } = await store.listMinions({}, page);
     const reached = rows.filter(({ master }) => allowed.has(master));
@@ -63,18 +70,23 @@ async function readRoot(store: Store, pillarenv: string): Promise<Read> {
 }
 
 /** Pages through the named minions that exist, and the members of these collections and their descendants. */
-async function readTargets(store: Store, { minions, collections }: TaskTargets): Promise<Read> {
-  const within = await withAllBelow(store, collections);
-  const { minions: found } = await pickSnapshot(store, { minions });
-  const named = [...found.values()].filter((minion) => minion !== undefined);
+async function createTargetReader(store: Store, { minions, collections }: TaskTargets): Promise<ReachReader> {
+  const collectionIds = await withAllBelow(store, collections);
+  const { minions: minionsByKey } = await pickSnapshot(store, { minions });
+  const explicitMinions = [...minionsByKey.values()].filter((minion) => minion !== undefined);
   return async (page) => {
-    const members = await store.listMinions({ collections: [...within] }, page);
-    const all = new Map([...named.filter(isAfter(page.after)), ...members.rows].map((m) => [keyOf(m), m]));
-    const rows = [...all.values()].sort(byStoreOrder).slice(0, page.limit);
-    const isLast = rows.length === all.size && members.next === undefined;
+    const members = await store.listMinions({ collections: [...collectionIds] }, page);
+    const candidates = new Map(
+      [...explicitMinions.filter(isAfter(page.after)), ...members.rows].map((minion) => [
+        keyOf(minion),
+        minion,
+      ]),
+    );
+    const rows = [...candidates.values()].sort(byStoreOrder).slice(0, page.limit);
+    const isLast = rows.length === candidates.size && members.next === undefined;
     const last = rows.at(-1);
     return {
-      rows: rows.map((minion) => ({ minion, collection: lastIn(minion, within) })),
+      rows: rows.map((minion) => ({ minion, collection: findLastCollection(minion, collectionIds) })),
       next: isLast || last === undefined ? undefined : keyOf(last),
     };
   };
@@ -89,8 +101,11 @@ export async function withAllBelow(
 }
 
 /** Returns the collection through which a minion gets the pillar. If there are several, the one applied last wins. */
-function lastIn({ collections }: MinionRecord, within: ReadonlySet<string>): string | undefined {
-  return collections.findLast((id) => within.has(id));
+function findLastCollection(
+  { collections }: MinionRecord,
+  collectionIds: ReadonlySet<string>,
+): string | undefined {
+  return collections.findLast((id) => collectionIds.has(id));
 }
 
 export type MinionKey = Pick<MinionRecord, 'master' | 'id'>;
@@ -102,8 +117,8 @@ export function keyOf({ master, id }: MinionKey): string {
 
 function isAfter(after: string | undefined): (minion: MinionRecord) => boolean {
   if (after === undefined) return () => true;
-  const at = splitMinionKey(after);
-  return (minion) => byStoreOrder(minion, at) > 0;
+  const cursor = splitMinionKey(after);
+  return (minion) => byStoreOrder(minion, cursor) > 0;
 }
 
 /** Both stores compare UTF-8 bytes, which is the order of code points. JavaScript's string order is different. */

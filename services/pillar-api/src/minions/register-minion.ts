@@ -27,7 +27,7 @@ import { findRuled } from './membership/settle.ts';
 export const REGISTRAR = 'pillar-merger';
 
 /** The bus endpoint through which a merger registers a minion that it sees for the first time. */
-export function registerMinionRoute(parts: {
+export function registerMinionRoute(deps: {
   estate: Estate;
   keys: KeySet;
   lifecycle: Pick<Lifecycle, 'factsOf'>;
@@ -37,8 +37,8 @@ export function registerMinionRoute(parts: {
   minionsPerMaster: number;
   minionsPerMinute: number;
 }): Route {
-  const { estate, keys, lifecycle, auditor, events, minionsPerMaster: maxOfMaster } = parts;
-  const { minionsPerMinute: perMinute } = parts;
+  const { estate, keys, lifecycle, auditor, events, minionsPerMaster: maxOfMaster } = deps;
+  const { minionsPerMinute: perMinute } = deps;
   // Anyone with a master's token could make up any number of minions.
   const registrations = createRateLimiter({ perMinute, burst: perMinute });
   const checkMaster = createMasterCheck(estate.store, keys);
@@ -53,12 +53,12 @@ export function registerMinionRoute(parts: {
       return { collections: [...(await findRuled(estate.store, { master: masterId, id, facts }))] };
     }
     if (!registrations.take(masterId).allowed) {
-      const why = `the master is trying to register more than ${quantity(perMinute, 'new minion')} a minute`;
-      throw new ColonnadeError('rate_limited', why);
+      const reason = `the master is trying to register more than ${quantity(perMinute, 'new minion')} a minute`;
+      throw new ColonnadeError('rate_limited', reason);
     }
     const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
     // The first audit record must be stored before the change, and the final one before the response.
-    const span = auditor.begin(describe(masterId, id));
+    const span = auditor.begin(toAuditRequest(masterId, id));
     await span.received();
     try {
       await estate.submit({
@@ -67,11 +67,11 @@ export function registerMinionRoute(parts: {
         mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster }],
       });
       events.minionRegistered({ master: masterId, minionId: id });
-    } catch (thrown) {
+    } catch (error) {
       // `already_exists` just means that two requests for the same new minion raced.
-      if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) {
-        await span.complete(failureOf(thrown));
-        throw thrown;
+      if (!(error instanceof ColonnadeError && error.code === 'already_exists')) {
+        await span.complete(toAuditFailure(error));
+        throw error;
       }
     }
     await span.complete({ code: 200, annotations: { 'colonnade/decision': 'allow' } });
@@ -80,7 +80,7 @@ export function registerMinionRoute(parts: {
 }
 
 /** Describes the request for the audit log as if the token's master had called `PUT /masters/:master/minions/:id`. */
-function describe(master: string, id: string): Parameters<Auditor['begin']>[0] {
+function toAuditRequest(master: string, id: string): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'update',
     requestURI: estateRegisterMinion.subject,
@@ -89,8 +89,8 @@ function describe(master: string, id: string): Parameters<Auditor['begin']>[0] {
   };
 }
 
-function failureOf(thrown: unknown): { code: number; reason: string } {
-  const { code } = toColonnadeError(thrown);
+function toAuditFailure(error: unknown): { code: number; reason: string } {
+  const { code } = toColonnadeError(error);
   return { code: PROBLEMS[code].status, reason: code };
 }
 
@@ -113,8 +113,8 @@ export function createMasterCheck(store: Pick<Estate['store'], 'getMaster'>, key
 }
 
 function checkClaims(claims: MasterCredential, master: MasterRecord): void {
-  const ofMaster = claims.sub === masterSubject(master.id);
-  const listed = master.tokenIds.includes(claims.tokenId);
-  if (!ofMaster || !listed)
+  const isForMaster = claims.sub === masterSubject(master.id);
+  const isListed = master.tokenIds.includes(claims.tokenId);
+  if (!isForMaster || !isListed)
     throw new ColonnadeError('unauthorized', 'the token is not valid for this master');
 }

@@ -15,21 +15,21 @@ type Store = Estate['store'];
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
 /** How `colonnade.export` ends the names of these collections. */
-const MARK = ' (not proved)';
-const NONE_OF_THEM = 'none of the collections that the export could not write rules for';
+const UNPROVED_SUFFIX = ' (not proved)';
+const UNPLACED_PHRASE = 'none of the collections that the export could not write rules for';
 
-export const findMastersWithStops = oncePerList((all) =>
-  all.flatMap(({ id }) => (id.endsWith(STOPS_MARKER) ? id.slice(0, -STOPS_MARKER.length) : [])),
+export const findMastersWithStops = oncePerList((collections) =>
+  collections.flatMap(({ id }) => (id.endsWith(STOPS_MARKER) ? id.slice(0, -STOPS_MARKER.length) : [])),
 );
 
-const findMarked = oncePerList((all) =>
-  all.filter(({ name, rule }) => name.endsWith(MARK) && !rule).map(({ id }) => id),
+const findMarked = oncePerList((collections) =>
+  collections.filter(({ name, rule }) => name.endsWith(UNPROVED_SUFFIX) && !rule).map(({ id }) => id),
 );
 
 /** Returns the marked collections that still have no rule, and those of the masters that have members in them. */
 async function readMarked(store: Store, master?: string): Promise<{ ids: string[]; masters: string[] }> {
-  const all = await store.listCollections();
-  const [ids, withStops] = [findMarked(all), findMastersWithStops(all)];
+  const collections = await store.listCollections();
+  const [ids, withStops] = [findMarked(collections), findMastersWithStops(collections)];
   const masters: string[] = [];
   if (ids.length === 0) return { ids, masters };
   for (const { id } of master === undefined ? await store.listMasters() : [{ id: master }])
@@ -38,18 +38,20 @@ async function readMarked(store: Store, master?: string): Promise<{ ids: string[
   return { ids, masters };
 }
 
-function isOutside({ ids, masters }: Awaited<ReturnType<typeof readMarked>>, minion: Minion): boolean {
+function isUnplaced({ ids, masters }: Awaited<ReturnType<typeof readMarked>>, minion: Minion): boolean {
   return masters.includes(minion.master) && !minion.collections.some((id) => ids.includes(id));
 }
 
 /** Returns a warning if the minion's master has marked collections, and the minion is in none of them. */
 export async function warnIfUnplaced(store: Store, minion: Minion): Promise<{ warnings?: string[] }> {
   const { master, id } = minion;
-  if (!isOutside(await readMarked(store, master), minion)) return {};
-  return { warnings: [`${id} is in ${NONE_OF_THEM}, so it may lack pillars. ${advise(master, id)}`] };
+  if (!isUnplaced(await readMarked(store, master), minion)) return {};
+  return {
+    warnings: [`${id} is in ${UNPLACED_PHRASE}, so it may lack pillars. ${formatAdvice(master, id)}`],
+  };
 }
 
-function advise(master: string, id: string): string {
+function formatAdvice(master: string, id: string): string {
   return `Copy the memberships of a similar minion with "colonnade minion add ${master} ${id} --like OTHER".`;
 }
 
@@ -60,37 +62,39 @@ function advise(master: string, id: string): string {
  */
 export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ warnings?: string[] }> {
   let last: { clock: Clock; marked: string; keys: ReadonlySet<string> } | undefined;
-  const look = async () => {
+  const check = async () => {
     const { store } = estate;
     const marked = await readMarked(store);
     if (marked.masters.length === 0) return {};
-    const known = last?.marked === JSON.stringify(marked) ? last : undefined;
-    const { clock, changed } = await readChanges(store, known?.clock);
-    const keys = new Set(changed === 'all' ? [] : known?.keys);
-    const note = (minion: MinionRecord | undefined) => {
-      if (minion?.registeredBy === REGISTRAR && isOutside(marked, minion)) keys.add(keyOf(minion));
+    const previous = last?.marked === JSON.stringify(marked) ? last : undefined;
+    const { clock, changed } = await readChanges(store, previous?.clock);
+    const keys = new Set(changed === 'all' ? [] : previous?.keys);
+    const addIfUnplaced = (minion: MinionRecord | undefined) => {
+      if (minion?.registeredBy === REGISTRAR && isUnplaced(marked, minion)) keys.add(keyOf(minion));
     };
     if (changed === 'all')
       for (const master of marked.masters)
-        await visitAll((page) => store.listMinions({ master }, page), note);
+        await visitAll((page) => store.listMinions({ master }, page), addIfUnplaced);
     else
-      for (const key of changed.filter((one) => one.startsWith('minion:'))) {
+      for (const key of changed.filter((changedKey) => changedKey.startsWith('minion:'))) {
         const minion = splitMinionKey(key.slice('minion:'.length));
         keys.delete(keyOf(minion));
-        note(await store.getMinion(minion.master, minion.id));
+        addIfUnplaced(await store.getMinion(minion.master, minion.id));
       }
     last = { clock, marked: JSON.stringify(marked), keys };
     if (keys.size === 0) return {};
-    const named = [...keys].sort().join(', ');
-    const who = quantity(keys.size, 'new minion is', 'new minions are');
+    const minionList = [...keys].sort().join(', ');
+    const subject = quantity(keys.size, 'new minion is', 'new minions are');
     return {
-      warnings: [`${who} in ${NONE_OF_THEM}, and may lack pillars: ${named}. ${advise('MASTER', 'ID')}`],
+      warnings: [
+        `${subject} in ${UNPLACED_PHRASE}, and may lack pillars: ${minionList}. ${formatAdvice('MASTER', 'ID')}`,
+      ],
     };
   };
   return shareRun(() =>
-    look().catch((thrown: unknown) => {
-      if (!(thrown instanceof ColonnadeError)) throw thrown;
-      return { warnings: [`Could not check whether new minions lack collections: ${thrown.message}.`] };
+    check().catch((error: unknown) => {
+      if (!(error instanceof ColonnadeError)) throw error;
+      return { warnings: [`Could not check whether new minions lack collections: ${error.message}.`] };
     }),
   );
 }

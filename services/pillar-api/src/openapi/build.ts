@@ -33,7 +33,7 @@ export function buildInlineOpenApi(): Json {
   const paths: Record<string, Json> = {};
   for (const operation of OPERATIONS as readonly Operation[]) {
     const path = operation.path.replace(/:(\w+)/gu, '{$1}');
-    paths[path] = { ...paths[path], [operation.method.toLowerCase()]: describe(operation) };
+    paths[path] = { ...paths[path], [operation.method.toLowerCase()]: buildOperation(operation) };
   }
   return {
     openapi: '3.1.1',
@@ -92,7 +92,7 @@ const HEADERS = {
   'Retry-After': { description: 'Seconds to wait.', schema: { type: 'integer' } },
 };
 
-const PROPOSED = {
+const PROPOSAL_RESPONSE = {
   description: 'Nothing was written: the change is now a proposal awaiting approval',
   headers: headerRefs('Audit-ID', 'RateLimit-Remaining'),
   content: { 'application/json': { schema: schemaRef('Proposal') } },
@@ -102,28 +102,28 @@ const OUTCOME_FIELD = {
   outcome: { ...schemaRef('WriteOutcome'), description: 'Only after a write with `Prefer: outcome`.' },
 };
 
-const ONLY_OUTCOME = {
+const OUTCOME_ONLY_RESPONSE = {
   description: 'Done, for a request with `Prefer: outcome`',
   headers: headerRefs('Audit-ID', 'RateLimit-Remaining', 'Colonnade-Emergency', 'Preference-Applied'),
   content: { 'application/json': { schema: { type: 'object', properties: OUTCOME_FIELD } } },
 };
 
-function describe(operation: Operation): Json {
+function buildOperation(operation: Operation): Json {
   const { name, path, summary, status, otherStatus, accepts } = operation;
-  const parameters = parametersOf(operation);
+  const parameters = buildParameters(operation);
   return {
     operationId: operationIdOf(operation),
     tags: [path.split('/')[1] ?? name],
     summary,
-    description: describeRights(operation),
+    description: describePermissions(operation),
     ...(operation.permission === 'anonymous' && { security: [] }),
     ...(parameters.length === 0 ? {} : { parameters }),
-    ...(accepts === undefined ? requestBodyOf(operation) : streamOf(accepts)),
+    ...(accepts === undefined ? buildRequestBody(operation) : buildStreamBody(accepts)),
     responses: {
-      [String(status)]: answerOf(operation, status === 201 ? 'Created' : 'Done'),
-      ...(otherStatus === undefined ? {} : { [String(otherStatus)]: answerOf(operation, 'Done') }),
-      ...(status === 204 && hasOutcome(operation) && { 200: ONLY_OUTCOME }),
-      ...(operation.reviewable && { 202: PROPOSED }),
+      [String(status)]: buildResponse(operation, status === 201 ? 'Created' : 'Done'),
+      ...(otherStatus === undefined ? {} : { [String(otherStatus)]: buildResponse(operation, 'Done') }),
+      ...(status === 204 && hasOutcome(operation) && { 200: OUTCOME_ONLY_RESPONSE }),
+      ...(operation.reviewable && { 202: PROPOSAL_RESPONSE }),
       default: {
         description: 'A problem',
         headers: headerRefs('Audit-ID', 'Retry-After'),
@@ -139,21 +139,21 @@ const SCOPES = {
   none: '',
 } as const;
 
-function describeRights({ permission, scope, floor, idempotency }: Operation): string {
-  const record = floor ? ' Always recorded in the audit log.' : '';
-  const key = idempotency === 'kept' ? ' Accepts an Idempotency-Key.' : '';
-  if (permission === 'anonymous') return `Needs no token.${record}`;
-  return `Needs the permission \`${permission}\`${SCOPES[scope]}.${record}${key}`;
+function describePermissions({ permission, scope, floor, idempotency }: Operation): string {
+  const auditNote = floor ? ' Always recorded in the audit log.' : '';
+  const idempotencyNote = idempotency === 'kept' ? ' Accepts an Idempotency-Key.' : '';
+  if (permission === 'anonymous') return `Needs no token.${auditNote}`;
+  return `Needs the permission \`${permission}\`${SCOPES[scope]}.${auditNote}${idempotencyNote}`;
 }
 
-function parametersOf(operation: Operation): Json[] {
+function buildParameters(operation: Operation): Json[] {
   const { path, query, idempotency, answers, example = {} } = operation;
   const inPath = [...path.matchAll(/:(\w+)/gu)].map(([, name = '']) => ({
     name,
     in: 'path',
     required: true,
     schema: { type: 'string', minLength: 1 },
-    ...sampleOf(example.params?.[name]),
+    ...buildExample(example.params?.[name]),
   }));
   const { properties = {}, required } = querySchemaOf(query) as {
     properties?: Record<string, Json>;
@@ -165,10 +165,10 @@ function parametersOf(operation: Operation): Json[] {
     required: required?.includes(name) === true,
     schema,
     description: fieldText(operation, name),
-    ...sampleOf(example.query?.[name], schema),
+    ...buildExample(example.query?.[name], schema),
   }));
   const headers = [
-    conditionsOf(operation),
+    buildConditionHeaders(operation),
     isPublish(operation) ? PUBLISH_HEADERS : [],
     operation.method !== 'GET' && operation.floor
       ? header(
@@ -195,17 +195,17 @@ function parametersOf(operation: Operation): Json[] {
   return [...inPath, ...inQuery, ...headers.flat()];
 }
 
-function sampleOf(text: string | undefined, { type }: Json = {}): Json {
+function buildExample(text: string | undefined, { type }: Json = {}): Json {
   if (text === undefined) return {};
-  const shown = shownSample(text);
-  return { example: type === 'integer' || type === 'boolean' ? JSON.parse(shown) : shown };
+  const sample = resolveSample(text);
+  return { example: type === 'integer' || type === 'boolean' ? JSON.parse(sample) : sample };
 }
 
 function isPublish({ name }: Operation): boolean {
   return name === 'POST /events';
 }
 
-function conditionsOf(operation: Operation): Json[] {
+function buildConditionHeaders(operation: Operation): Json[] {
   if (!requiresIfMatch(operation))
     return Object.entries(operation.conditions ?? {}).map(([name, when]) => header(name, when));
   return [{ ...header('If-Match', 'The ETag that you read, or `*`.'), required: true }];
@@ -215,39 +215,39 @@ function header(name: string, description: string): Json {
   return { name, in: 'header', required: false, description, schema: { type: 'string' } };
 }
 
-function requestBodyOf(operation: Operation): Json {
+function buildRequestBody(operation: Operation): Json {
   const { body, example } = operation;
-  const schema = withTexts(operation, jsonSchemaOf(body));
-  if (isNothing(schema)) return {};
+  const schema = withDescriptions(operation, jsonSchemaOf(body));
+  if (isEmptySchema(schema)) return {};
   const required = !body.safeParse(undefined).success;
-  const shown = example?.body === undefined ? undefined : fillBody(example.body, shownInBody);
-  const sample = shown === undefined ? {} : { example: shown };
+  const exampleBody = example?.body === undefined ? undefined : fillBody(example.body, resolveBodySample);
+  const sample = exampleBody === undefined ? {} : { example: exampleBody };
   const content = { 'application/json': { schema, ...sample }, ...(isPublish(operation) && PUBLISH_MODES) };
   return { requestBody: { required, content } };
 }
 
 /** Adds a description to each field of a schema. */
-function withTexts(operation: Operation, schema: Json): Json {
+function withDescriptions(operation: Operation, schema: Json): Json {
   const properties = Object.entries((schema.properties ?? {}) as Record<string, Json>);
   if (properties.length === 0) return schema;
-  const described = properties.map(([field, one]) => [
+  const described = properties.map(([field, fieldSchema]) => [
     field,
-    { ...one, description: fieldText(operation, field) },
+    { ...fieldSchema, description: fieldText(operation, field) },
   ]);
   return { ...schema, properties: Object.fromEntries(described) };
 }
 
 /** Describes a streamed body as a file. docs/pillars/import-export.md documents its records. */
-function streamOf(mediaTypes: readonly string[]): Json {
-  return { requestBody: { required: true, content: fileOf(mediaTypes) } };
+function buildStreamBody(mediaTypes: readonly string[]): Json {
+  return { requestBody: { required: true, content: buildFileContent(mediaTypes) } };
 }
 
-function fileOf(mediaTypes: readonly string[]): Json {
+function buildFileContent(mediaTypes: readonly string[]): Json {
   return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: BYTES }]));
 }
 
 /** OpenAPI 3.1 cannot describe the items of a stream, so use the extension that became `itemSchema` in 3.2. */
-function eventStreamOf(events: NonNullable<Operation['events']>): Json {
+function buildEventStreamContent(events: NonNullable<Operation['events']>): Json {
   const oneOf = Object.entries(events).map(([name, data]) => ({
     type: 'object',
     required: ['event', 'data'],
@@ -260,14 +260,14 @@ function eventStreamOf(events: NonNullable<Operation['events']>): Json {
   return { 'text/event-stream': { 'x-oai-itemSchema': { oneOf } } };
 }
 
-function answerOf(operation: Operation, description: string): Json {
+function buildResponse(operation: Operation, description: string): Json {
   const { answer, answers, events } = operation;
   const schema = responseSchemaOf(answer);
   const emergency = operation.reviewable ? (['Colonnade-Emergency'] as const) : [];
   const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining', ...emergency);
-  if (events !== undefined) return { description, headers, content: eventStreamOf(events) };
-  if (answers !== undefined) return { description, headers, content: fileOf(answers) };
-  if (isNothing(schema)) return { description, headers };
+  if (events !== undefined) return { description, headers, content: buildEventStreamContent(events) };
+  if (answers !== undefined) return { description, headers, content: buildFileContent(answers) };
+  if (isEmptySchema(schema)) return { description, headers };
   const links = linksOf(operation);
   if (hasOutcome(operation)) schema.properties = { ...(schema.properties as Json), ...OUTCOME_FIELD };
   return {
@@ -282,7 +282,7 @@ function headerRefs(...names: readonly (keyof typeof HEADERS)[]): Json {
   return Object.fromEntries(names.map((name) => [name, { $ref: `#/components/headers/${name}` }]));
 }
 
-function isNothing(schema: Json): boolean {
+function isEmptySchema(schema: Json): boolean {
   return schema.type === 'object' && Object.keys((schema.properties ?? {}) as object).length === 0;
 }
 
@@ -297,13 +297,13 @@ export function fillBody(
   return Object.fromEntries(entries);
 }
 
-/** Like `shownSample`, except that a clock is a number in a body. */
-function shownInBody(text: string): unknown {
-  return text.includes('clock') ? Number(shownSample(text)) : shownSample(text);
+/** Like `resolveSample`, except that a clock is a number in a body. */
+function resolveBodySample(text: string): unknown {
+  return text.includes('clock') ? Number(resolveSample(text)) : resolveSample(text);
 }
 
 /** Returns the sample value that the document shows for a `$name` placeholder. */
-function shownSample(text: string): string {
+function resolveSample(text: string): string {
   if (!text.startsWith('$')) return text;
   if (text.includes('clock')) return '42';
   if (text.includes('generation')) return '2026-01-31T12:00:00.000Z';

@@ -13,7 +13,7 @@ import {
 } from '@colonnade/contracts';
 import { BYTES, responseSchemaOf } from './schemas.ts';
 
-export const PUBLISH_HEADERS = headerParametersOf(BINARY_MODE_HEADERS.properties, []);
+export const PUBLISH_HEADERS = toHeaderParameters(BINARY_MODE_HEADERS.properties, []);
 
 export const PUBLISH_MODES = {
   [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('CloudEvent') },
@@ -31,7 +31,7 @@ export const WEBHOOKS = {
       summary: WEBHOOK.summary,
       description: WEBHOOK.description,
       security: [],
-      parameters: headerParametersOf(WEBHOOK.headers.properties, WEBHOOK.headers.required),
+      parameters: toHeaderParameters(WEBHOOK.headers.properties, WEBHOOK.headers.required),
       requestBody: {
         required: true,
         content: { [CLOUD_EVENT_MEDIA_TYPES.structured]: { schema: schemaRef('Event') } },
@@ -65,7 +65,7 @@ export function eventSchemas(): Record<string, JsonSchema> {
   };
 }
 
-function headerParametersOf(headers: Record<string, JsonSchema>, required: readonly string[]): JsonSchema[] {
+function toHeaderParameters(headers: Record<string, JsonSchema>, required: readonly string[]): JsonSchema[] {
   return Object.entries(headers).map(([name, { description, ...schema }]) => ({
     name,
     in: 'header',

@@ -3,11 +3,11 @@ import { z } from 'zod';
 
 type Link = { operationId: string; parameters: Record<string, string> };
 
-const ALL: readonly Operation[] = OPERATIONS;
+const ALL_OPERATIONS: readonly Operation[] = OPERATIONS;
 
 /** The name of an operation in generated clients, such as `getPillarsPid`. */
 export function operationIdOf({ method, path }: Operation): string {
-  return `${method.toLowerCase()}${path.replace(/[^a-z]+(\w?)/giu, (_, c: string) => c.toUpperCase())}`;
+  return `${method.toLowerCase()}${path.replace(/[^a-z]+(\w?)/giu, (_, letter: string) => letter.toUpperCase())}`;
 }
 
 /**
@@ -15,15 +15,15 @@ export function operationIdOf({ method, path }: Operation): string {
  * to find the IDs and the If-Match value.
  */
 export function linksOf(source: Operation): Record<string, Link> {
-  const record = recordOf(source);
+  const record = findRecordPath(source);
   if (record === undefined) return {};
   const depth = record.path.split('/').length;
-  const links = ALL.filter(
+  const links = ALL_OPERATIONS.filter(
     ({ path }) =>
-      `${shapeOf(path)}/`.startsWith(`${shapeOf(record.path)}/`) &&
-      paramsOf(path).length === record.ids.length,
+      `${stripParamNames(path)}/`.startsWith(`${stripParamNames(record.path)}/`) &&
+      listPathParams(path).length === record.ids.length,
   ).map((target): Link => {
-    const ids = paramsOf(target.path).map((name, at) => [`path.${name}`, record.ids[at]]);
+    const ids = listPathParams(target.path).map((name, index) => [`path.${name}`, record.ids[index]]);
     const takesEtag = target.ifMatch?.split('/').length === depth;
     const etag = takesEtag ? [['header.If-Match', '$response.header.ETag']] : [];
     return { operationId: operationIdOf(target), parameters: Object.fromEntries([...ids, ...etag]) };
@@ -32,15 +32,20 @@ export function linksOf(source: Operation): Record<string, Link> {
 }
 
 /** The path of the record that an operation creates or shows, and an expression for each id in that path. */
-function recordOf({ method, path, status, answer }: Operation): { path: string; ids: string[] } | undefined {
+function findRecordPath({
+  method,
+  path,
+  status,
+  answer,
+}: Operation): { path: string; ids: string[] } | undefined {
   const fields = answer instanceof z.ZodObject ? Object.keys(answer.shape) : [];
   if (!fields.includes('etag')) return undefined;
-  const ids = paramsOf(path).map((name) => `$request.path.${name}`);
-  if (shapeOf(path).endsWith(':') && (method === 'GET' || status === 201)) return { path, ids };
+  const ids = listPathParams(path).map((name) => `$request.path.${name}`);
+  if (stripParamNames(path).endsWith(':') && (method === 'GET' || status === 201)) return { path, ids };
   const id = ['pid', 'id'].find((name) => fields.includes(name));
   if (status !== 201 || id === undefined) return undefined;
   return { path: `${path}/:${id}`, ids: [...ids, `$response.body#/${id}`] };
 }
 
-const shapeOf = (path: string) => path.replace(/:\w+/gu, ':');
-const paramsOf = (path: string) => path.match(/(?<=:)\w+/gu) ?? [];
+const stripParamNames = (path: string) => path.replace(/:\w+/gu, ':');
+const listPathParams = (path: string) => path.match(/(?<=:)\w+/gu) ?? [];

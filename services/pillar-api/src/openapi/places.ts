@@ -29,11 +29,11 @@ export function jsonOf(body: Body | undefined): Schema | undefined {
 /** Returns the schema at a place, such as `GET /keys > items` or `Pillar > tgt_type`, if there is one. */
 export function findSchema(
   document: ApiDocument,
-  named: ReadonlyMap<string, Schema>,
-  place: string,
+  namedSchemas: ReadonlyMap<string, Schema>,
+  location: string,
 ): Schema | undefined {
-  const [start = '', ...steps] = place.split(' > ');
-  let schema = named.get(start) ?? findInOperation(document, start);
+  const [start = '', ...steps] = location.split(' > ');
+  let schema = namedSchemas.get(start) ?? findInOperation(document, start);
   for (const step of steps) schema = unwrap(schema?.properties?.[step] ?? findAlternative(schema, step));
   return schema;
 }
@@ -47,12 +47,12 @@ function findInOperation({ paths }: ApiDocument, start: string): Schema | undefi
 }
 
 /** Finds the alternative that has a field with this fixed value, or else a field of this name. */
-function findAlternative(union: Schema | undefined, mark: string): Schema | undefined {
+function findAlternative(union: Schema | undefined, discriminator: string): Schema | undefined {
   const alternatives = union?.anyOf ?? union?.oneOf ?? [];
-  const isMarked = (field: Schema) => field.const === mark || field.enum?.includes(mark);
+  const isMarked = (field: Schema) => field.const === discriminator || field.enum?.includes(discriminator);
   return (
     alternatives.find(({ properties = {} }) => Object.values(properties).some(isMarked)) ??
-    alternatives.find(({ properties = {} }) => mark in properties)
+    alternatives.find(({ properties = {} }) => discriminator in properties)
   );
 }
 

@@ -5,44 +5,44 @@ export const BYTES = { type: 'string', format: 'binary' };
 
 /** Like `jsonSchemaOf`, but a choice of `true` or `false` is a boolean, which looks the same in a URL. */
 export function querySchemaOf(schema: z.ZodType): JsonSchema {
-  return jsonSchemaOf(schema, (part) => {
-    if (String(part.enum) !== 'true,false') return;
-    part.type = 'boolean';
-    delete part.enum;
+  return jsonSchemaOf(schema, (node) => {
+    if (String(node.enum) !== 'true,false') return;
+    node.type = 'boolean';
+    delete node.enum;
   });
 }
 
 /** Like `jsonSchemaOf`, but open-ended, so that generated clients accept the fields and values that later releases add. */
 export function responseSchemaOf(schema: z.ZodType): JsonSchema {
-  const result = jsonSchemaOf(schema, (part) => {
-    if (part.additionalProperties === false) delete part.additionalProperties;
-    if (part.minimum === Number.MIN_SAFE_INTEGER) delete part.minimum;
-    if (part.maximum === Number.MAX_SAFE_INTEGER) delete part.maximum;
+  const result = jsonSchemaOf(schema, (node) => {
+    if (node.additionalProperties === false) delete node.additionalProperties;
+    if (node.minimum === Number.MIN_SAFE_INTEGER) delete node.minimum;
+    if (node.maximum === Number.MAX_SAFE_INTEGER) delete node.maximum;
     // Open alternatives can overlap, which `oneOf` forbids.
-    if (part.oneOf !== undefined) part.anyOf = part.oneOf;
-    delete part.oneOf;
-    if (part.enum === undefined || part.type !== 'string') return;
-    part.anyOf = [{ type: 'string', enum: part.enum }, { type: 'string' }];
-    delete part.enum;
-    delete part.type;
+    if (node.oneOf !== undefined) node.anyOf = node.oneOf;
+    delete node.oneOf;
+    if (node.enum === undefined || node.type !== 'string') return;
+    node.anyOf = [{ type: 'string', enum: node.enum }, { type: 'string' }];
+    delete node.enum;
+    delete node.type;
   });
   openConstants(result);
   return result;
 }
 
 /** Opens the sets that are written with `const`. Alternatives keep their kinds, and gain one for any other kind. */
-function openConstants(part: JsonSchema, isAlternative = false): void {
-  const constantsOf = ({ properties = {} }: JsonSchema) =>
+function openConstants(node: JsonSchema, isAlternative = false): void {
+  const listConstants = ({ properties = {} }: JsonSchema) =>
     Object.entries(properties as Record<string, JsonSchema>).filter(
       ([, field]) => typeof field.const === 'string',
     );
-  const { anyOf = [], ...others } = part as JsonSchema & { anyOf?: JsonSchema[] };
-  for (const one of anyOf) openConstants(one, true);
+  const { anyOf = [], ...others } = node as JsonSchema & { anyOf?: JsonSchema[] };
+  for (const alternative of anyOf) openConstants(alternative, true);
   for (const member of Object.values(others))
     if (typeof member === 'object' && member !== null) openConstants(member as JsonSchema);
-  const [key] = anyOf.flatMap(constantsOf)[0] ?? [];
+  const [key] = anyOf.flatMap(listConstants)[0] ?? [];
   if (key !== undefined)
     anyOf.push({ type: 'object', properties: { [key]: { type: 'string' } }, required: [key] });
-  for (const [name, { const: value, type, ...rest }] of isAlternative ? [] : constantsOf(part))
-    (part.properties as JsonSchema)[name] = { ...rest, anyOf: [{ type, enum: [value] }, { type }] };
+  for (const [name, { const: value, type, ...rest }] of isAlternative ? [] : listConstants(node))
+    (node.properties as JsonSchema)[name] = { ...rest, anyOf: [{ type, enum: [value] }, { type }] };
 }

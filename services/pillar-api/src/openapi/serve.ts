@@ -10,7 +10,7 @@ export const PAGE_HEADERS = {
   'cross-origin-opener-policy': 'same-origin',
 };
 
-const PAGE = [
+const PAGE_FILES = [
   { path: '/docs', file: 'index.html', contentType: 'text/html; charset=utf-8' },
   { path: '/docs/page.js', file: 'page.js', contentType: 'text/javascript; charset=utf-8' },
   { path: '/docs/page.css', file: 'page.css', contentType: 'text/css; charset=utf-8' },
@@ -23,7 +23,7 @@ const PAGE = [
 export function openApiRoutes(): readonly OpsRoute[] {
   // Built on the first request, because most processes are never asked for it.
   let document: string | undefined;
-  const page = PAGE.map(({ path, file, contentType }) => {
+  const pageRoutes = PAGE_FILES.map(({ path, file, contentType }) => {
     const body = readFileSync(new URL(`docs-page/${file}`, import.meta.url), 'utf8');
     return { path, answer: () => ({ status: 200, contentType, body, headers: PAGE_HEADERS }) };
   });
@@ -35,6 +35,6 @@ export function openApiRoutes(): readonly OpsRoute[] {
         return { status: 200, contentType: 'application/json; charset=utf-8', body: document };
       },
     },
-    ...page,
+    ...pageRoutes,
   ];
 }

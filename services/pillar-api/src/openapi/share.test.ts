@@ -9,12 +9,15 @@ import { shareSchemas } from './share.ts';
 const zHost = z.strictObject({ id: z.string(), name: z.string() });
 
 /** Adds a route next to one that returns a `Host`. */
-function addRoute(answer: z.ZodType, place = 'GET /host') {
+function addRoute(responseSchema: z.ZodType, location = 'GET /host') {
   const route = (schema: z.ZodType) => ({
     get: { responses: { 200: { content: { 'application/json': { schema: responseSchemaOf(schema) } } } } },
   });
-  const inline = { paths: { '/new': route(answer), '/host': route(zHost) }, components: { schemas: {} } };
-  const shared = shareSchemas(inline, { Host: place }) as ApiDocument;
+  const inline = {
+    paths: { '/new': route(responseSchema), '/host': route(zHost) },
+    components: { schemas: {} },
+  };
+  const shared = shareSchemas(inline, { Host: location }) as ApiDocument;
   return { added: findSchema(shared, new Map(), 'GET /new'), host: shared.components.schemas.Host };
 }
 
@@ -25,8 +28,8 @@ test('a new route gets the names of the records that it returns', () => {
 });
 
 test('an optional field of one response joins the record', () => {
-  const noted = zHost.extend({ note: z.string().optional() });
-  assert.deepEqual(addRoute(noted), { added: schemaRef('Host'), host: responseSchemaOf(noted) });
+  const withNote = zHost.extend({ note: z.string().optional() });
+  assert.deepEqual(addRoute(withNote), { added: schemaRef('Host'), host: responseSchemaOf(withNote) });
 });
 
 test('a response with another required field, or a field of another type, stays inline', () => {

@@ -3,57 +3,57 @@ import { type ApiDocument, findSchema, jsonOf, type Schema } from './places.ts';
 
 /**
  * Moves the named schemas into `components`, and refers to them wherever the same schema appears.
- * @param places the place of each name; see names.ts
+ * @param locations the place of each name; see names.ts
  * @throws Error if a place doesn't exist
  */
 export function shareSchemas(
   inline: object,
-  places: Readonly<Record<string, string>>,
+  locations: Readonly<Record<string, string>>,
 ): Record<string, unknown> {
   const document: ApiDocument = JSON.parse(JSON.stringify(inline));
-  const names = new Names();
-  for (const [name, schema] of Object.entries(document.components.schemas)) names.add(name, schema);
-  for (const [name, place] of Object.entries(places)) {
-    const schema = findSchema(document, names.schemas, place);
+  const registry = new SchemaRegistry();
+  for (const [name, schema] of Object.entries(document.components.schemas)) registry.add(name, schema);
+  for (const [name, location] of Object.entries(locations)) {
+    const schema = findSchema(document, registry.schemas, location);
     if (schema === undefined)
-      throw new Error(`openapi/names.ts: there is no schema at "${place}", so give ${name} its new place`);
-    names.add(name, schema);
+      throw new Error(`openapi/names.ts: there is no schema at "${location}", so give ${name} its new place`);
+    registry.add(name, schema);
   }
   for (const { responses } of Object.values(document.paths).flatMap((methods) => Object.values(methods)))
     for (const schema of Object.values(responses).map(jsonOf))
-      if (schema !== undefined && names.of(schema) === undefined) nameResponse(names, schema);
+      if (schema !== undefined && registry.of(schema) === undefined) nameResponse(registry, schema);
 
   const schemas: Record<string, object> = {};
-  for (const [name, schema] of [...names.schemas].sort(([a], [b]) => (a < b ? -1 : 1))) {
+  for (const [name, schema] of [...registry.schemas].sort(([a], [b]) => (a < b ? -1 : 1))) {
     // A field's description stays with the field, because it may not fit the schema's other uses.
     const { description: _, ...bare } = schema;
-    schemas[name] = referWithin(names, name in places ? bare : schema);
+    schemas[name] = replaceWithRefs(registry, name in locations ? bare : schema);
   }
   return {
     ...document,
-    paths: referWithin(names, document.paths),
+    paths: replaceWithRefs(registry, document.paths),
     components: { ...document.components, schemas },
   };
 }
 
-class Names {
+class SchemaRegistry {
   readonly schemas = new Map<string, Schema>();
   readonly #names = new Map<Schema | string, string>();
 
   /** A name's first schema is its definition. If two names have the same shape, other copies get the first one. */
   add(name: string, schema: Schema): void {
     if (!this.schemas.has(name)) this.schemas.set(name, schema);
-    for (const key of [schema, shapeOf(schema), shapeOf(schema, omitDescriptions)])
+    for (const key of [schema, toShapeKey(schema), toShapeKey(schema, omitDescriptions)])
       if (!this.#names.has(key)) this.#names.set(key, name);
   }
 
   of(schema: Schema): string | undefined {
     const canHaveName = schema.properties ?? schema.enum ?? schema.anyOf ?? schema.oneOf;
-    return this.#names.get(schema) ?? (canHaveName && this.#names.get(shapeOf(schema)));
+    return this.#names.get(schema) ?? (canHaveName && this.#names.get(toShapeKey(schema)));
   }
 }
 
-function shapeOf({ description: _, ...schema }: Schema, replacer?: typeof omitDescriptions): string {
+function toShapeKey({ description: _, ...schema }: Schema, replacer?: typeof omitDescriptions): string {
   return JSON.stringify(schema, replacer);
 }
 
@@ -62,18 +62,18 @@ function omitDescriptions(key: string, value: unknown): unknown {
 }
 
 /** Names a page after its items, and a record that differs only in optional fields, such as `warnings`, after the record. */
-function nameResponse(names: Names, response: Schema): void {
-  const variant = [...names.schemas].find(([, record]) => isVariant(record, response));
+function nameResponse(registry: SchemaRegistry, response: Schema): void {
+  const variant = [...registry.schemas].find(([, record]) => isVariant(record, response));
   if (variant !== undefined) {
     const [name, record] = variant;
     // The original stays as it is, or the schemas that contain it would no longer match their copies.
-    names.schemas.set(name, { ...record, properties: { ...response.properties, ...record.properties } });
-    names.add(name, response);
+    registry.schemas.set(name, { ...record, properties: { ...response.properties, ...record.properties } });
+    registry.add(name, response);
     return;
   }
   const { items, next_cursor } = response.properties ?? {};
-  const item = next_cursor && items?.items && names.of(items.items);
-  if (item !== undefined && !names.schemas.has(`${item}Page`)) names.add(`${item}Page`, response);
+  const item = next_cursor && items?.items && registry.of(items.items);
+  if (item !== undefined && !registry.schemas.has(`${item}Page`)) registry.add(`${item}Page`, response);
 }
 
 /** A single field, such as `id`, says too little about a record. A request is strict, so it must never gain a field. */
@@ -81,18 +81,18 @@ function isVariant(record: Schema, { required = [], properties = {} }: Schema): 
   if (required.length < 2 || 'additionalProperties' in record || record.required?.join() !== required.join())
     return false;
   return Object.entries(properties).every(
-    ([name, field]) => shapeOf(record.properties?.[name] ?? field) === shapeOf(field),
+    ([name, field]) => toShapeKey(record.properties?.[name] ?? field) === toShapeKey(field),
   );
 }
 
-function referWithin(names: Names, parent: object): object {
-  const refer = (member: unknown): unknown => {
+function replaceWithRefs(registry: SchemaRegistry, parent: object): object {
+  const toRef = (member: unknown): unknown => {
     if (typeof member !== 'object' || member === null) return member;
-    const name = names.of(member);
-    if (name === undefined) return referWithin(names, member);
+    const name = registry.of(member);
+    if (name === undefined) return replaceWithRefs(registry, member);
     const { description }: Schema = member;
     return { ...schemaRef(name), ...(description !== undefined && { description }) };
   };
-  if (Array.isArray(parent)) return parent.map(refer);
-  return Object.fromEntries(Object.entries(parent).map(([key, member]) => [key, refer(member)]));
+  if (Array.isArray(parent)) return parent.map(toRef);
+  return Object.fromEntries(Object.entries(parent).map(([key, member]) => [key, toRef(member)]));
 }

@@ -18,7 +18,7 @@ export type AnnounceParts = {
   onUnsettled(): void;
 };
 
-const PROPOSED = new Set([
+const PROPOSAL_AUDIT_KINDS = new Set([
   'collection',
   'inventory',
   'master',
@@ -29,39 +29,40 @@ const PROPOSED = new Set([
 ]);
 
 export async function announce(
-  parts: AnnounceParts,
+  deps: AnnounceParts,
   estate: Estate,
   change: Change,
   outcome: Outcome,
 ): Promise<void> {
-  parts.onWritten(change.bulk ? [] : withRuled(outcome).mutations, change.bulk !== undefined);
-  if (!DOORS[change.door].isAutomatic) noteWritten(change);
-  audit(change, outcome);
-  await settle(estate, change, outcome).catch(parts.onUnsettled);
+  deps.onWritten(change.bulk ? [] : withRuled(outcome).mutations, change.bulk !== undefined);
+  if (!DOORS[change.door].isAutomatic) recordWriteResult(change);
+  auditChanges(change, outcome);
+  await reconcile(estate, change, outcome).catch(deps.onUnsettled);
 }
 
-function noteWritten({ actor, proposal }: Change): void {
+function recordWriteResult({ actor, proposal }: Change): void {
   if (proposal !== undefined) annotate({ [AUDIT_AUTHOR]: actor.name });
   // An emergency write that overrode nothing leaves no record, and counts as an ordinary write.
   const isEmergency = actor.way === 'emergency' && currentNote(AUDIT_PROPOSAL) !== undefined;
   noteResult(proposal !== undefined ? 'applied' : isEmergency ? 'emergency' : 'written');
 }
 
-function audit({ bulk, proposal }: Change, { records }: Outcome): void {
+function auditChanges({ bulk, proposal }: Change, { records }: Outcome): void {
   // A direct request names any other record itself, while one that applies a proposal names only the proposal.
-  const others = proposal === undefined ? [] : records.filter(({ kind }) => PROPOSED.has(kind));
+  const others = proposal === undefined ? [] : records.filter(({ kind }) => PROPOSAL_AUDIT_KINDS.has(kind));
   const audited =
-    bulk?.audited ?? [...ofKind(records, 'pillar'), ...others].flatMap((one) => auditOf(one) ?? []);
-  for (const one of audited) noteChange(one);
+    bulk?.audited ?? [...ofKind(records, 'pillar'), ...others].flatMap((record) => auditOf(record) ?? []);
+  for (const entry of audited) noteChange(entry);
 }
 
 /** Reconciles memberships, because a rule and a minion that were written concurrently may have missed each other. */
-async function settle(estate: Estate, { actor, bulk }: Change, outcome: Outcome): Promise<void> {
-  const mayMatch = ({ kind }: RecordChange) => ['minion', 'inventory', 'collection'].includes(kind);
-  if (bulk && (outcome.matchedAt !== undefined || outcome.records.some(mayMatch)))
+async function reconcile(estate: Estate, { actor, bulk }: Change, outcome: Outcome): Promise<void> {
+  const canAffectMemberships = ({ kind }: RecordChange) =>
+    ['minion', 'inventory', 'collection'].includes(kind);
+  if (bulk && (outcome.matchedAt !== undefined || outcome.records.some(canAffectMemberships)))
     return void (await settleAll(estate, actor.name));
   if (outcome.matchedAt !== undefined)
-    return void (await settleAll(estate, actor.name, await findDoubtful(estate, outcome)));
+    return void (await settleAll(estate, actor.name, await findMinionsToRecheck(estate, outcome)));
   for (const { kind, after } of outcome.records)
     if ((kind === 'minion' || kind === 'inventory') && after !== undefined)
       await settleMinion(estate, after.master, after.id, actor.name);
@@ -71,8 +72,11 @@ async function settle(estate: Estate, { actor, bulk }: Change, outcome: Outcome)
  * Returns the minions that have changed since a rule was matched against them, and those that it moves, which the commit
  * may have deferred. Undefined stands for all minions.
  */
-async function findDoubtful({ store }: Estate, { matchedAt, ruled }: Outcome): Promise<string[] | undefined> {
-  const written = await findWritten(store, matchedAt);
-  const moved = ruled.records.map(({ master = '', id }) => keyOf({ master, id }));
-  return written && [...new Set([...written, ...moved])];
+async function findMinionsToRecheck(
+  { store }: Estate,
+  { matchedAt, ruled }: Outcome,
+): Promise<string[] | undefined> {
+  const changedKeys = await findWritten(store, matchedAt);
+  const movedKeys = ruled.records.map(({ master = '', id }) => keyOf({ master, id }));
+  return changedKeys && [...new Set([...changedKeys, ...movedKeys])];
 }

@@ -9,7 +9,7 @@ import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
 import type { Verdicts } from './doors.ts';
 import { receivedSides } from './records.ts';
 
-type Checked = {
+type CheckedChange = {
   records: readonly RecordChange[];
   /** Set for a change that may have more records than it lists. */
   claimsAll?: boolean | undefined;
@@ -40,56 +40,71 @@ const RULE_LINK = `${LINK}\n`;
 /** A change to more minions than this is treated as a change to all of them. */
 const MAX_OWNERS = 50;
 
-const ofValue = (name: string) => `value:${name}`;
-const ofLink = (name: string) => LINK + name;
+const toValueClaim = (name: string) => `value:${name}`;
+const toLinkClaim = (name: string) => LINK + name;
 
 /**
  * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
  * because it would pass in any commit order. As a result, registrations and jobs never delay other changes.
  */
-export function basisOf({ records, claimsAll, verdicts, clock, dependencies }: Checked): Basis | undefined {
+export function basisOf({
+  records,
+  claimsAll,
+  verdicts,
+  clock,
+  dependencies,
+}: CheckedChange): Basis | undefined {
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
   const pillars = claimsAll ? [] : ofKind(records, 'pillar');
-  const written = receivedSides(pillars);
-  const writers = written.map(({ tgtType, pillarenv }) => (tgtType === 'minion' ? pillarenv : undefined));
-  const movers = claimsAll ? [undefined] : records.flatMap(moversOf);
+  const writtenPillars = receivedSides(pillars);
+  const writtenOwners = writtenPillars.map(({ tgtType, pillarenv }) =>
+    tgtType === 'minion' ? pillarenv : undefined,
+  );
+  const movedOwners = claimsAll ? [undefined] : records.flatMap(listMovedOwners);
   const setsSchema = ofKind(records, 'schema').some(({ after }) => after !== undefined);
-  const { affected = namesOf(written), checked = [], hasSchemas = false } = dependencies ?? {};
+  const { affected = namesOf(writtenPillars), checked = [], hasSchemas = false } = dependencies ?? {};
 
-  const owners = [...writers, ...movers, ...(setsSchema ? [undefined] : [])];
-  const read = checked.map(ofValue);
+  const owners = [...writtenOwners, ...movedOwners, ...(setsSchema ? [undefined] : [])];
+  const readClaims = checked.map(toValueClaim);
   // Membership changes are allowed to break references, so only schemas depend on them.
-  if (hasSchemas) read.push(MEMBERS);
+  if (hasSchemas) readClaims.push(MEMBERS);
   // Values that reach no minion yet pass every schema, until a minion joins their scope.
-  if (dependencies !== undefined && movers.length > 0) read.push(MEMBERS, SCHEMA_VALUE);
-  const dependsOn = [...affected.map(ofLink), ...dependOn(read, owners)];
-  if (movers.length > 0) dependsOn.push(SCHEMA_LINK);
-  if (claimsAll || namesOf(written).includes(EVERY_NAME)) return { clock, dependsOn, claims: [CLAIM_ALL] };
+  if (dependencies !== undefined && movedOwners.length > 0) readClaims.push(MEMBERS, SCHEMA_VALUE);
+  const dependsOn = [...affected.map(toLinkClaim), ...toDependencyKeys(readClaims, owners)];
+  if (movedOwners.length > 0) dependsOn.push(SCHEMA_LINK);
+  if (claimsAll || namesOf(writtenPillars).includes(EVERY_NAME))
+    return { clock, dependsOn, claims: [CLAIM_ALL] };
 
   const claims = [
-    ...written.flatMap((pillar, i) => namesOf([pillar]).flatMap((name) => claim(ofValue(name), writers[i]))),
-    ...movers.flatMap((owner) => claim(MEMBERS, owner)),
-    ...(hasSchemas ? writers.flatMap((owner) => claim(SCHEMA_VALUE, owner)) : []),
+    ...writtenPillars.flatMap((pillar, i) =>
+      namesOf([pillar]).flatMap((name) => toClaimKeys(toValueClaim(name), writtenOwners[i])),
+    ),
+    ...movedOwners.flatMap((owner) => toClaimKeys(MEMBERS, owner)),
+    ...(hasSchemas ? writtenOwners.flatMap((owner) => toClaimKeys(SCHEMA_VALUE, owner)) : []),
   ];
   if (setsSchema || pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0))
-    claims.push(...[...checked, EVERY_NAME].map(ofLink), ...(hasSchemas ? [SCHEMA_LINK] : []));
+    claims.push(...[...checked, EVERY_NAME].map(toLinkClaim), ...(hasSchemas ? [SCHEMA_LINK] : []));
   return { clock, dependsOn, claims };
 }
 
 /**
  * Returns the basis for an inventory change, whose effect on pillars depends on the previous inventory, references and
  * memberships.
- * @param sent the scopes of the minions that sent an inventory
- * @param changed the scopes of the minions whose pillars change
+ * @param senderScopes the scopes of the minions that sent an inventory
+ * @param changedScopes the scopes of the minions whose pillars change
  */
-export function basisOfGrains(clock: Clock, sent: readonly string[], changed: readonly string[]): Basis {
-  const dependsOn = [ofLink(GRAINS), ...dependOn([GRAIN_VALUE, MEMBERS], sent)];
-  return { clock, dependsOn, claims: changed.flatMap((owner) => claim(GRAIN_VALUE, owner)) };
+export function basisOfGrains(
+  clock: Clock,
+  senderScopes: readonly string[],
+  changedScopes: readonly string[],
+): Basis {
+  const dependsOn = [toLinkClaim(GRAINS), ...toDependencyKeys([GRAIN_VALUE, MEMBERS], senderScopes)];
+  return { clock, dependsOn, claims: changedScopes.flatMap((owner) => toClaimKeys(GRAIN_VALUE, owner)) };
 }
 
 /** Returns the basis for a proposal that changes a rule, whose approvals cover the members that it was planned with. */
 export function basisOfRule(clock: Clock): Basis {
-  return { clock, dependsOn: dependOn([FACTS], [undefined]), claims: [RULE_LINK] };
+  return { clock, dependsOn: toDependencyKeys([FACTS], [undefined]), claims: [RULE_LINK] };
 }
 
 /**
@@ -97,8 +112,8 @@ export function basisOfRule(clock: Clock): Basis {
  * @param owner the minion's scope
  */
 export function basisOfInventory(clock: Clock, owner: string, isChanged: boolean): Basis {
-  const dependsOn = [RULE_LINK, ...dependOn([FACTS], [owner])];
-  return { clock, dependsOn, claims: isChanged ? claim(FACTS, owner) : [] };
+  const dependsOn = [RULE_LINK, ...toDependencyKeys([FACTS], [owner])];
+  return { clock, dependsOn, claims: isChanged ? toClaimKeys(FACTS, owner) : [] };
 }
 
 /** Returns a basis that is valid only while both of these are. */
@@ -113,7 +128,7 @@ export function outdates({ claims }: Basis, { dependsOn }: Basis): boolean {
   return dependsOn.length > 0 && !new Set(claims).isDisjointFrom(new Set([CLAIM_ALL, ...dependsOn]));
 }
 
-function moversOf(record: RecordChange): Owner[] {
+function listMovedOwners(record: RecordChange): Owner[] {
   const { kind, id, master = '', before, after } = record;
   if (kind === 'minion' && after !== undefined) return [minionEnv(id, master)];
   const isShared = kind === 'master' || (record.kind === 'collection' && !record.isRule);
@@ -124,11 +139,11 @@ function moversOf(record: RecordChange): Owner[] {
  * Returns the claim keys for a subject. A single minion gets two keys, so that it conflicts with changes to itself or
  * to all minions, but not with changes to another minion.
  */
-function claim(subject: string, owner: Owner): string[] {
+function toClaimKeys(subject: string, owner: Owner): string[] {
   return owner === undefined ? [subject] : [`${subject}\n`, `${subject}\n${owner}`];
 }
 
-function dependOn(subjects: readonly string[], owners: readonly Owner[]): string[] {
+function toDependencyKeys(subjects: readonly string[], owners: readonly Owner[]): string[] {
   const distinct = new Set(owners);
   const suffixes = distinct.has(undefined) || distinct.size > MAX_OWNERS ? [''] : [...distinct];
   return subjects.flatMap((subject) => [subject, ...suffixes.map((suffix) => `${subject}\n${suffix}`)]);

@@ -13,14 +13,14 @@ export type KnownClock = {
 };
 
 export function createKnownClock(store: Pick<EstateStore, 'snapshot'>): KnownClock {
-  let known: Clock | undefined;
-  const note = (clock: Clock) => {
-    if (known?.incarnation !== clock.incarnation || known.tick < clock.tick) known = clock;
+  let cached: Clock | undefined;
+  const record = (clock: Clock) => {
+    if (cached?.incarnation !== clock.incarnation || cached.tick < clock.tick) cached = clock;
   };
   const read = async () => {
     const { clock } = await readChanges(store);
-    note(clock);
+    record(clock);
     return clock;
   };
-  return { note, read, recall: async () => known ?? (await read()) };
+  return { note: record, read, recall: async () => cached ?? (await read()) };
 }

@@ -16,7 +16,7 @@ import { withRuledEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
 
 /**
- * Writes an outcome in one transaction, together with `also`.
+ * Writes an outcome in one transaction, together with `extraWrite`.
  * @throws HeldError, and the store's other errors
  */
 export async function commit(
@@ -24,33 +24,41 @@ export async function commit(
   change: Change,
   outcome: Outcome,
   clearance: Clearance,
-  also: Write = { mutations: [] },
+  extraWrite: Write = { mutations: [] },
 ): Promise<Written> {
   const { actor, bulk, idempotency } = change;
   const { mutations, ruled } = outcome;
-  const events = [...withRuledEvents(change, outcome), ...(also.events ?? [])];
+  const events = [...withRuledEvents(change, outcome), ...(extraWrite.events ?? [])];
   const basis = clearance.isTrial ? undefined : outcome.basis;
   // In the history, only the lack of a reason distinguishes the generator from a user with the same name.
   const reason =
     actor.name === GENERATOR && !DOORS[change.door].isAutomatic ? 'Written by a user' : undefined;
-  const head = { by: actor.name, events, clearance, basis, reason };
+  const batchFields = { by: actor.name, events, clearance, basis, reason };
   if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
     // A trial must not replay the response to an earlier request.
-    const kept = idempotency === undefined || clearance.isTrial ? {} : { idempotency };
-    const all = [...also.mutations, ...mutations, ...ruled.mutations];
-    return await writeBatch(store, { ...head, ...kept, mutations: all });
+    const idempotencyField = idempotency === undefined || clearance.isTrial ? {} : { idempotency };
+    const allMutations = [...extraWrite.mutations, ...mutations, ...ruled.mutations];
+    return await writeBatch(store, { ...batchFields, ...idempotencyField, mutations: allMutations });
   }
   const stage = bulk?.stage ?? openStage(store);
-  const isOwn = stage !== bulk?.stage;
+  const ownsStage = stage !== bulk?.stage;
   try {
-    if (isOwn) await stage.add([...also.mutations, ...mutations]);
+    if (ownsStage) await stage.add([...extraWrite.mutations, ...mutations]);
     // Keep mutations that may differ on a retry out of the caller's stage.
-    const last = [isOwn ? [] : also.mutations, ruled.mutations, mutations.filter(deletesCollection)];
-    const batch = stamped({ ...head, changes: stage.count(), last: last.flat() as ImportChange[] });
+    const finalMutations = [
+      ownsStage ? [] : extraWrite.mutations,
+      ruled.mutations,
+      mutations.filter(deletesCollection),
+    ];
+    const batch = stampBatch({
+      ...batchFields,
+      changes: stage.count(),
+      last: finalMutations.flat() as ImportChange[],
+    });
     return { replayed: false, clock: (await store.applyImport(stage.id, batch)).clock, atMs: batch.atMs };
-  } catch (thrown) {
-    if (isOwn) await stage.drop();
-    throw thrown;
+  } catch (error) {
+    if (ownsStage) await stage.drop();
+    throw error;
   }
 }
 
@@ -59,15 +67,15 @@ export async function writeBatch(store: EstateStore, draft: Omit<WriteBatch, 'at
   try {
     return await inSpan('store write', { kind: 'client' }, async () => {
       // Stamp the batch here so that its events continue the trace under this span.
-      const batch = stamped(draft);
+      const batch = stampBatch(draft);
       return { ...(await store.write(batch)), atMs: batch.atMs };
     });
-  } catch (thrown) {
-    throw thrown instanceof HeldError ? thrown : asHttpError(thrown);
+  } catch (error) {
+    throw error instanceof HeldError ? error : toHttpError(error);
   }
 }
 
-function stamped<T extends Pick<WriteBatch, 'events' | 'reason'>>(batch: T) {
+function stampBatch<T extends Pick<WriteBatch, 'events' | 'reason'>>(batch: T) {
   return {
     ...batch,
     events: withTrace(batch.events),
@@ -80,9 +88,9 @@ function stamped<T extends Pick<WriteBatch, 'events' | 'reason'>>(batch: T) {
  * Converts field names (`parentId` → `parent_id`). If the body refers to a missing record, the status is 422 rather
  * than 404.
  */
-function asHttpError(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;
-  const field = thrown.field.replace(/[A-Z]/gu, (c) => `_${c.toLowerCase()}`);
-  const code = thrown.code === 'not_found' || thrown.code === 'bad_request' ? 'unprocessable' : thrown.code;
-  return new ColonnadeError(code, `${field}: ${thrown.message}`, { field, cause: thrown });
+function toHttpError(error: unknown): unknown {
+  if (!(error instanceof ColonnadeError) || error.field === undefined) return error;
+  const field = error.field.replace(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
+  const code = error.code === 'not_found' || error.code === 'bad_request' ? 'unprocessable' : error.code;
+  return new ColonnadeError(code, `${field}: ${error.message}`, { field, cause: error });
 }

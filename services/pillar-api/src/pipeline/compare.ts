@@ -23,7 +23,7 @@ export type EffectParts = {
 };
 
 /** The result of comparing minions. `clock` is read before any of the compared data. */
-type Compared = {
+type MinionComparison = {
   effects: Effects | undefined;
   coverageOf?: CoverageOf | undefined;
   warnings: MergeWarning[];
@@ -37,7 +37,7 @@ type Compared = {
  * @throws ColonnadeError as for `findEffects`
  */
 export async function compareMinions(
-  parts: EffectParts,
+  deps: EffectParts,
   {
     mutations,
     records,
@@ -46,59 +46,59 @@ export async function compareMinions(
     signal,
   }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> & Pick<Outcome, 'records'>,
   verdicts: Verdicts,
-): Promise<Compared> {
-  const { store, references, schemas, compatibility } = parts;
-  let readGraph = createGraphReader(parts);
-  const mayBreakReferences = async () =>
+): Promise<MinionComparison> {
+  const { store, references, schemas, compatibility } = deps;
+  let readGraph = createGraphReader(deps);
+  const canBreakReferences = async () =>
     !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(readGraph, records));
-  const mayBreakSchemas = async () =>
+  const canBreakSchemas = async () =>
     showsEffects
       ? verdicts.schemas !== 'skip'
       : verdicts.schemas === 'refuse' && (await touchesSchemas(store, readGraph, records));
-  let clock = await parts.clock.recall();
-  let [firstBroken, checksSchemas] = [await mayBreakReferences(), await mayBreakSchemas()];
+  let clock = await deps.clock.recall();
+  let [firstBroken, checksSchemas] = [await canBreakReferences(), await canBreakSchemas()];
   let dependencies: Dependencies | undefined;
   if (!showsEffects && !firstBroken && !checksSchemas)
     return { effects: undefined, warnings: [], clock, dependencies };
   // The comparison is too slow to risk repeating it over a stale clock. Read the current clock, then decide again which
   // checks are needed.
-  clock = await parts.clock.read();
-  readGraph = createGraphReader(parts);
-  firstBroken ||= await mayBreakReferences();
-  checksSchemas ||= await mayBreakSchemas();
-  const onDependencies = (found: Dependencies) => {
-    dependencies = found;
+  clock = await deps.clock.read();
+  readGraph = createGraphReader(deps);
+  firstBroken ||= await canBreakReferences();
+  checksSchemas ||= await canBreakSchemas();
+  const onDependencies = (result: Dependencies) => {
+    dependencies = result;
   };
-  let coverageOf: CoverageOf | undefined;
-  const onCoverage = (found: CoverageOf) => {
-    coverageOf = found;
+  let getCoverage: CoverageOf | undefined;
+  const onCoverage = (result: CoverageOf) => {
+    getCoverage = result;
   };
   const warnings: MergeWarning[] = [];
-  const fitting = checksSchemas ? { schemas, onlyMisfits: !showsEffects && !firstBroken } : {};
+  const schemaOptions = checksSchemas ? { schemas, onlyMisfits: !showsEffects && !firstBroken } : {};
   const effects = await findEffects(store, references, mutations, {
     compatibility,
     firstBroken,
     watch,
     signal,
     onDependencies,
-    ...fitting,
+    ...schemaOptions,
     onCoverage: showsEffects ? onCoverage : undefined,
-    onWarnings: showsEffects ? (found) => warnings.push(...found) : undefined,
+    onWarnings: showsEffects ? (newWarnings) => warnings.push(...newWarnings) : undefined,
   });
   // A comparison that looks only for schema violations may come across broken references, too.
-  const found = showsEffects || firstBroken ? effects : { ...effects, broken: [] };
-  return { effects: found, coverageOf, warnings, clock, dependencies };
+  const relevantEffects = showsEffects || firstBroken ? effects : { ...effects, broken: [] };
+  return { effects: relevantEffects, coverageOf: getCoverage, warnings, clock, dependencies };
 }
 
 /** The stores that have had an outline. Asking again could only save a read of the cache. */
-const outlined = new WeakSet<Store>();
+const storesWithOutlines = new WeakSet<Store>();
 
 /** Lets both checks share one read of the references. */
 function createGraphReader({ store, references }: EffectParts): ReferenceCache {
   let graph: Promise<Graph> | undefined;
   const read = async () => {
-    if (!outlined.has(store) && !(await hasOutlines(store))) return createGraph();
-    outlined.add(store);
+    if (!storesWithOutlines.has(store) && !(await hasOutlines(store))) return createGraph();
+    storesWithOutlines.add(store);
     return await references();
   };
   return () => {
@@ -109,21 +109,23 @@ function createGraphReader({ store, references }: EffectParts): ReferenceCache {
 
 async function touchesReferences(references: ReferenceCache, records: readonly RecordChange[]) {
   const pillars = ofKind(records, 'pillar');
-  const written = receivedSides(pillars);
-  if (written.length === 0) return false;
+  const writtenPillars = receivedSides(pillars);
+  if (writtenPillars.length === 0) return false;
   if (pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0)) return true;
   const { targets, referrers } = await references();
   if (targets.size === 0) return false;
-  return namesOf(written).some((name) => name === EVERY_NAME || targets.has(name) || referrers.has(name));
+  return namesOf(writtenPillars).some(
+    (name) => name === EVERY_NAME || targets.has(name) || referrers.has(name),
+  );
 }
 
 async function touchesSchemas(store: Store, references: ReferenceCache, records: readonly RecordChange[]) {
   if (ofKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
   const movesScopes = records.some(changesScopes);
-  const written = namesOf(receivedSides(ofKind(records, 'pillar')));
-  if ((!movesScopes && written.length === 0) || !(await store.hasSchemas())) return false;
-  if (movesScopes || written.includes(EVERY_NAME)) return true;
-  for await (const names of inPieces(follow([await references()], 'referrers', written)))
+  const writtenNames = namesOf(receivedSides(ofKind(records, 'pillar')));
+  if ((!movesScopes && writtenNames.length === 0) || !(await store.hasSchemas())) return false;
+  if (movesScopes || writtenNames.includes(EVERY_NAME)) return true;
+  for await (const names of inPieces(follow([await references()], 'referrers', writtenNames)))
     if (await store.hasSchemas(names)) return true;
   return false;
 }

@@ -81,7 +81,7 @@ export const DOORS: Readonly<Record<Door, DoorRules>> = {
 };
 
 /** The differences of an import or an apply, even if it has become a proposal. */
-const BULK = {
+const BULK_RULES = {
   /** It brings its own events and deletions of generated values. */
   isComplete: true,
   /** Its records stream, so a directive is checked against the stored technique. */
@@ -91,7 +91,7 @@ const BULK = {
 };
 
 /** The differences of a stored proposal, whichever door it came through. */
-const PROPOSAL = {
+const PROPOSAL_RULES = {
   isComplete: true,
   /** approvals/standing.ts checks the rights of its author instead of the caller's. */
   hasNoCaller: true,
@@ -101,17 +101,17 @@ const PROPOSAL = {
 };
 
 export function rulesOf({ door, bulk, proposal }: Pick<Change, 'door' | 'bulk' | 'proposal'>) {
-  return { ...DOORS[door], ...(bulk && BULK), ...(proposal && PROPOSAL) };
+  return { ...DOORS[door], ...(bulk && BULK_RULES), ...(proposal && PROPOSAL_RULES) };
 }
 
 /** Whether a check refuses changes at this door, unless it is waived. */
-export function refuses(door: Door, check: string): boolean {
-  return DOORS[door].except?.[check] === undefined;
+export function refuses(entryPoint: Door, check: string): boolean {
+  return DOORS[entryPoint].except?.[check] === undefined;
 }
 
 /** `force` waives the reference and certificate checks, and an emergency also waives the schema check. */
-export function verdictsOf(door: Door, { way, force }: Pick<Actor, 'way' | 'force'>): Verdicts {
-  const { except, waivesNothing } = DOORS[door];
+export function verdictsOf(entryPoint: Door, { way, force }: Pick<Actor, 'way' | 'force'>): Verdicts {
+  const { except, waivesNothing } = DOORS[entryPoint];
   const isEmergency = way === 'emergency' && !waivesNothing;
   const forcible = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
   return {

@@ -21,18 +21,18 @@ import { readRuleBasis } from './rule-basis.ts';
 export type EvaluateParts = EffectParts & CheckParts;
 
 /** How long an emergency waits to find out which checks it would have failed. */
-const SKIPPED_MS = 10_000;
+const SKIPPED_CHECKS_TIMEOUT_MS = 10_000;
 
 /**
  * Returns the outcome to commit, including all of its events.
  * @param isRepeat whether another write has landed since the change's preview
  */
-export async function evaluate(parts: EvaluateParts, change: Change, isRepeat: boolean): Promise<Outcome> {
+export async function evaluate(deps: EvaluateParts, change: Change, isRepeat: boolean): Promise<Outcome> {
   const { previewed } = change;
   let outcome = isRepeat ? undefined : previewed;
   if (outcome === undefined) {
-    const checked = (rulesOf(change).keepsMembers && previewed) || (await checkRecords(parts, change));
-    outcome = await checkMinions(parts, { ...change, showsEffects: false }, checked);
+    const checked = (rulesOf(change).keepsMembers && previewed) || (await checkRecords(deps, change));
+    outcome = await checkMinions(deps, { ...change, showsEffects: false }, checked);
   }
   return { ...outcome, events: eventsOf(change, outcome) };
 }
@@ -41,21 +41,21 @@ export async function evaluate(parts: EvaluateParts, change: Change, isRepeat: b
  * Completes a change, compares its records, and checks them.
  * @throws ColonnadeError for a record that is invalid, or that the actor may not write
  */
-export async function checkRecords(parts: EvaluateParts, change: Change): Promise<Outcome> {
-  const { store } = parts;
+export async function checkRecords(deps: EvaluateParts, change: Change): Promise<Outcome> {
+  const { store } = deps;
   const { isComplete, pinsMembers } = rulesOf(change);
   const { known, bulk: { records: streamed } = {} } = change;
-  const asked = isComplete ? change.mutations : await completeDeletions(store, change.mutations);
-  const ruleBasis = await readRuleBasis(parts, change);
-  const { minions, ...completed } = await completeMemberships(store, asked, change);
+  const mutations = isComplete ? change.mutations : await completeDeletions(store, change.mutations);
+  const ruleBasis = await readRuleBasis(deps, change);
+  const { minions, ...completed } = await completeMemberships(store, mutations, change);
   const records = streamed ?? (await compareRecords(store, completed.mutations, { known, minions }));
   // A planner has already passed its records to `checkRecord`.
   const unchecked = { ...completed, records: streamed ? [] : records, effects: undefined };
-  const found = await runChecks(parts, 'records', subjectOf(store, change, unchecked));
-  const grains = await completeGrains(parts, completed.mutations);
+  const results = await runChecks(deps, 'records', buildCheckSubject(store, change, unchecked));
+  const grains = await completeGrains(deps, completed.mutations);
   return {
     ...completed,
-    ...found,
+    ...results,
     ...grains,
     records,
     pillars: ofKind(records, 'pillar'),
@@ -69,63 +69,63 @@ export async function checkRecords(parts: EvaluateParts, change: Change): Promis
 }
 
 export async function checkRecord(
-  parts: CheckParts,
-  ...[asked, record]: Parameters<Estate['checkRecord']>
+  deps: CheckParts,
+  ...[context, record]: Parameters<Estate['checkRecord']>
 ): ReturnType<Estate['checkRecord']> {
-  const subject = { ...asked, bulk: { audited: [] }, records: [record], mutations: [], effects: undefined };
-  const found = await runChecks(parts, 'records', subject);
-  requirePassed(found);
-  return found.warnings;
+  const subject = { ...context, bulk: { audited: [] }, records: [record], mutations: [], effects: undefined };
+  const results = await runChecks(deps, 'records', subject);
+  requirePassed(results);
+  return results.warnings;
 }
 
 /**
  * Compares the minions before and after the change, and checks them.
  * @throws ColonnadeError as for `findEffects`
  */
-export async function checkMinions(parts: EvaluateParts, change: Change, outcome: Outcome): Promise<Outcome> {
+export async function checkMinions(deps: EvaluateParts, change: Change, outcome: Outcome): Promise<Outcome> {
   const { door, actor } = change;
   const { hasNoCaller, claimsAll, pinsMembers } = rulesOf(change);
-  const written = withRuled(outcome);
+  const fullWrite = withRuled(outcome);
   const waived = verdictsOf(door, actor);
   const isOverridden = refuses(door, 'references') && waived.references !== 'refuse';
   const principal = isOverridden && !hasNoCaller ? actor.request?.principal : undefined;
   const isDenied = principal !== undefined && !(await mayBreakMerges(principal, outcome.pillars));
   const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
 
-  const { effects, coverageOf, warnings, ...compared } = await compareMinions(
-    parts,
-    { ...change, ...written },
+  const { effects, coverageOf, warnings, ...comparison } = await compareMinions(
+    deps,
+    { ...change, ...fullWrite },
     verdicts,
   );
-  const subject = subjectOf(parts.store, change, { ...written, effects });
-  const found = await runChecks(parts, 'minions', subject, verdicts);
-  if (change.warnsAmong !== undefined && outcome.faults.length + found.faults.length === 0)
-    await findEffects(parts.store, parts.references, written.mutations, {
+  const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects });
+  const results = await runChecks(deps, 'minions', subject, verdicts);
+  if (change.warnsAmong !== undefined && outcome.faults.length + results.faults.length === 0)
+    await findEffects(deps.store, deps.references, fullWrite.mutations, {
       among: change.warnsAmong,
       signal: change.signal,
-      onWarnings: (some) => found.warnings.push(...some),
+      onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });
-  const basis = basisOf({ ...compared, records: written.records, claimsAll, verdicts });
+  const basis = basisOf({ ...comparison, records: fullWrite.records, claimsAll, verdicts });
   return {
     ...outcome,
     effects,
     coverageOf,
-    faults: [...outcome.faults, ...(isDenied ? found.faults.map(asDenied) : found.faults)],
-    warnings: [...outcome.warnings, ...warnings, ...found.warnings],
+    faults: [...outcome.faults, ...(isDenied ? results.faults.map(asDenied) : results.faults)],
+    warnings: [...outcome.warnings, ...warnings, ...results.warnings],
     isForced: actor.force && verdicts.references !== 'refuse',
     // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
     basis: pinsMembers ? joinBases(basis, outcome.basis) : (basis ?? outcome.basis),
   };
 }
 
-function subjectOf(
+function buildCheckSubject(
   store: Estate['store'],
-  { door, actor, bulk, proposal, showsEffects = false, principal: lent, signal }: Change,
+  { door, actor, bulk, proposal, showsEffects = false, principal: actingPrincipal, signal }: Change,
   { records, mutations, effects }: Pick<Outcome, 'records' | 'mutations' | 'effects'>,
 ): Subject {
   const { hasNoCaller, findsStored } = rulesOf({ door, bulk, proposal });
-  const principal = hasNoCaller ? undefined : (lent ?? actor.request?.principal);
-  const findPillar = findAfter(store, findsStored ? [] : ofKind(records, 'pillar'));
+  const principal = hasNoCaller ? undefined : (actingPrincipal ?? actor.request?.principal);
+  const findPillar = createPillarFinder(store, findsStored ? [] : ofKind(records, 'pillar'));
   return {
     door,
     actor,
@@ -143,28 +143,28 @@ function subjectOf(
 
 /** Runs the checks that an emergency waives, and describes what they find. They may delay it, but never stop it. */
 export async function findSkipped(
-  parts: EvaluateParts & {
+  deps: EvaluateParts & {
     /** Logs the error that stopped the checks, since the emergency proceeds without them. */
     onChecksFailed(error: unknown): void;
   },
   change: Change,
   outcome: Outcome,
 ): Promise<string[]> {
-  const signal = AbortSignal.timeout(SKIPPED_MS);
+  const signal = AbortSignal.timeout(SKIPPED_CHECKS_TIMEOUT_MS);
   const actor = { ...change.actor, way: 'write', force: false } as const;
-  const checked = checkMinions(parts, { ...change, actor, signal, showsEffects: false }, outcome);
-  const found = await Promise.race([
-    checked.catch((error: unknown) => {
-      parts.onChecksFailed(error);
+  const pendingOutcome = checkMinions(deps, { ...change, actor, signal, showsEffects: false }, outcome);
+  const result = await Promise.race([
+    pendingOutcome.catch((error: unknown) => {
+      deps.onChecksFailed(error);
       return toColonnadeError(error).code;
     }),
     once(signal, 'abort').then(() => 'timeout'),
   ]);
-  if (typeof found === 'string')
+  if (typeof result === 'string')
     return [
-      `the checks did not finish (${found}), so the change may break references, schemas or certificates`,
+      `the checks did not finish (${result}), so the change may break references, schemas or certificates`,
     ];
-  return found.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => detail);
+  return result.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => detail);
 }
 
 export function withRuled({ mutations, records, ruled }: Outcome): Pick<Outcome, 'mutations' | 'records'> {
@@ -176,9 +176,16 @@ export function withRuled({ mutations, records, ruled }: Outcome): Pick<Outcome,
  * Finds pillars as they will be after the change, so that a directive is checked against a technique written along with
  * it.
  */
-function findAfter(store: Estate['store'], pillars: readonly PillarChange[]): Estate['store']['findPillar'] {
+function createPillarFinder(
+  store: Estate['store'],
+  pillars: readonly PillarChange[],
+): Estate['store']['findPillar'] {
   return async (tgtType, tgtId, name, pillarenv) => {
-    const written = pillars.find(({ after }) => after?.name === name && after.pillarenv === pillarenv)?.after;
-    return (written as PillarRecord | undefined) ?? (await store.findPillar(tgtType, tgtId, name, pillarenv));
+    const writtenPillar = pillars.find(
+      ({ after }) => after?.name === name && after.pillarenv === pillarenv,
+    )?.after;
+    return (
+      (writtenPillar as PillarRecord | undefined) ?? (await store.findPillar(tgtType, tgtId, name, pillarenv))
+    );
   };
 }

@@ -23,14 +23,17 @@ export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft
  */
 export function withRuledEvents(change: Change, { events, ruled }: Outcome): OutboxDraft[] {
   const isApply = rulesOf(change).announcesMembersFirst;
-  const at = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
-  const cut = isApply && at >= 0 ? at : events.length;
-  return [...events.slice(0, cut), ...ruled.events, ...events.slice(cut)];
+  const index = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
+  const insertIndex = isApply && index >= 0 ? index : events.length;
+  return [...events.slice(0, insertIndex), ...ruled.events, ...events.slice(insertIndex)];
 }
 
 export function deriveEvents(outcome: Pick<Outcome, 'records'>): OutboxDraft[] {
   const { records } = outcome;
-  const events = [minionEvents(ofKind(records, 'minion')), ofKind(records, 'pillar').flatMap(pillarEvents)];
+  const events = [
+    buildMinionEvents(ofKind(records, 'minion')),
+    ofKind(records, 'pillar').flatMap(buildPillarEvents),
+  ];
   return (startsWithPillar(outcome) ? events.reverse() : events).flat();
 }
 
@@ -38,7 +41,7 @@ function startsWithPillar({ records: [first] }: Pick<Outcome, 'records'>): boole
   return first?.kind === 'pillar';
 }
 
-function pillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[] {
+function buildPillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[] {
   if (after === undefined) return before === undefined ? [] : [pillarEvent('pillar.deleted', before)];
   if (before === undefined) return [pillarEvent('pillar.created', after)];
   if (isRestored || (before.name === after.name && before.pillarenv === after.pillarenv))
@@ -50,13 +53,15 @@ function pillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[
  * Builds the events for changed minions. Salt and hooks identify a minion by its ID, so a rename becomes a deletion
  * followed by a registration.
  */
-function minionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
-  const gone = minions.find(({ after }) => after === undefined);
-  const moved = minions.find(({ after }) => after !== undefined && after.id === gone?.before?.id)?.after;
-  if (moved && gone?.before) return [minionMovedEvent(moved, gone.before.master)];
-  const deleted = gone?.before ? [minionEvent('minion.deleted', gone.before, gone.facts)] : [];
-  const written = minions.flatMap(({ before, after, facts }) =>
+function buildMinionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
+  const deletion = minions.find(({ after }) => after === undefined);
+  const moved = minions.find(({ after }) => after !== undefined && after.id === deletion?.before?.id)?.after;
+  if (moved && deletion?.before) return [minionMovedEvent(moved, deletion.before.master)];
+  const deleteEvents = deletion?.before
+    ? [minionEvent('minion.deleted', deletion.before, deletion.facts)]
+    : [];
+  const writeEvents = minions.flatMap(({ before, after, facts }) =>
     after ? minionEvent(before ? 'minion.updated' : 'minion.registered', after, facts) : [],
   );
-  return [...deleted, ...written];
+  return [...deleteEvents, ...writeEvents];
 }

@@ -16,40 +16,45 @@ export async function predictHolds(
   if (protections.length === 0) return { held: [], faults: [] };
   const changed = ofKind(records, 'collection');
   const stored = changed.length === 0 ? [] : await store.listCollections();
-  const collections = new Map(stored.map((one) => [one.id, one]));
+  const collections = new Map(stored.map((collection) => [collection.id, collection]));
   for (const { id, after } of changed)
     if (after === undefined) collections.delete(id);
     else collections.set(id, after);
   // An import may write a minion twice: once itself, and once for its memberships by rule.
   const minions = Map.groupBy(ofKind(records, 'minion'), ({ master = '', id }) => keyOf({ master, id }));
   const schemas = ofKind(records, 'schema').map(({ before, after }) => after ?? before);
-  const ofSchemas = schemas.map((one) =>
-    one?.collectionId === undefined ? 'base' : collectionEnv(one.collectionId),
+  const schemaScopes = schemas.map((schema) =>
+    schema?.collectionId === undefined ? 'base' : collectionEnv(schema.collectionId),
   );
   const touched = {
     scopes: new Set([
       ...receivedSides(ofKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
-      ...ofSchemas,
+      ...schemaScopes,
     ]),
     collections: changed.length === 0 ? undefined : ([stored, [...collections.values()]] as const),
-    minions: new Map([...minions].map(([key, all]) => [key, [all[0]?.before, all.at(-1)?.after] as const])),
+    minions: new Map(
+      [...minions].map(([key, changes]) => [key, [changes[0]?.before, changes.at(-1)?.after] as const]),
+    ),
   };
   try {
     checkProtectedRules(protections, [...collections.values()]);
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return { held: [], faults: [faultOf(thrown)] };
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return { held: [], faults: [toProblem(error)] };
+    throw error;
   }
-  const faults = protections
+  const problems = protections
     .filter(({ collection }) => changed.some(({ id }) => id === collection && !collections.has(id)))
     .map(({ id, collection }) => {
-      const why = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
+      const reason = `the collection ${collection} cannot be deleted or renamed while the protection ${id} covers it`;
       const steps = `To delete both, delete the protection first. To rename the collection and keep its minions protected, have an admin run "colonnade protection set ${id} --base --propose --reason TEXT" with the protection's other options. Once that is applied, apply the rename, and then narrow the protection again with --collection`;
-      return faultOf(new ColonnadeError('conflict', `${why}. ${steps}`), 'deletion');
+      return toProblem(new ColonnadeError('conflict', `${reason}. ${steps}`), 'deletion');
     });
-  return { held: (await findHits(protections, touched, store)).map(({ protection }) => protection), faults };
+  return {
+    held: (await findHits(protections, touched, store)).map(({ protection }) => protection),
+    faults: problems,
+  };
 }
 
-function faultOf(error: ColonnadeError, check: Fault['check'] = 'protection'): Fault {
+function toProblem(error: ColonnadeError, check: Fault['check'] = 'protection'): Fault {
   return { check, isRefused: true, detail: error.message, error };
 }

@@ -26,36 +26,42 @@ type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listC
  * inventories, and their minions get a `minion.updated` event so that hooks and subscribers refresh them.
  */
 export async function completeGrains(
-  parts: EffectParts & { store: Store },
+  deps: EffectParts & { store: Store },
   mutations: readonly Mutation[],
 ): Promise<Pick<Outcome, 'mutations' | 'events' | 'basis'>> {
-  const { store, references } = parts;
-  const sent = new Map(
-    mutations.flatMap((one) => (one.kind === 'inventory.put' ? [[keyOf(one.record), one.record]] : [])),
+  const { store, references } = deps;
+  const inventories = new Map(
+    mutations.flatMap((mutation) =>
+      mutation.kind === 'inventory.put' ? [[keyOf(mutation.record), mutation.record]] : [],
+    ),
   );
-  if (sent.size === 0 || !(await hasOutlines(store)) || !(await references()).referrers.has(GRAINS))
+  if (inventories.size === 0 || !(await hasOutlines(store)) || !(await references()).referrers.has(GRAINS))
     return { mutations, events: [] };
-  const clock = await parts.clock.read();
+  const clock = await deps.clock.read();
   const readPaths = createPathReader(store);
   const changed = new Map<string, MinionRecord>();
   const events: OutboxDraft[] = [];
-  for await (const keys of inPieces(sent.keys())) {
+  for await (const keys of inPieces(inventories.keys())) {
     const stored = await store.pickInventories(keys);
     for (const [key, minion] of await store.pickMinions(keys)) {
-      const [before, after] = [grainsOf(stored.get(key)), grainsOf(sent.get(key))];
+      const [before, after] = [grainsOf(stored.get(key)), grainsOf(inventories.get(key))];
       if (minion === undefined || valuesEqual(before, after)) continue;
       const paths = await readPaths(minion);
       if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;
       changed.set(key, minion);
-      events.push(minionEvent('minion.updated', minion, decodeTree(zInventoryFacts, sent.get(key)?.facts)));
+      events.push(
+        minionEvent('minion.updated', minion, decodeTree(zInventoryFacts, inventories.get(key)?.facts)),
+      );
     }
   }
-  const mark = (one: Mutation): Mutation =>
-    one.kind === 'inventory.put' && changed.has(keyOf(one.record)) ? { ...one, isHarmless: false } : one;
-  const scopesOf = (some: Iterable<{ master: string; id: string }>) =>
-    Array.from(some, ({ master, id }) => minionEnv(id, master));
-  const basis = basisOfGrains(clock, scopesOf(sent.values()), scopesOf(changed.values()));
-  return { mutations: mutations.map(mark), events, basis };
+  const markIfChanged = (mutation: Mutation): Mutation =>
+    mutation.kind === 'inventory.put' && changed.has(keyOf(mutation.record))
+      ? { ...mutation, isHarmless: false }
+      : mutation;
+  const toScopes = (minions: Iterable<{ master: string; id: string }>) =>
+    Array.from(minions, ({ master, id }) => minionEnv(id, master));
+  const basis = basisOfGrains(clock, toScopes(inventories.values()), toScopes(changed.values()));
+  return { mutations: mutations.map(markIfChanged), events, basis };
 }
 
 /**

@@ -15,12 +15,12 @@ import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
 
-type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
+type CompletedMemberships = Pick<Outcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
   minions?: Map<string, MinionChange>;
 };
 
 /** Whether a mutation can change which rules match a minion. */
-function mayChangeMemberships({ kind }: Mutation): boolean {
+function canChangeMemberships({ kind }: Mutation): boolean {
   return /^(?:minion\.(?:put|delete)|inventory\.put|collection\.)/u.test(kind);
 }
 
@@ -32,46 +32,52 @@ export async function completeMemberships(
   store: Store,
   mutations: readonly Mutation[],
   { bulk, proposal, showsMatches = false }: Pick<Change, 'bulk' | 'proposal' | 'showsMatches'>,
-): Promise<Completed> {
+): Promise<CompletedMemberships> {
   const unchanged = { mutations, ruled: writeRuled([]) };
-  if (!mutations.some(mayChangeMemberships)) return unchanged;
+  if (!mutations.some(canChangeMemberships)) return unchanged;
   // Only a bulk change can delete a collection along with its rule. Otherwise the store refuses while the collection
   // has members.
   if (!bulk && mutations.some(deletesCollection)) return unchanged;
-  const list = await store.listCollections();
-  const before = indexCollections(list).collections;
+  const storedCollections = await store.listCollections();
+  const before = indexCollections(storedCollections).collections;
   const after = mutateCollections(mutations, before);
-  const reruled = new Map([...after].filter(([id, one]) => before.get(id)?.rule !== one?.rule));
-  const ruling = rulingOf(reruled.size === 0 ? list : sortedList(new Map([...before, ...reruled])));
-  if (bulk && reruled.size === 0 && !ruling.hasRules) return unchanged;
-  const matchedAt = reruled.size === 0 ? undefined : (await readChanges(store)).clock;
+  const changedRules = new Map(
+    [...after].filter(([id, collection]) => before.get(id)?.rule !== collection?.rule),
+  );
+  const ruleSet = rulingOf(
+    changedRules.size === 0 ? storedCollections : sortedList(new Map([...before, ...changedRules])),
+  );
+  if (bulk && changedRules.size === 0 && !ruleSet.hasRules) return unchanged;
+  const matchedAt = changedRules.size === 0 ? undefined : (await readChanges(store)).clock;
 
-  const { stored, written, factsOf } = await readNamed(store, mutations);
+  const { stored, written, factsOf } = await readMutatedMinions(store, mutations);
   const matches: NonNullable<Outcome['matches']>[number][] = [];
   const changes: ReturnType<typeof matchRules>[] = [];
   const match = (candidate: WithFacts) => {
-    const matched = matchRules(candidate, ruling);
+    const matched = matchRules(candidate, ruleSet);
     if (showsMatches)
       matches.push({ minion: matched.minion, held: matched.held, collections: matched.collections });
     if (isChange(matched)) changes.push(matched);
   };
   for (const [key, minion] of new Map([...stored, ...written]))
     if (minion !== undefined) match({ minion, facts: factsOf.get(key) });
-  for await (const candidate of readConcerned(store, showsMatches ? after : reruled))
+  for await (const candidate of readConcerned(store, showsMatches ? after : changedRules))
     if (!stored.has(keyOf(candidate.minion))) match(candidate);
   if (bulk) return { ...unchanged, matchedAt, ruled: writeRuled(changes) };
 
   const byRule = new Map(changes.map(({ minion, collections }) => [keyOf(minion), collections]));
-  const complete = (one: Mutation): Mutation => {
-    if (one.kind === 'minion.put') return { ...one, byRule: byRule.get(keyOf(one.record)) ?? one.byRule };
-    if (one.kind !== 'inventory.put') return one;
-    const key = keyOf(one.record);
-    return { ...one, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
+  const complete = (mutation: Mutation): Mutation => {
+    if (mutation.kind === 'minion.put')
+      return { ...mutation, byRule: byRule.get(keyOf(mutation.record)) ?? mutation.byRule };
+    if (mutation.kind !== 'inventory.put') return mutation;
+    const key = keyOf(mutation.record);
+    return { ...mutation, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
   const minions = [...written].map(([key, minion]): [string, MinionChange] => {
-    const [ruled, facts] = [byRule.get(key), factsOf.get(key)];
+    const [ruleCollections, facts] = [byRule.get(key), factsOf.get(key)];
     const { byRule: _, ...rest } = minion ?? {};
-    const joined = minion && ruled && { ...rest, ...joinMemberships(namedCollections(minion), ruled) };
+    const joined = minion &&
+      ruleCollections && { ...rest, ...joinMemberships(namedCollections(minion), ruleCollections) };
     return [key, { before: stored.get(key), after: (joined as MinionRecord | undefined) ?? minion, facts }];
   });
   const ruled = writeRuled(changes.filter(({ minion }) => !written.has(keyOf(minion))));
@@ -81,8 +87,11 @@ export async function completeMemberships(
 }
 
 /** Returns the minions that the mutations write, each with tick 0. Deleted minions map to undefined. */
-function afterWrite(mutations: readonly Mutation[], stored: ReadonlyMap<string, MinionRecord | undefined>) {
-  const records = mutations.flatMap((one) => (one.kind === 'minion.put' ? one.record : []));
+function computeWrittenMinions(
+  mutations: readonly Mutation[],
+  stored: ReadonlyMap<string, MinionRecord | undefined>,
+) {
+  const records = mutations.flatMap((mutation) => (mutation.kind === 'minion.put' ? mutation.record : []));
   const registrars = new Map(records.map((record) => [keyOf(record), record.registeredBy]));
   const written = new Map<string, MinionRecord | undefined>();
   for (const [key, minion] of mutateMinions(mutations, stored))
@@ -91,16 +100,21 @@ function afterWrite(mutations: readonly Mutation[], stored: ReadonlyMap<string, 
 }
 
 /** Reads the minions that the mutations name, and the facts that they will have. */
-async function readNamed(store: Store, mutations: readonly Mutation[]) {
-  const sent = new Map(
-    mutations.flatMap((one) => (one.kind === 'inventory.put' ? [[keyOf(one.record), one.record]] : [])),
+async function readMutatedMinions(store: Store, mutations: readonly Mutation[]) {
+  const inventories = new Map(
+    mutations.flatMap((mutation) =>
+      mutation.kind === 'inventory.put' ? [[keyOf(mutation.record), mutation.record]] : [],
+    ),
   );
-  const keys = new Set([...mutations.flatMap((one) => minionKeyOf(one) ?? []), ...sent.keys()]);
+  const keys = new Set([
+    ...mutations.flatMap((mutation) => minionKeyOf(mutation) ?? []),
+    ...inventories.keys(),
+  ]);
   const stored = (await readMinions(store, keys)) as Map<string, MinionRecord | undefined>;
-  const factsOf = new Map<string, InventoryFacts>();
-  for (const [key, { facts }] of sent) factsOf.set(key, decodeTree(zInventoryFacts, facts));
-  for await (const some of inPieces(keys.difference(sent)))
-    for (const [key, inventory] of await store.pickInventories(some))
-      if (inventory !== undefined) factsOf.set(key, decodeTree(zInventoryFacts, inventory.facts));
-  return { stored, written: afterWrite(mutations, stored), factsOf };
+  const factsByKey = new Map<string, InventoryFacts>();
+  for (const [key, { facts }] of inventories) factsByKey.set(key, decodeTree(zInventoryFacts, facts));
+  for await (const batch of inPieces(keys.difference(inventories)))
+    for (const [key, inventory] of await store.pickInventories(batch))
+      if (inventory !== undefined) factsByKey.set(key, decodeTree(zInventoryFacts, inventory.facts));
+  return { stored, written: computeWrittenMinions(mutations, stored), factsOf: factsByKey };
 }

@@ -12,16 +12,16 @@ export type PassParts = Parameters<typeof findSkipped>[0] & { store: EstateStore
 
 /** Returns the function that commits the attempts of one change, for which the hooks run only once. */
 export function startPass(
-  parts: PassParts,
+  deps: PassParts,
   gate: Gate,
 ): (change: Change, outcome: Outcome) => Promise<Written> {
   let haveHooksRun = false;
   return (change, outcome) => {
     const { door, actor, bulk, proposal } = change;
-    const write = async (clearance: Clearance, also?: Write) => {
+    const write = async (clearance: Clearance, extraWrite?: Write) => {
       if (!clearance.isTrial && !haveHooksRun)
-        haveHooksRun = await askHooks(parts, change, outcome, clearance);
-      return await commit(parts.store, change, outcome, clearance, also);
+        haveHooksRun = await runDeletionHooks(deps, change, outcome, clearance);
+      return await commit(deps.store, change, outcome, clearance, extraWrite);
     };
     if (DOORS[door].isAutomatic) return write({ isAutomatic: true });
     if (proposal !== undefined) return write({ passes: proposal.passes ?? [] }, proposal.ending);
@@ -29,7 +29,7 @@ export function startPass(
     const { mutations, events, isForced, records } = outcome;
     const offer =
       bulk?.offer ?? (() => ({ content: { mutations, events, door, isForced }, records, more: 0 }));
-    return gate({ actor, offer, findSkipped: () => findSkipped(parts, change, outcome), commit: write });
+    return gate({ actor, offer, findSkipped: () => findSkipped(deps, change, outcome), commit: write });
   };
 }
 
@@ -42,7 +42,7 @@ export function tryOut(store: EstateStore, change: Change, outcome: Outcome, cle
  * A hook may drain a host, so run hooks only for a deletion that would otherwise succeed. A move is not a deletion.
  * @returns whether the hooks have run
  */
-async function askHooks(
+async function runDeletionHooks(
   { store, lifecycle }: PassParts,
   change: Change,
   outcome: Outcome,

@@ -11,13 +11,15 @@ export async function completeDeletions(
   store: Store,
   mutations: readonly Mutation[],
 ): Promise<readonly Mutation[]> {
-  const minion = mutations.find((one) => one.kind === 'minion.delete');
+  const minion = mutations.find((mutation) => mutation.kind === 'minion.delete');
   if (minion === undefined) return mutations;
   // A move reports its deleted pillars before its moved ones.
-  const at = mutations.findIndex((one) => one === minion || pidOf(one) !== undefined);
-  const taken = new Set(mutations.map(pidOf));
-  const left = (await readOwnPillars(store, minion)).filter((one) => isGenerated(one) && !taken.has(one.pid));
-  return mutations.toSpliced(at, 0, ...left.map(deletionOf));
+  const index = mutations.findIndex((mutation) => mutation === minion || pidOf(mutation) !== undefined);
+  const mutatedPids = new Set(mutations.map(pidOf));
+  const leftovers = (await readOwnPillars(store, minion)).filter(
+    (pillar) => isGenerated(pillar) && !mutatedPids.has(pillar.pid),
+  );
+  return mutations.toSpliced(index, 0, ...leftovers.map(deletionOf));
 }
 
 /** Deletes whichever version is current, because the generator may renew a value at any time. */

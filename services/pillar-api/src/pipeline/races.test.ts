@@ -19,16 +19,16 @@ import { createSchemas } from '../schemas/schemas.ts';
 import { createEstate } from './submit.ts';
 
 const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
-const owned = new AsyncDisposableStack();
-owned.use(schemas);
-after(() => owned.disposeAsync());
+const resources = new AsyncDisposableStack();
+resources.use(schemas);
+after(() => resources.disposeAsync());
 // Each store starts a thread, so the tests share one and empty it between tests.
-const real = owned.use(
-  await openSqliteStore({ path: `${owned.use(await tempDir('races')).path}/estate.sqlite` }),
+const realStore = resources.use(
+  await openSqliteStore({ path: `${resources.use(await tempDir('races')).path}/estate.sqlite` }),
 );
 
-const through = (door: Door, ...mutations: Mutation[]): Change => ({
-  door,
+const buildChange = (entryPoint: Door, ...mutations: Mutation[]): Change => ({
+  door: entryPoint,
   actor: actorNamed('ann'),
   mutations,
 });
@@ -48,13 +48,13 @@ function create(scope: string, name: string, plain: unknown): Change {
     : fromPlain(plain);
   const record = { pid: `${scope}/${name}`, ...target, name, value, isSecret };
   pids.add(record.pid);
-  return through('pillar', { kind: 'pillar.create', record });
+  return buildChange('pillar', { kind: 'pillar.create', record });
 }
 
-const remove = (pid: string) => through('pillar', { kind: 'pillar.delete', pid, expectTick: undefined });
+const remove = (pid: string) => buildChange('pillar', { kind: 'pillar.delete', pid, expectTick: undefined });
 
-function putMinion(door: Door, id: string, collections: string[], expect?: 'absent'): Change {
-  return through(door, {
+function putMinion(entryPoint: Door, id: string, collections: string[], expect?: 'absent'): Change {
+  return buildChange(entryPoint, {
     kind: 'minion.put',
     expect,
     record: { master: 'm', id, collections, registeredBy: 'ann' },
@@ -64,7 +64,7 @@ function putMinion(door: Door, id: string, collections: string[], expect?: 'abse
 function requireInteger(name: string, collectionId?: string): Change {
   const record = draftSchema({ collectionId, name }, { schema: fromPlain({ type: 'integer' }) });
   schemaIds.add(record.id);
-  return through('schema', { kind: 'schema.put', expect: 'absent', record });
+  return buildChange('schema', { kind: 'schema.put', expect: 'absent', record });
 }
 
 /**
@@ -76,10 +76,10 @@ async function openEstate(...changes: Change[]) {
   const store = new Proxy({} as EstateStore, {
     get: (_, name: keyof EstateStore) => {
       calls.push(String(name));
-      return real[name];
+      return realStore[name];
     },
   });
-  const unused = {
+  const stubs = {
     kms: { listAuthorities: async () => [] },
     lifecycle,
     checkSyntax: async () => {},
@@ -87,7 +87,7 @@ async function openEstate(...changes: Change[]) {
     onUnsettled() {},
   };
   const estate = createEstate({
-    ...(unused as unknown as Parameters<typeof createEstate>[0]),
+    ...(stubs as unknown as Parameters<typeof createEstate>[0]),
     store,
     schemas,
     references: createReferenceCache(store),
@@ -96,7 +96,7 @@ async function openEstate(...changes: Change[]) {
   });
   const master = { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
   await estate.write({ by: 'ann', mutations: [{ kind: 'reviews.switch', isOn: true }] });
-  const fleet = through(
+  const fleet = buildChange(
     'automatic',
     { kind: 'master.put', expect: 'absent', record: master },
     {
@@ -111,13 +111,14 @@ async function openEstate(...changes: Change[]) {
 }
 
 async function emptyStore(): Promise<void> {
-  const write = (one: Mutation) => real.write({ by: 'ann', atMs: Date.now(), events: [], mutations: [one] });
+  const write = (mutation: Mutation) =>
+    realStore.write({ by: 'ann', atMs: Date.now(), events: [], mutations: [mutation] });
   for (const pid of pids)
-    if (await real.getVersion(pid)) await write({ kind: 'pillar.purge', pid, expectTick: undefined });
+    if (await realStore.getVersion(pid)) await write({ kind: 'pillar.purge', pid, expectTick: undefined });
   const page = { after: undefined, limit: 100 };
   for (const id of schemaIds)
-    if (await real.getSchema(id)) await write({ kind: 'schema.delete', id, expect: undefined });
-  for (const { master, id } of (await real.listMinions({}, page)).rows)
+    if (await realStore.getSchema(id)) await write({ kind: 'schema.delete', id, expect: undefined });
+  for (const { master, id } of (await realStore.listMinions({}, page)).rows)
     await write({ kind: 'minion.delete', master, id, expect: undefined });
   await write({ kind: 'collection.delete', id: 'web', expect: undefined });
   await write({ kind: 'master.delete', id: 'm', expect: undefined });
@@ -126,7 +127,7 @@ async function emptyStore(): Promise<void> {
 const refTo = (path: string) => ({ host: { '!ref': path } });
 const DB = create('base', 'db', { host: 'db-1' });
 
-const RIVALS: Record<string, { given: Change[]; rivals: [Change, Change]; reason: string }> = {
+const RACE_CASES: Record<string, { given: Change[]; rivals: [Change, Change]; reason: string }> = {
   'a new reference, and the deletion of its target': {
     given: [DB],
     rivals: [create('base', 'app', refTo('db:host')), remove('base/db')],
@@ -173,14 +174,14 @@ const RIVALS: Record<string, { given: Change[]; rivals: [Change, Change]; reason
   },
 };
 
-for (const [title, { given, rivals, reason }] of Object.entries(RIVALS)) {
+for (const [title, { given, rivals, reason }] of Object.entries(RACE_CASES)) {
   test(`${title}: both pass their check, and the second to commit is refused`, async () => {
     for (const [first, second] of [rivals, [rivals[1], rivals[0]]] as const) {
       await using estate = await openEstate(...given);
-      const [ofFirst, ofSecond] = [await estate.preview(first), await estate.preview(second)];
-      assert.deepEqual([ofFirst.faults, ofSecond.faults], [[], []]);
-      await estate.submit({ ...first, previewed: ofFirst });
-      await assert.rejects(estate.submit({ ...second, previewed: ofSecond }), { reason });
+      const [firstOutcome, secondOutcome] = [await estate.preview(first), await estate.preview(second)];
+      assert.deepEqual([firstOutcome.faults, secondOutcome.faults], [[], []]);
+      await estate.submit({ ...first, previewed: firstOutcome });
+      await assert.rejects(estate.submit({ ...second, previewed: secondOutcome }), { reason });
     }
   });
 }
@@ -191,7 +192,7 @@ test('an import that races with a new schema is rechecked without being staged a
     const { mutations } = create('a', name, value);
     const stage = estate.openStage();
     await stage.add(mutations);
-    const change = { ...through('import', ...mutations), bulk: { stage, audited: [] } };
+    const change = { ...buildChange('import', ...mutations), bulk: { stage, audited: [] } };
     const outcome = await estate.preview(change);
     await estate.submit(requireInteger(name));
     await estate.submit({ ...change, previewed: outcome });
@@ -213,10 +214,12 @@ test('an import that changes a rule recomputes its members if one of them has ch
   } as const;
   const stage = estate.openStage();
   await stage.add([put]);
-  const change = { ...through('import', put), bulk: { stage, audited: [] } };
+  const change = { ...buildChange('import', put), bulk: { stage, audited: [] } };
   const previewed = await estate.preview(change);
   await estate.submit(putMinion('membership', 'a', []));
-  await estate.submit(through('minion', { kind: 'minion.delete', master: 'm', id: 'b', expect: undefined }));
+  await estate.submit(
+    buildChange('minion', { kind: 'minion.delete', master: 'm', id: 'b', expect: undefined }),
+  );
   const { clock } = await estate.submit({ ...change, previewed });
   const member = await estate.store.getMinion('m', 'a');
   assert.deepEqual([member?.byRule, member?.tick], [['web'], clock.tick]);
@@ -225,13 +228,13 @@ test('an import that changes a rule recomputes its members if one of them has ch
 test('a new rule also matches the minions that registered or reported while it was checked', async () => {
   await using estate = await openEstate();
   const report = (id: string) =>
-    through('inventory', {
+    buildChange('inventory', {
       kind: 'inventory.put',
       expect: 'absent',
       record: { master: 'm', id, facts: fromPlain({ os: { name: 'Debian' } }) },
     });
   const rule = JSON.stringify({ field: 'os.name', op: 'eq', value: 'Debian' });
-  const change = through('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
+  const change = buildChange('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
   const previewed = await estate.preview(change);
   for (const rival of [report('a'), report('c'), putMinion('automatic', 'c', [], 'absent')])
     await estate.submit(rival);
@@ -242,9 +245,9 @@ test('a new rule also matches the minions that registered or reported while it w
 
 test('an apply announces rule-based members before deleted collections and pillars', async (t) => {
   await using estate = await openEstate();
-  const applyImport = t.mock.method(real, 'applyImport');
+  const applyImport = t.mock.method(realStore, 'applyImport');
   const rule = JSON.stringify({ field: 'minion_id', op: 'eq', value: 'a' });
-  const change = through('git', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
+  const change = buildChange('git', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
   const types = ['collection.updated', 'collection.deleted', 'estate.imported'] as const;
   const events = types.map((type) => ({ type, subject: '/', data: null }));
   await estate.submit({ ...change, events, bulk: { audited: [] } });
@@ -258,7 +261,7 @@ test('a change is rebuilt if its record has changed, but not if building it fail
   await using estate = await openEstate(create('base', 'count', 0));
   const increment = async () => {
     const { pid, tick, value } = (await estate.store.getPillar('base/count')) ?? assert.fail();
-    return through('pillar', {
+    return buildChange('pillar', {
       kind: 'pillar.update',
       pid,
       expectTick: tick,
@@ -278,13 +281,13 @@ test('the deletion hooks run once, even if they write a pillar and the change st
   const hooks = t.mock.method(lifecycle, 'beforeDeletion', async () => {
     await estate.submit(create('base', `drained-${hooks.mock.callCount()}`, true));
   });
-  const principal = { sub: 'ann', ...rightsOf({ roles: ['editor'], scopedRoles: [] }, real) };
+  const principal = { sub: 'ann', ...rightsOf({ roles: ['editor'], scopedRoles: [] }, realStore) };
   const request = { principal } as NonNullable<Change['actor']['request']>;
   await estate.submit(async () => {
-    const since = (await readChanges(real)).clock.tick;
+    const since = (await readChanges(realStore)).clock.tick;
     const ending = { mutations: [{ kind: 'scope.requireUnchanged', pillarenv: 'base', since }] } as const;
     return {
-      ...through('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
+      ...buildChange('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
       actor: { ...actorNamed('ann'), request },
       events: [{ type: 'minion.deleted', subject: '/masters/m/minions/a', data: null }],
       proposal: { ending },
@@ -296,7 +299,7 @@ test('the deletion hooks run once, even if they write a pillar and the change st
 
 test('deleting a minion that another write has just deleted finds nothing', async () => {
   await using estate = await openEstate();
-  const deletion = through('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined });
+  const deletion = buildChange('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined });
   await estate.submit(deletion);
   await assert.rejects(estate.submit(deletion), { code: 'not_found' });
 });
@@ -314,16 +317,16 @@ test('a minion that already has too many recipes can be renamed', async () => {
   await assert.rejects(estate.submit(putMinion('membership', 'b', ['web'])), /1,?001 recipes/u);
   const { mutations } = putMinion('minion', 'c', ['web'], 'absent');
   await estate.submit(
-    through('minion', ...mutations, { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
+    buildChange('minion', ...mutations, { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
   );
 });
 
 test('registrations and writes to other names or minions never force a recheck', async () => {
   await using estate = await openEstate(requireInteger('port'));
-  const [shared, own] = [create('base', 'port', 80), create('a', 'port', 81)];
+  const [sharedChange, minionChange] = [create('base', 'port', 80), create('a', 'port', 81)];
   const cases = [
-    [shared, putMinion('automatic', 'c', ['web'], 'absent'), create('base', 'motd', 'Hello')],
-    [own, create('b', 'port', 82), putMinion('membership', 'b', ['web'])],
+    [sharedChange, putMinion('automatic', 'c', ['web'], 'absent'), create('base', 'motd', 'Hello')],
+    [minionChange, create('b', 'port', 82), putMinion('membership', 'b', ['web'])],
   ] as const;
   for (const [change, ...others] of cases) {
     const outcome = await estate.preview(change);
@@ -344,7 +347,7 @@ test('a plain write does not read the clock', async () => {
 test('many valid but conflicting changes take turns, and all succeed', async () => {
   await using estate = await openEstate(DB);
   const changes = Array.from({ length: 30 }, (_, i) =>
-    through('pillar', {
+    buildChange('pillar', {
       kind: 'pillar.update',
       pid: 'base/db',
       expectTick: undefined,
@@ -356,14 +359,17 @@ test('many valid but conflicting changes take turns, and all succeed', async () 
   await Promise.all(changes.map((change) => estate.submit(change)));
 });
 
-function tell(id: string, grains: object, expect?: 'absent'): Change {
+function sendGrains(id: string, grains: object, expect?: 'absent'): Change {
   const record = { master: 'm', id, facts: fromPlain({ properties: { grains } }) };
-  return through('inventory', { kind: 'inventory.put', expect, record });
+  return buildChange('inventory', { kind: 'inventory.put', expect, record });
 }
 
-const SITE = [tell('a', { site: 'fra' }, 'absent'), create('base', 'lb', refTo('colonnade:grains:site'))];
-const refreshes = ({ mutations, events }: Outcome) => ({
-  isHarmless: mutations.every((one) => one.kind === 'inventory.put' && one.isHarmless),
+const SITE = [
+  sendGrains('a', { site: 'fra' }, 'absent'),
+  create('base', 'lb', refTo('colonnade:grains:site')),
+];
+const summarizeRefresh = ({ mutations, events }: Outcome) => ({
+  isHarmless: mutations.every((mutation) => mutation.kind === 'inventory.put' && mutation.isHarmless),
   events: events.map(({ type }) => type),
 });
 const [CHANGED, UNCHANGED] = [
@@ -373,26 +379,29 @@ const [CHANGED, UNCHANGED] = [
 
 test('a grain counts as changed if any scope that the minion can ask for refers to it', async () => {
   await using estate = await openEstate(
-    tell('b', { site: 'fra' }, 'absent'),
+    sendGrains('b', { site: 'fra' }, 'absent'),
     ...SITE,
     create('web', 'lb', 'fixed'),
     create('b', 'rack', refTo('colonnade:grains:site')),
     putMinion('automatic', 'a', ['web']),
   );
   // The collection overrides the reference, but not for `pillarenv=base`.
-  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'ams' }))), CHANGED);
-  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'fra', cpus: 4 }))), UNCHANGED);
+  assert.deepEqual(summarizeRefresh(await estate.preview(sendGrains('a', { site: 'ams' }))), CHANGED);
+  assert.deepEqual(
+    summarizeRefresh(await estate.preview(sendGrains('a', { site: 'fra', cpus: 4 }))),
+    UNCHANGED,
+  );
   await estate.submit(remove('base/lb'));
-  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'ams' }))), UNCHANGED);
-  assert.deepEqual(refreshes(await estate.preview(tell('b', {}))), CHANGED);
+  assert.deepEqual(summarizeRefresh(await estate.preview(sendGrains('a', { site: 'ams' }))), UNCHANGED);
+  assert.deepEqual(summarizeRefresh(await estate.preview(sendGrains('b', {}))), CHANGED);
 });
 
 test('an inventory with an unchanged grain is rechecked if another inventory has just changed that grain', async () => {
-  await using estate = await openEstate(tell('b', { site: 'fra' }, 'absent'), ...SITE);
-  const repeated = tell('a', { site: 'fra' });
+  await using estate = await openEstate(sendGrains('b', { site: 'fra' }, 'absent'), ...SITE);
+  const repeated = sendGrains('a', { site: 'fra' });
   const checked = await estate.preview(repeated);
-  assert.deepEqual(refreshes(checked), UNCHANGED);
-  await estate.submit(tell('a', { site: 'ams' }));
+  assert.deepEqual(summarizeRefresh(checked), UNCHANGED);
+  await estate.submit(sendGrains('a', { site: 'ams' }));
   await assert.rejects(estate.submit({ ...repeated, proposal: {}, previewed: checked }), { reason: 'raced' });
 });
 
@@ -401,11 +410,11 @@ test('an inventory cannot overlap with an approved rule and steer it to a protec
   const record = { id: 'all', approvers: ['lead'], approvals: 1 };
   const protection = { ...record, trusted: [], onCall: [], tokens: [] };
   const { clock } = await estate.submit(
-    through('automatic', { kind: 'protection.put', expect: 'absent', record: protection }),
+    buildChange('automatic', { kind: 'protection.put', expect: 'absent', record: protection }),
   );
   const report = (name: string, expect?: 'absent') => {
     const facts = fromPlain({ os: { name } });
-    return through('inventory', {
+    return buildChange('inventory', {
       kind: 'inventory.put',
       expect,
       record: { master: 'm', id: 'a', facts },
@@ -413,7 +422,7 @@ test('an inventory cannot overlap with an approved rule and steer it to a protec
   };
   const rule = JSON.stringify({ field: 'os.name', op: 'eq', value: 'Canary' });
   const approved = {
-    ...through('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule }),
+    ...buildChange('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule }),
     proposal: { passes: [{ id: 'all', tick: clock.tick }] },
   };
   const check = async (change: Change) => ({ ...change, previewed: await estate.preview(change) });
@@ -430,6 +439,8 @@ test('an inventory cannot overlap with an approved rule and steer it to a protec
     await assert.rejects(estate.submit(late), HeldError);
     assert.deepEqual((await estate.store.getMinion('m', 'a'))?.collections, []);
   } finally {
-    await estate.submit(through('automatic', { kind: 'protection.delete', id: 'all', expect: clock.tick }));
+    await estate.submit(
+      buildChange('automatic', { kind: 'protection.delete', id: 'all', expect: clock.tick }),
+    );
   }
 });

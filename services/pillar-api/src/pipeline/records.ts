@@ -30,7 +30,7 @@ import { keyOf } from '../minions/reach.ts';
 type Store = Estate['store'];
 
 /** Records that have already been read. `pillars` is keyed by pid and replaces the store, and `minions` by `master/id`. */
-type Read = Pick<Change, 'known'> & {
+type PreloadedRecords = Pick<Change, 'known'> & {
   pillars?: ReadonlyMap<string, PillarRecord | undefined>;
   minions?: ReadonlyMap<string, MinionChange> | undefined;
 };
@@ -50,25 +50,33 @@ const GETTERS = {
 export async function compareRecords(
   store: Store,
   mutations: readonly Mutation[],
-  { known = [], minions = new Map(), ...read }: Read = {},
+  { known = [], minions = new Map(), ...preloaded }: PreloadedRecords = {},
 ): Promise<RecordChange[]> {
   const pillars =
-    read.pillars ??
+    preloaded.pillars ??
     (await readStored(
       store,
       mutations,
-      known.filter((one) => 'pid' in one),
+      known.filter((record) => 'pid' in record),
     ));
-  const inventories = new Map(known.filter((one) => 'facts' in one).map((one) => [keyOf(one), one]));
-  const unread = (kind: string, has: ReadonlyMap<string, unknown>) =>
+  const inventories = new Map(
+    known.filter((record) => 'facts' in record).map((inventory) => [keyOf(inventory), inventory]),
+  );
+  const listUnreadKeys = (kind: string, loaded: ReadonlyMap<string, unknown>) =>
     mutations
-      .filter((one) => one.kind.startsWith(kind) && one.kind !== 'minion.ruled' && !isNew(one))
-      .map((one) => keyOf(nameOf(one) as MinionRecord))
-      .filter((key) => !has.has(key));
-  const [minionKeys, inventoryKeys] = [unread('minion.', minions), unread('inventory.', inventories)];
+      .filter(
+        (mutation) => mutation.kind.startsWith(kind) && mutation.kind !== 'minion.ruled' && !isNew(mutation),
+      )
+      .map((mutation) => keyOf(getRecordRef(mutation) as MinionRecord))
+      .filter((key) => !loaded.has(key));
+  const [minionKeys, inventoryKeys] = [
+    listUnreadKeys('minion.', minions),
+    listUnreadKeys('inventory.', inventories),
+  ];
   const storedMinions = await readMinions(store, minionKeys);
   for await (const keys of inPieces(inventoryKeys))
-    for (const [key, one] of await store.pickInventories(keys)) if (one) inventories.set(key, one);
+    for (const [key, inventory] of await store.pickInventories(keys))
+      if (inventory) inventories.set(key, inventory);
 
   async function readBefore({ kind, id, master = '' }: RecordChange): Promise<StoredRecord | undefined> {
     if (kind === 'pillar') return pillars.get(id);
@@ -78,11 +86,11 @@ export async function compareRecords(
   }
 
   const records: RecordChange[] = [];
-  for (const one of mutations) {
-    const asNew = compareRecord(one, undefined);
+  for (const mutation of mutations) {
+    const asNew = compareRecord(mutation, undefined);
     if (asNew === undefined) continue;
-    const completed = asNew.kind === 'minion' && minions.get(keyOf(nameOf(one) as MinionRecord));
-    const record = isNew(one) ? asNew : compareRecord(one, await readBefore(asNew));
+    const completed = asNew.kind === 'minion' && minions.get(keyOf(getRecordRef(mutation) as MinionRecord));
+    const record = isNew(mutation) ? asNew : compareRecord(mutation, await readBefore(asNew));
     records.push({ ...record, ...completed } as RecordChange);
   }
   return records;
@@ -92,9 +100,12 @@ export async function compareRecords(
  * The switch is exhaustive, so a new kind of mutation doesn't compile until it is listed here.
  * @param stored the record that the mutation replaces, which must be of the same kind
  */
-export function compareRecord(one: Mutation, stored: StoredRecord | undefined): RecordChange | undefined {
-  const named = nameOf(one);
-  switch (one.kind) {
+export function compareRecord(
+  mutation: Mutation,
+  stored: StoredRecord | undefined,
+): RecordChange | undefined {
+  const ref = getRecordRef(mutation);
+  switch (mutation.kind) {
     case 'pillar.create':
     case 'pillar.update':
     case 'pillar.move':
@@ -102,35 +113,51 @@ export function compareRecord(one: Mutation, stored: StoredRecord | undefined): 
     case 'pillar.delete':
     case 'pillar.purge': {
       const before = stored as PillarRecord | undefined;
-      const how = { isRestored: one.kind === 'pillar.restore', isPurged: one.kind === 'pillar.purge' };
-      const after = pillarAfter(one, before);
-      const purgesHistory = 'purgesHistory' in one && one.purgesHistory;
-      return { kind: 'pillar', ...named, before, after, ...how, purgesHistory, deferred: deferredOf(one) };
+      const flags = {
+        isRestored: mutation.kind === 'pillar.restore',
+        isPurged: mutation.kind === 'pillar.purge',
+      };
+      const after = pillarAfter(mutation, before);
+      const purgesHistory = 'purgesHistory' in mutation && mutation.purgesHistory;
+      return {
+        kind: 'pillar',
+        ...ref,
+        before,
+        after,
+        ...flags,
+        purgesHistory,
+        deferred: deferredOf(mutation),
+      };
     }
     case 'pillar.purgeHistory':
-      return { kind: 'history', id: one.pid, before: undefined, after: undefined };
+      return { kind: 'history', id: mutation.pid, before: undefined, after: undefined };
     case 'minion.put': {
       const before = stored as MinionRecord | undefined;
       return {
         kind: 'minion',
-        ...named,
+        ...ref,
         before,
-        after: { ...one.record, ...minionAfter(one, before), tick: 0 },
+        after: { ...mutation.record, ...minionAfter(mutation, before), tick: 0 },
       };
     }
     case 'collection.put':
     case 'collection.rule':
     case 'collection.delete': {
       const before = stored as CollectionRecord | undefined;
-      const isRule = one.kind === 'collection.rule';
-      return { kind: 'collection', ...named, before, after: collectionAfter(one, before), isRule };
+      const isRule = mutation.kind === 'collection.rule';
+      return { kind: 'collection', ...ref, before, after: collectionAfter(mutation, before), isRule };
     }
     case 'task.setState': {
       const before = stored as TaskRecord | undefined;
-      return { kind: 'task', ...named, before, after: before && { ...before, state: one.state } };
+      return { kind: 'task', ...ref, before, after: before && { ...before, state: mutation.state } };
     }
     case 'authority.rotate':
-      return { kind: 'authority', ...named, before: { step: one.step }, after: { step: one.step + 1 } };
+      return {
+        kind: 'authority',
+        ...ref,
+        before: { step: mutation.step },
+        after: { step: mutation.step + 1 },
+      };
     case 'minion.ruled':
     case 'repository.applied':
     case 'scope.requireUnchanged':
@@ -138,16 +165,16 @@ export function compareRecord(one: Mutation, stored: StoredRecord | undefined): 
       return undefined;
     default: {
       // The rest put or delete a whole record.
-      one.kind satisfies
+      mutation.kind satisfies
         | Bookkeeping['kind']
         | `${keyof typeof GETTERS | 'minion' | 'inventory'}.${'put' | 'create' | 'copy' | 'delete'}`;
-      const [kind = ''] = one.kind.split('.');
+      const [kind = ''] = mutation.kind.split('.');
       if (!(kind in GETTERS) && kind !== 'minion' && kind !== 'inventory') return undefined;
       return {
         kind,
-        ...named,
+        ...ref,
         before: stored,
-        after: 'record' in one ? one.record : undefined,
+        after: 'record' in mutation ? mutation.record : undefined,
       } as RecordChange;
     }
   }
@@ -163,7 +190,7 @@ export function movesMinions(records: readonly RecordChange[]): boolean {
   return records.some(({ kind }) => kind === 'minion' || kind === 'collection' || kind === 'master');
 }
 
-function nameOf(mutation: Mutation): Pick<RecordChange, 'id' | 'master'> {
+function getRecordRef(mutation: Mutation): Pick<RecordChange, 'id' | 'master'> {
   const { id = '', master } = ('record' in mutation ? mutation.record : mutation) as Partial<MinionRecord>;
   return { id: writtenPidOf(mutation) ?? id, master };
 }

@@ -19,13 +19,15 @@ export async function readRuleBasis(
       ? basisOfRule(await clock.read())
       : undefined;
   // Through any other door, a protection holds every inventory of its minions.
-  const sent = DOORS[door].passesHarmless ? mutations.find((one) => one.kind === 'inventory.put') : undefined;
-  if (sent === undefined || (await store.listProtections()).length === 0) return undefined;
-  const { master, id, facts } = sent.record;
-  const now = await clock.read();
+  const inventoryPut = DOORS[door].passesHarmless
+    ? mutations.find((mutation) => mutation.kind === 'inventory.put')
+    : undefined;
+  if (inventoryPut === undefined || (await store.listProtections()).length === 0) return undefined;
+  const { master, id, facts } = inventoryPut.record;
+  const currentClock = await clock.read();
   const stored = await store.getInventory(master, id);
   return basisOfInventory(
-    now,
+    currentClock,
     minionEnv(id, master),
     stored === undefined || !valuesEqual(stored.facts, facts),
   );

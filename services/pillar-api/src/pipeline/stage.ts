@@ -9,10 +9,10 @@ export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>
   return {
     id,
     async add(mutations) {
-      const some = mutations.filter((one) => !deletesCollection(one)) as ImportChange[];
-      for (let at = 0; at < some.length; at += LIMITS.importStageRows)
-        await store.stageImport(id, some.slice(at, at + LIMITS.importStageRows));
-      count += some.length;
+      const changes = mutations.filter((mutation) => !deletesCollection(mutation)) as ImportChange[];
+      for (let offset = 0; offset < changes.length; offset += LIMITS.importStageRows)
+        await store.stageImport(id, changes.slice(offset, offset + LIMITS.importStageRows));
+      count += changes.length;
     },
     count: () => count,
     drop: () => store.dropImport(id).catch(() => undefined),

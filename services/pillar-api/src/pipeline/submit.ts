@@ -13,7 +13,7 @@ import { type PassParts, startPass, tryOut } from './pass.ts';
 import { openStage } from './stage.ts';
 import { createTurns } from './turns.ts';
 
-type Parts = Omit<PassParts & AnnounceParts, 'clock'> & {
+type Deps = Omit<PassParts & AnnounceParts, 'clock'> & {
   createGate(estate: Pick<Estate, 'store' | 'write'>): Gate;
   /** Describes a write for a caller who asked. It runs before the commit, because it compares both states. */
   describeWrite(change: Change, outcome: Outcome): Promise<WriteOutcome | undefined>;
@@ -21,46 +21,46 @@ type Parts = Omit<PassParts & AnnounceParts, 'clock'> & {
   maxMutations: number;
 };
 
-export function createEstate(given: Parts): Estate {
-  const { store } = given;
-  const parts = { ...given, clock: createKnownClock(store), turns: createTurns() };
+export function createEstate(baseDeps: Deps): Estate {
+  const { store } = baseDeps;
+  const deps = { ...baseDeps, clock: createKnownClock(store), turns: createTurns() };
 
-  const submit: Estate['submit'] = async (wanted) => {
-    using attempts = startAttempts(parts, wanted);
-    const passAndCommit = startPass(parts, gate);
-    let described: WriteOutcome | undefined;
+  const submit: Estate['submit'] = async (changeSource) => {
+    using attempts = startAttempts(deps, changeSource);
+    const gatedCommit = startPass(deps, gate);
+    let writeOutcome: WriteOutcome | undefined;
     for (;;) {
       const { change, isRepeat } = await attempts.next();
 
       // Complete the change, compare its records and the minions, and run the checks in checks/list.ts.
-      const outcome = await evaluate(parts, change, isRepeat);
+      const outcome = await evaluate(deps, change, isRepeat);
       requirePassed(outcome);
-      if (change.actor.onOutcome && !isRepeat) described = await parts.describeWrite(change, outcome);
+      if (change.actor.onOutcome && !isRepeat) writeOutcome = await deps.describeWrite(change, outcome);
 
       // Get past the protections, ask the hooks, and commit. Start over if another write got in first.
-      const written = await attempts.commit(change, outcome, passAndCommit);
-      if (written === undefined) continue;
+      const result = await attempts.commit(change, outcome, gatedCommit);
+      if (result === undefined) continue;
 
       // Tell the caller, the jobs and the audit log.
-      if (described !== undefined && !written.replayed) change.actor.onOutcome?.(described);
-      await announce(parts, estate, change, outcome);
-      return { ...written, warnings: outcome.warnings.map(({ detail }) => detail) };
+      if (writeOutcome !== undefined && !result.replayed) change.actor.onOutcome?.(writeOutcome);
+      await announce(deps, estate, change, outcome);
+      return { ...result, warnings: outcome.warnings.map(({ detail }) => detail) };
     }
   };
 
   async function preview(change: Change): Promise<Outcome> {
-    const checked = await checkRecords(parts, change);
+    const checked = await checkRecords(deps, change);
     change.onRecords?.(checked);
     // Only the store can tell whether the records that a proposal touches have changed since it was made.
-    const tried = change.proposal && (await findHeld(change, checked));
-    const outcome = await checkMinions(parts, change, checked);
-    if (tried !== undefined) return { ...outcome, held: tried };
+    const trialHolds = change.proposal && (await findHoldingProtections(change, checked));
+    const outcome = await checkMinions(deps, change, checked);
+    if (trialHolds !== undefined) return { ...outcome, held: trialHolds };
     if (!change.showsEffects && !change.showsMatches) return outcome;
     const { held, faults } = await predictHolds(store, withRuled(outcome).records);
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
-  async function findHeld(change: Change, outcome: Outcome): Promise<Outcome['held']> {
+  async function findHoldingProtections(change: Change, outcome: Outcome): Promise<Outcome['held']> {
     const { protections } = await tryOut(store, change, outcome, {});
     return (await store.listProtections()).filter(({ id }) => protections.includes(id));
   }
@@ -73,17 +73,17 @@ export function createEstate(given: Parts): Estate {
       const stage = openStage(store);
       return {
         ...stage,
-        add: (some, records = []) => parts.checkSyntax(records).then(() => stage.add(some)),
+        add: (mutations, records = []) => deps.checkSyntax(records).then(() => stage.add(mutations)),
       };
     },
-    checkRecord: (asked, record) => checkRecord(parts, asked, record),
-    incarnation: async () => (await parts.clock.read()).incarnation,
+    checkRecord: (context, record) => checkRecord(deps, context, record),
+    incarnation: async () => (await deps.clock.read()).incarnation,
     async write({ by, mutations, events = [] }) {
-      const written = await writeBatch(store, { by, mutations, events });
-      parts.onWritten(mutations, false);
-      return written;
+      const result = await writeBatch(store, { by, mutations, events });
+      deps.onWritten(mutations, false);
+      return result;
     },
   };
-  const gate = parts.createGate(estate);
+  const gate = deps.createGate(estate);
   return estate;
 }

@@ -13,20 +13,20 @@ export type Turns = {
 };
 
 export function createTurns(): Turns {
-  const turns = new Set<{ basis: Basis; ended: Promise<void> }>();
+  const locks = new Set<{ basis: Basis; ended: Promise<void> }>();
   const waitFor = async (conflicts: (other: Basis) => boolean) => {
-    await Promise.all([...turns].filter((turn) => conflicts(turn.basis)).map(({ ended }) => ended));
+    await Promise.all([...locks].filter((lock) => conflicts(lock.basis)).map(({ ended }) => ended));
   };
   return {
     async take(basis) {
       const earlier = waitFor((other) => outdates(basis, other) || outdates(other, basis));
-      const { promise: ended, resolve } = Promise.withResolvers<void>();
-      const turn = { basis, ended };
-      turns.add(turn);
+      const { promise: released, resolve } = Promise.withResolvers<void>();
+      const lock = { basis, ended: released };
+      locks.add(lock);
       await earlier;
       return {
         [Symbol.dispose]() {
-          turns.delete(turn);
+          locks.delete(lock);
           resolve();
         },
       };

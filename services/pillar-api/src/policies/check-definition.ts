@@ -20,20 +20,20 @@ export async function checkDefinition(
   { store, schemas, caller }: Deps,
   { name, value, isSecret }: { name: string; value: Value; isSecret: boolean },
 ): Promise<void> {
-  if (isSecret) return refuseSecretDefinition(name);
-  const found = readDefinition(name, value);
-  if (typeof found === 'string') throw refuse('value', `not a valid ${kindOf(name)}: ${found}`);
-  if (found?.kind === 'technique' && found.parameters !== undefined) {
-    await schemas.check(caller, found.parameters);
+  if (isSecret) return rejectIfDefinition(name);
+  const definition = readDefinition(name, value);
+  if (typeof definition === 'string') throw refuse('value', `not a valid ${kindOf(name)}: ${definition}`);
+  if (definition?.kind === 'technique' && definition.parameters !== undefined) {
+    await schemas.check(caller, definition.parameters);
   }
-  if (found?.kind !== 'directive') return;
+  if (definition?.kind !== 'directive') return;
   const { tgtType, tgtId, pillarenv } = rootTarget;
-  const stored = await store.findPillar(tgtType, tgtId, `technique/${found.technique}`, pillarenv);
+  const stored = await store.findPillar(tgtType, tgtId, `technique/${definition.technique}`, pillarenv);
   const technique = stored && readDefinition(stored.name, stored.value);
   if (typeof technique !== 'object' || technique.kind !== 'technique' || !technique.parameters) return;
-  const faults = await schemas.faultsOf(caller, technique.parameters, found.parameters ?? {});
-  if (faults.length === 0) return;
-  const list = faults.map(({ path, message }) => `${path} ${message}`.trim()).join('; ');
+  const violations = await schemas.faultsOf(caller, technique.parameters, definition.parameters ?? {});
+  if (violations.length === 0) return;
+  const list = violations.map(({ path, message }) => `${path} ${message}`.trim()).join('; ');
   throw refuse('value.parameters', `do not fit the schema of the technique: ${list}`);
 }
 
@@ -41,7 +41,7 @@ export async function checkDefinition(
  * A definition cannot be secret, because generations order policies without decrypting anything.
  * @throws ColonnadeError `unprocessable` if the name belongs to a definition
  */
-function refuseSecretDefinition(name: string): void {
+function rejectIfDefinition(name: string): void {
   const kind = kindOf(name);
   if (kind === undefined) return;
   throw refuse('is_secret', `a ${kind} cannot be a secret: let a parameter name a secret pillar instead`);

@@ -7,10 +7,10 @@ import { explainPolicies } from '@colonnade/policies';
  * Adds the order of policies to an explanation. A merger cannot do this, because it never sees previewed or past
  * values.
  */
-export function withPolicies(explained: Explained, { omit_values }: { omit_values: boolean }): Explained {
-  if (omit_values || !explained.pillarenv.split(',').includes('base')) return explained;
-  const policies = explainPolicies(explained.keys);
-  return policies === undefined ? explained : { ...explained, policies };
+export function withPolicies(explanation: Explained, { omit_values }: { omit_values: boolean }): Explained {
+  if (omit_values || !explanation.pillarenv.split(',').includes('base')) return explanation;
+  const policies = explainPolicies(explanation.keys);
+  return policies === undefined ? explanation : { ...explanation, policies };
 }
 
 /**
@@ -18,13 +18,13 @@ export function withPolicies(explained: Explained, { omit_values }: { omit_value
  * still returned.
  */
 export async function withGeneration(
-  explained: Explained,
+  explanation: Explained,
   { store, bus, call }: { store: Pick<EstateStore, 'getMaster'>; bus: Pick<Bus, 'request'>; call: Call },
 ): Promise<Explained> {
-  const { master, minion_id } = explained;
-  if ((await store.getMaster(master))?.serve !== 'generation') return explained;
+  const { master, minion_id } = explanation;
+  if ((await store.getMaster(master))?.serve !== 'generation') return explanation;
   const { generation } = await bus
     .request(hooksMinionPolicies, { master, minion_id }, call)
-    .catch((thrown) => ({ generation: { error: toColonnadeError(thrown).message } }));
-  return { ...explained, generation };
+    .catch((error) => ({ generation: { error: toColonnadeError(error).message } }));
+  return { ...explanation, generation };
 }

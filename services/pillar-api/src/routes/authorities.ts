@@ -6,8 +6,8 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 /** Routes for the certificate authorities in crypto-kms. Their keys never reach pillar-api. */
-export function authorityRoutes(parts: Parts): readonly Route[] {
-  const { estate, kms, generator } = parts;
+export function authorityRoutes(deps: Parts): readonly Route[] {
+  const { estate, kms, generator } = deps;
   return [
     implement('POST /authorities', async ({ principal, body: { name, hosts = [], names = [] }, call }) => {
       if (hosts.length + names.length === 0)
@@ -20,25 +20,25 @@ export function authorityRoutes(parts: Parts): readonly Route[] {
         );
       const created = await kms.createAuthority(principal, { name, hosts, names }, call);
       generator.ask();
-      return { body: viewAuthority(created) };
+      return { body: toAuthorityView(created) };
     }),
     implement('GET /authorities', async ({ query, call }) => {
       const { rows, next } = cutPage(await kms.listAuthorities(call), pageOptions(query), ({ name }) => name);
-      return { body: { items: rows.map(viewAuthority), next_cursor: writeCursor(next) } };
+      return { body: { items: rows.map(toAuthorityView), next_cursor: writeCursor(next) } };
     }),
     implement('POST /authorities/:name/rotate', async ({ principal, actor, params: { name }, call }) => {
-      const step = await requireRotatable(parts, name, call);
+      const step = await requireRotatable(deps, name, call);
       // Skip the write if reviews are off, so that a change in crypto-kms does not advance the estate's clock.
       if (actor.way !== 'write' || (await estate.store.hasReviews())) {
         const scopes = await findScopesOfAuthority(estate.store, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;
         await estate.submit({ door: 'rotation', actor, mutations });
       }
-      return { body: viewAuthority(await rotateAuthority(parts, principal, { name, step }, call)) };
+      return { body: toAuthorityView(await rotateAuthority(deps, principal, { name, step }, call)) };
     }),
   ];
 }
 
-function viewAuthority({ name, hosts, names, state, bundle, expires_at_ms }: Authority) {
+function toAuthorityView({ name, hosts, names, state, bundle, expires_at_ms }: Authority) {
   return { name, hosts, names, state, expires_at: viewTime(expires_at_ms), bundle };
 }

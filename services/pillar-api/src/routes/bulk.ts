@@ -12,13 +12,13 @@ import { bulkParts, type Parts } from './parts.ts';
 /**
  * The limit on concurrent imports per process. Each keeps its record names in memory and commits in one transaction.
  */
-const IMPORTS_AT_ONCE = 1;
+const MAX_CONCURRENT_IMPORTS = 1;
 /** How long an export may hold its read transaction, during which SQLite's WAL keeps growing. */
-const LONGEST_EXPORT_MS = 10 * 60_000;
+const EXPORT_TIMEOUT_MS = 10 * 60_000;
 
 /** Import and export. An import is all or nothing, and an export is a consistent snapshot of the whole estate. */
-export function bulkRoutes(parts: Parts): readonly Route[] {
-  const { estate, schemas } = parts;
+export function bulkRoutes(deps: Parts): readonly Route[] {
+  const { estate, schemas } = deps;
   let running = 0;
   // An export may contain a schema that would be refused if it were new, so check only that the schema runs.
   const checkStored: typeof schemas.check = async (caller, schema) =>
@@ -28,17 +28,17 @@ export function bulkRoutes(parts: Parts): readonly Route[] {
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
       const format = body.mediaType === BULK_MEDIA_TYPES.yaml ? 'yaml' : 'json';
       if (query.format !== undefined && query.format !== format) {
-        const why = 'format: does not match the Content-Type';
-        throw new ColonnadeError('unprocessable', why, { field: 'format' });
+        const reason = 'format: does not match the Content-Type';
+        throw new ColonnadeError('unprocessable', reason, { field: 'format' });
       }
       if (query.effects === 'true' && query.dry_run !== 'true')
         throw new ColonnadeError('unprocessable', 'effects: needs dry_run=true', { field: 'effects' });
-      if (running >= IMPORTS_AT_ONCE)
+      if (running >= MAX_CONCURRENT_IMPORTS)
         throw new ColonnadeError('overloaded', 'another import is under way; try again when it has finished');
       running += 1;
       try {
         const report = await importEstate(
-          { ...bulkParts(parts, call), schemas: { ...schemas, check: checkStored } },
+          { ...bulkParts(deps, call), schemas: { ...schemas, check: checkStored } },
           {
             // Do not destroy the stream if reading stops early, because the response uses the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
@@ -66,7 +66,7 @@ export function bulkRoutes(parts: Parts): readonly Route[] {
       const stream = Readable.from(exportEstate(view, { format, secrets }), { objectMode: false });
       const timer = setTimeout(
         () => stream.destroy(new Error('the export took too long')),
-        LONGEST_EXPORT_MS,
+        EXPORT_TIMEOUT_MS,
       ).unref();
       // End the read transaction even if the client has disconnected.
       stream.once('close', () => {

@@ -28,7 +28,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     what: 'collection',
     find: ({ id }: { id: string }) => estate.store.getCollection(id),
     view: viewCollection,
-    target: ({ id }) => itself(id),
+    target: ({ id }) => toScopeTarget(id),
   });
   const setRule = (rule: string | undefined) =>
     collections.change(async ({ tick: expect, rule: _, ...before }) => {
@@ -49,32 +49,32 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
       const { replayed, view } = await idempotency.once(
         input,
         'POST /collections',
-        async (keep) => {
-          const record = await newCollection(estate, body, principal);
-          const kept = fromPlain({ ...record, parentId: record.parentId ?? null });
+        async (buildReplayRow) => {
+          const record = await buildCollection(estate, body, principal);
+          const replayData = fromPlain({ ...record, parentId: record.parentId ?? null });
           const result = await estate
             .submit({
               actor: input.actor,
               door: 'membership',
               mutations: [{ kind: 'collection.put', expect: 'absent', record }],
               events: [collectionEvent('collection.created', record)],
-              idempotency: keep(kept),
+              idempotency: buildReplayRow(replayData),
             })
-            .catch((thrown) => {
-              throw asFailedCreate(thrown, conditions);
+            .catch((error) => {
+              throw asFailedCreate(error, conditions);
             });
-          return { result, kept };
+          return { result, kept: replayData };
         },
-        async (kept, tick) => {
-          const record = kept as unknown as Omit<CollectionRecord, 'tick' | 'parentId'> & {
+        async (replayData, tick) => {
+          const record = replayData as unknown as Omit<CollectionRecord, 'tick' | 'parentId'> & {
             parentId: string | null;
           };
           const collection = { ...record, parentId: record.parentId ?? undefined, tick };
-          await requireOn(principal, 'collection:write', itself(collection.id));
+          await requireOn(principal, 'collection:write', toScopeTarget(collection.id));
           return { view: viewCollection(collection, await estate.incarnation()) };
         },
       );
-      return { body: view, location: pathOf(view.id), replayed };
+      return { body: view, location: toCollectionPath(view.id), replayed };
     }),
     implement(
       'GET /collections',
@@ -87,12 +87,16 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
       const collection = branch.at(-1);
       if (collection === undefined)
         throw new ColonnadeError('not_found', 'there is no such collection', missing('collection'));
-      await requireOn(principal, permission, itself(id));
+      await requireOn(principal, permission, toScopeTarget(id));
       const isVisible = await selectOn(principal, permission);
-      const above = branch.slice(0, -1).filter((one) => isVisible(itself(one.id)));
-      const ancestors = above.map(({ id, name }) => ({ id, name }));
-      const named = await nameCollectionPillars(estate.store, id, isVisible);
-      return { body: { ...viewCollection(collection, await estate.incarnation()), ancestors, ...named } };
+      const visibleAncestors = branch
+        .slice(0, -1)
+        .filter((ancestor) => isVisible(toScopeTarget(ancestor.id)));
+      const ancestors = visibleAncestors.map(({ id, name }) => ({ id, name }));
+      const pillarList = await nameCollectionPillars(estate.store, id, isVisible);
+      return {
+        body: { ...viewCollection(collection, await estate.incarnation()), ancestors, ...pillarList },
+      };
     }),
     implement(
       'PATCH /collections/:id',
@@ -118,7 +122,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
           mutations: [{ kind: 'collection.delete', id: collection.id, expect: collection.tick }],
           events: [collectionEvent('collection.deleted', collection)],
         }),
-        (thrown, { id }) => asStillUsed(thrown, id),
+        (error, { id }) => addUsageHint(error, id),
       ),
     ),
     implement('PUT /collections/:id/rule', async (input) => {
@@ -134,14 +138,14 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
 }
 
 /** A child inherits its parent's owner. A root belongs to the caller, unless an admin names another user. */
-async function newCollection(
+async function buildCollection(
   estate: Estate,
   body: CollectionCreate,
   principal: Principal,
 ): Promise<Omit<CollectionRecord, 'tick'>> {
   const id = body.id ?? randomBytes(12).toString('hex');
   const parentId = body.parent_id ?? undefined;
-  await requireOn(principal, 'collection:write', itself(parentId ?? id));
+  await requireOn(principal, 'collection:write', toScopeTarget(parentId ?? id));
   if (parentId === undefined) return { id, name: body.name, parentId, owner: body.owner ?? principal.sub };
   const parent = await estate.store.getCollection(parentId);
   if (parent === undefined) {
@@ -152,22 +156,22 @@ async function newCollection(
     );
   }
   if (body.owner !== undefined && body.owner !== parent.owner) {
-    const why = "owner: a collection inherits its parent's owner; leave this field out";
-    throw new ColonnadeError('unprocessable', why, { field: 'owner' });
+    const reason = "owner: a collection inherits its parent's owner; leave this field out";
+    throw new ColonnadeError('unprocessable', reason, { field: 'owner' });
   }
   return { id, name: body.name, parentId, owner: parent.owner };
 }
 
 /** Adds a hint on where to find whatever still uses the collection. */
-function asStillUsed(thrown: unknown, id: string): unknown {
-  const ways: Record<string, string> = {
+function addUsageHint(error: unknown, id: string): unknown {
+  const hints: Record<string, string> = {
     children: 'GET /collections names them (parent_id)',
     members: `GET /minions?collection=${encodeURIComponent(id)} names them`,
-    pillars: `GET ${pathOf(id)} names them`,
+    pillars: `GET ${toCollectionPath(id)} names them`,
   };
-  const where = ways[detailsOf(thrown, 'in_use')?.obstacle ?? ''];
-  if (where === undefined || !(thrown instanceof ColonnadeError)) return thrown;
-  return new ColonnadeError('conflict', `${thrown.message}: ${where}`, { cause: thrown });
+  const hint = hints[detailsOf(error, 'in_use')?.obstacle ?? ''];
+  if (hint === undefined || !(error instanceof ColonnadeError)) return error;
+  return new ColonnadeError('conflict', `${error.message}: ${hint}`, { cause: error });
 }
 
 /** Kept small because pillars are read with their values, which can be 256 KiB each. */
@@ -196,10 +200,10 @@ export async function nameCollectionPillars(
   return { pillars, pillars_more: after !== undefined };
 }
 
-function itself(id: string): ScopeTarget {
+function toScopeTarget(id: string): ScopeTarget {
   return { tgtType: 'collection', tgtId: id };
 }
 
-function pathOf(id: string): string {
+function toCollectionPath(id: string): string {
   return `/collections/${encodeURIComponent(id)}`;
 }

@@ -27,12 +27,15 @@ import { bulkParts, type Parts } from './parts.ts';
 type Body = { stream: Readable; left: AbortSignal } | undefined;
 
 /** Routes for keeping the estate as files in git: pull, plan and apply. */
-export function estateFileRoutes(parts: Parts): readonly Route[] {
-  const { estate } = parts;
-  const inTurn = createTurns();
+export function estateFileRoutes(deps: Parts): readonly Route[] {
+  const { estate } = deps;
+  const enqueue = createTurns();
 
   /** Checks permissions first, so that only an authorized caller learns that a repository does not exist. */
-  async function admit<T>(id: string | undefined, check: (found: RepositoryRecord | undefined) => T) {
+  async function authorizeRepository<T>(
+    id: string | undefined,
+    check: (record: RepositoryRecord | undefined) => T,
+  ) {
     const repository = id === undefined ? undefined : await estate.store.getRepository(id);
     const checked = check(repository);
     if (id === undefined) return { repository, checked };
@@ -41,31 +44,35 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
     return { repository, checked };
   }
 
-  async function receive(body: Body, caller: Principal, actor: Actor, actAs: typeof asPlanner) {
+  async function openRequest(body: Body, caller: Principal, actor: Actor, actAs: typeof asPlanner) {
     if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
     // Do not destroy the stream if reading stops early, because the response uses the same connection.
     const { head, readRest } = await openFiles(body.stream.iterator({ destroyOnReturn: false }));
-    const { repository, checked: principal } = await admit(head.repository, (found) => actAs(caller, found));
+    const { repository, checked: principal } = await authorizeRepository(head.repository, (record) =>
+      actAs(caller, record),
+    );
     if (head.commit !== undefined) annotate({ [AUDIT_COMMIT]: head.commit });
     return { readRest, ask: { head, repository, principal, actor, signal: body.left } };
   }
 
   return [
     implementStreamed('GET /estate-files', async ({ principal, query }) => {
-      const { repository } = await admit(query.repository, (found) => requireReading(principal, found));
-      const seen = query.seen === undefined ? undefined : Number(query.seen);
-      const lines = await inTurn(principal.rateKey, () => pullFiles(estate.store, repository, seen));
+      const { repository } = await authorizeRepository(query.repository, (record) =>
+        requireReading(principal, record),
+      );
+      const seenTick = query.seen === undefined ? undefined : Number(query.seen);
+      const lines = await enqueue(principal.rateKey, () => pullFiles(estate.store, repository, seenTick));
       return {
         mediaType: `${BULK_MEDIA_TYPES.json}; charset=utf-8`,
         stream: Readable.from(lines, { objectMode: false }),
       };
     }),
     implementStreamed('POST /estate-files/plan', async ({ principal, actor, query, body, call }) => {
-      const { readRest, ask } = await receive(body, principal, actor, asPlanner);
-      const report = await inTurn(principal.rateKey, async () => {
-        const plan = await planFiles(planParts(parts, call), { ...ask, records: await readRest() });
+      const { readRest, ask } = await openRequest(body, principal, actor, asPlanner);
+      const report = await enqueue(principal.rateKey, async () => {
+        const plan = await planFiles(buildPlanDeps(deps, call), { ...ask, records: await readRest() });
         return query.check === 'true'
-          ? await addExistingMisfits(planParts(parts, call), plan, ask.signal)
+          ? await addExistingMisfits(buildPlanDeps(deps, call), plan, ask.signal)
           : plan.report;
       });
       annotate({ [AUDIT_DIGEST]: report.digest });
@@ -74,7 +81,7 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
     implementStreamed(
       'POST /estate-files/apply',
       async ({ principal, actor, query: { confirm }, body, call }) => {
-        const { readRest, ask } = await receive(body, principal, actor, asApplier);
+        const { readRest, ask } = await openRequest(body, principal, actor, asApplier);
         const {
           repository,
           head: { commit },
@@ -84,14 +91,14 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
             'unprocessable',
             'the head record of an apply must specify a repository and a commit',
           );
-        const report = await inTurn(principal.rateKey, async () =>
-          applyFiles(planParts(parts, call), {
+        const report = await enqueue(principal.rateKey, async () =>
+          applyFiles(buildPlanDeps(deps, call), {
             ...ask,
             records: await readRest(),
             repository,
             commit,
             confirm,
-            onApplied: (applied) => closeReplaced(parts, applied),
+            onApplied: (applied) => closeReplaced(deps, applied),
           }),
         );
         if (report.changes.length === 0 && report.changes_more === 0) summarise('no changes');
@@ -101,9 +108,9 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
   ];
 }
 
-function planParts(parts: Parts, call: Call): PlanParts {
+function buildPlanDeps(deps: Parts, call: Call): PlanParts {
   return {
-    ...bulkParts(parts, call),
-    mayStillWrite: (proposal, place) => mayStillWrite(parts.estate.store, proposal, place),
+    ...bulkParts(deps, call),
+    mayStillWrite: (proposal, location) => mayStillWrite(deps.estate.store, proposal, location),
   };
 }

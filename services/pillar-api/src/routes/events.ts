@@ -20,42 +20,45 @@ import { tracePolled } from '../subscriptions/trace.ts';
 import type { Parts } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
-type PullParts = Pick<PublishParts, 'estate'> & Pick<Parts, 'subscriptions'>;
+type PullDeps = Pick<PublishParts, 'estate'> & Pick<Parts, 'subscriptions'>;
 
 /** The only operations that the `events` role serves. */
-export function publishAndPull(parts: PublishParts & PullParts): readonly Route[] {
-  return [publishRoute(parts), ...pullRoutes(parts)];
+export function publishAndPull(deps: PublishParts & PullDeps): readonly Route[] {
+  return [publishRoute(deps), ...pullRoutes(deps)];
 }
 
 /** Routes for services to publish and pull events, and for admins to inspect them. */
-export function eventRoutes(parts: Parts): readonly Route[] {
-  const { estate, bus } = parts;
+export function eventRoutes(deps: Parts): readonly Route[] {
+  const { estate, bus } = deps;
   return [
-    ...publishAndPull(parts),
-    implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: asked = 100 } }) => {
-      const limit = Number(asked);
+    ...publishAndPull(deps),
+    implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: rawLimit = 100 } }) => {
+      const limit = Number(rawLimit);
       const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;
       const from =
         cursor === undefined && since !== undefined
           ? { time: clampToNatsRange(since) }
           : { afterSeq: seqOfCursor(cursor) };
       const page = await bus.readStream(stream, { from, limit: LIMITS.pageRows });
-      const found = page.filter(({ subject }) => matchesEvent(match, eventNameOf(subject))).slice(0, limit);
-      const last = (found.length === limit ? found : page).at(-1);
+      const matches = page.filter(({ subject }) => matchesEvent(match, eventNameOf(subject))).slice(0, limit);
+      const last = (matches.length === limit ? matches : page).at(-1);
       const hasMore = last !== undefined && last.seq < (await bus.readStreamEnds(stream)).lastSeq;
       return {
         body: {
-          items: await viewEvents(estate.store, found),
+          items: await viewEvents(estate.store, matches),
           next_cursor: hasMore ? String(last.seq) : null,
         },
       };
     }),
     implement('POST /events/:number/retry-hooks', async ({ params, call }) => {
       const seq = Number(params.number);
-      const [found] = await bus.readStream(SERVICE_EVENTS_STREAM, { from: { afterSeq: seq - 1 }, limit: 1 });
-      if (found?.seq === seq) {
-        const event = Buffer.from(found.payload).toString();
-        await bus.request(hooksRetry, { seq, subject: found.subject, event }, call);
+      const [message] = await bus.readStream(SERVICE_EVENTS_STREAM, {
+        from: { afterSeq: seq - 1 },
+        limit: 1,
+      });
+      if (message?.seq === seq) {
+        const event = Buffer.from(message.payload).toString();
+        await bus.request(hooksRetry, { seq, subject: message.subject, event }, call);
       } else await retryRemoved(bus, seq, call);
       return {};
     }),
@@ -74,32 +77,32 @@ async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise
   } catch (cause) {
     // An older hook-runner keeps no copy, and rejects a request that does not include the event.
     if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
-    const why = 'this event has expired or was removed to make room, and hook-runner has no copy';
-    const how =
+    const reason = 'this event has expired or was removed to make room, and hook-runner has no copy';
+    const hint =
       'hook-runner discards its copy once the hooks succeed, and "colonnade events dead" then shows the event as retried';
-    throw new ColonnadeError('not_found', `${why}. ${how}`, { cause });
+    throw new ColonnadeError('not_found', `${reason}. ${hint}`, { cause });
   }
 }
 
-function pullRoutes({ estate, subscriptions }: PullParts): readonly Route[] {
-  const subscriberFor = async (principal: Principal) =>
+function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
+  const resolveSubscriber = async (principal: Principal) =>
     requireSubscriber((await callingService(estate, principal)).service);
   return [
     implement('POST /events/next', async ({ principal, body = {} }, reply) => {
       const { limit = 10, wait_s: waitS = 0 } = body;
-      const subscriber = await subscriberFor(principal);
+      const subscriber = await resolveSubscriber(principal);
       if (subscriber.wants.webhook !== undefined)
         throw new ColonnadeError('conflict', 'the events of this service are pushed to its webhook');
-      const hungUp = watchHangUp(reply);
+      const disconnectSignal = watchHangUp(reply);
       const events = await subscriptions.withInbox(subscriber, async (inbox) => {
-        const taken = await inbox.take(limit, waitS * 1000, hungUp);
+        const deliveries = await inbox.take(limit, waitS * 1000, disconnectSignal);
         // Check again, because the host may have been revoked during the wait.
-        await subscriberFor(principal).catch((thrown) => {
-          inbox.giveBack(taken);
-          throw thrown;
+        await resolveSubscriber(principal).catch((error) => {
+          inbox.giveBack(deliveries);
+          throw error;
         });
-        if (hungUp.aborted) inbox.giveBack(taken.splice(0));
-        return taken;
+        if (disconnectSignal.aborted) inbox.giveBack(deliveries.splice(0));
+        return deliveries;
       });
       tracePolled(subscriber.service, events);
       return {
@@ -109,7 +112,9 @@ function pullRoutes({ estate, subscriptions }: PullParts): readonly Route[] {
       };
     }),
     implement('POST /events/ack', async ({ principal, body: { receipts } }) => {
-      await subscriptions.withInbox(await subscriberFor(principal), (inbox) => inbox.acknowledge(receipts));
+      await subscriptions.withInbox(await resolveSubscriber(principal), (inbox) =>
+        inbox.acknowledge(receipts),
+      );
       return {};
     }),
   ];

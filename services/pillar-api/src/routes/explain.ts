@@ -19,31 +19,31 @@ import { withGeneration, withPolicies } from '../policies/explain.ts';
 import type { Parts } from './parts.ts';
 
 /** An empty `former` value, which lets a merger explain a minion that is not registered. */
-const ANY_PLACE: FormerPlace = { collections: [], tree: [] };
+const EMPTY_PLACEMENT: FormerPlace = { collections: [], tree: [] };
 
 /**
  * Routes that show which scope each key of a minion's pillar comes from, with secrets masked. A merger computes the
  * result.
  */
 export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
-  const depsOf = (call: Call) => ({ store: estate.store, bus, call });
-  const answer = async (asked: ExplainQuery, found: Explained) => {
-    const body = withPolicies(found, askOf(asked));
+  const buildDeps = (call: Call) => ({ store: estate.store, bus, call });
+  const respond = async (query: ExplainQuery, explanation: Explained) => {
+    const body = withPolicies(explanation, toExplainRequest(query));
     return {
       body:
-        asked.layers === 'show' ? await describeLayers(estate.store, body, asked.values === 'omit') : body,
+        query.layers === 'show' ? await describeLayers(estate.store, body, query.values === 'omit') : body,
     };
   };
   return [
     // Explains the current pillar, or a past one if `at` is given.
-    implement('GET /explain', async ({ query: { at, ...asked }, call }) => {
-      const nothing = async () => [];
+    implement('GET /explain', async ({ query: { at, ...query }, call }) => {
+      const noChanges = async () => [];
       if (at === undefined) {
-        const now = await explainNow(depsOf(call), askOf(asked), nothing);
-        return answer(asked, await withGeneration(now, depsOf(call)));
+        const current = await explainNow(buildDeps(call), toExplainRequest(query), noChanges);
+        return respond(query, await withGeneration(current, buildDeps(call)));
       }
-      const when = /^\d+$/u.test(at) ? Number(at) : at;
-      return answer(asked, await explainPast(depsOf(call), askOf(asked), nothing, when));
+      const moment = /^\d+$/u.test(at) ? Number(at) : at;
+      return respond(query, await explainPast(buildDeps(call), toExplainRequest(query), noChanges, moment));
     }),
     // Explains the pillar with unsaved changes or hypothetical memberships applied.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
@@ -51,42 +51,48 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
       if (moved && (at !== undefined || collections || withRules))
         throw refuse('moved', 'cannot be combined with at, collections or with_rules');
       if (collections !== undefined) await requireCollections(estate.store, collections);
-      let supposed: readonly SupposedChange[] = [];
-      const suppose = async (find: Parameters<typeof supposeChanges>[1]) => {
-        supposed = await supposeChanges(estate.store, find, changes, principal.sub);
-        return supposed;
+      let previewChanges: readonly SupposedChange[] = [];
+      const resolveChanges = async (find: Parameters<typeof supposeChanges>[1]) => {
+        previewChanges = await supposeChanges(estate.store, find, changes, principal.sub);
+        return previewChanges;
       };
-      const placed =
+      const membershipPreview =
         withRules || (collections && at === undefined)
           ? await previewMemberships(estate, principal.sub, rest, collections)
           : undefined;
-      const ruled = withRules ? placed?.minion : undefined;
-      const asked = {
-        ...askOf(rest),
+      const minionWithRules = withRules ? membershipPreview?.minion : undefined;
+      const request = {
+        ...toExplainRequest(rest),
         ...(collections && { collections }),
-        ...(ruled && { collections: [...ruled.collections], former: ANY_PLACE }),
+        ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_PLACEMENT }),
         ...(moved && { former: await placeAfterMove(estate.store, rest, moved) }),
       };
-      const found = await (at === undefined
-        ? explainNow(depsOf(call), asked, suppose)
-        : explainPast(depsOf(call), asked, suppose, at));
-      const warn = async (door: Door, mutations: Mutation[], warnsAmong?: string[]) =>
-        mutations.length === 0 ? [] : await foretell(estate, principal.sub, { door, mutations, warnsAmong });
+      const explanation = await (at === undefined
+        ? explainNow(buildDeps(call), request, resolveChanges)
+        : explainPast(buildDeps(call), request, resolveChanges, at));
+      const findWarnings = async (entryPoint: Door, mutations: Mutation[], warnsAmong?: string[]) =>
+        mutations.length === 0
+          ? []
+          : await foretell(estate, principal.sub, { door: entryPoint, mutations, warnsAmong });
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
-      const own = [minionEnv(rest.minion_id, rest.master)];
+      const minionScopes = [minionEnv(rest.minion_id, rest.master)];
       // Pillars and places are saved separately, so they are checked separately. Nothing can be saved in the past.
       const warnings =
         at === undefined
           ? [
-              ...(placed?.warnings ?? []),
-              ...(await warn('membership', moved ? await mutationsOfMove(estate.store, moved) : [])),
-              ...(await warn('pillar', await mutationsOf(estate.store, supposed), own)),
+              ...(membershipPreview?.warnings ?? []),
+              ...(await findWarnings('membership', moved ? await mutationsOfMove(estate.store, moved) : [])),
+              ...(await findWarnings(
+                'pillar',
+                await mutationsOf(estate.store, previewChanges),
+                minionScopes,
+              )),
             ]
           : [];
-      return answer(rest, {
-        ...found,
+      return respond(rest, {
+        ...explanation,
         ...(warnings.length > 0 && { warnings }),
-        ...(ruled?.byRule && { rule_collections: [...ruled.byRule] }),
+        ...(minionWithRules?.byRule && { rule_collections: [...minionWithRules.byRule] }),
       });
     }),
   ];
@@ -100,6 +106,6 @@ type ExplainQuery = {
   values?: 'show' | 'omit' | undefined;
 };
 
-function askOf({ master, minion_id, pillarenv = 'auto', values }: ExplainQuery) {
+function toExplainRequest({ master, minion_id, pillarenv = 'auto', values }: ExplainQuery) {
   return { master, minion_id, pillarenv, omit_values: values === 'omit' };
 }

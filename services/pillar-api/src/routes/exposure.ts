@@ -6,8 +6,8 @@ import { readCursor, writeCursor } from '../http/pages.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-const THROUGH_MINIONS = 'An editor may also have read other secrets through a minion.';
-const DELETE_FIRST = 'Delete a compromised minion and its Salt key before you rotate.';
+const INDIRECT_ACCESS_NOTE = 'An editor may also have read other secrets through a minion.';
+const DELETE_FIRST_NOTE = 'Delete a compromised minion and its Salt key before you rotate.';
 
 /** Lists the secrets to replace after a user leaves or a minion is compromised. Nothing is decrypted. */
 export function exposureRoutes({ estate, bus, retention }: Parts): readonly Route[] {
@@ -31,7 +31,8 @@ export function exposureRoutes({ estate, bus, retention }: Parts): readonly Rout
       const { findings, limits, next } = await find(input);
       const { keepDays } = retention.settings;
       if (keepDays !== undefined) limits.push(`The history is kept for ${keepDays} days.`);
-      if (next === undefined) limits.push(input.query.user === undefined ? DELETE_FIRST : THROUGH_MINIONS);
+      if (next === undefined)
+        limits.push(input.query.user === undefined ? DELETE_FIRST_NOTE : INDIRECT_ACCESS_NOTE);
       return {
         body: { items: await viewFindings(estate.store, findings), limits, next_cursor: writeCursor(next) },
       };

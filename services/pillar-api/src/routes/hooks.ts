@@ -24,13 +24,13 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
       return {};
     }),
     implement('GET /generations', async ({ query, call }) => {
-      const { generations, next } = await bus.request(hooksGenerations, pageOf(query), call);
+      const { generations, next } = await bus.request(hooksGenerations, toPageRequest(query), call);
       return { body: { items: generations, next_cursor: writeCursor(next) } };
     }),
     implement('GET /generations/:id', async ({ params, call }) => ({
-      body: await bus.request(hooksGeneration, { ...params, explained: true }, call).catch((thrown) => {
+      body: await bus.request(hooksGeneration, { ...params, explained: true }, call).catch((error) => {
         // hook-runner 0.1 rejects the `explained` field.
-        if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
+        if (toColonnadeError(error).code !== 'bad_request') throw error;
         return bus.request(hooksGeneration, params, call);
       }),
     })),
@@ -50,26 +50,30 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
       return { body: { items: [...rows], next_cursor: writeCursor(next) } };
     }),
     implement('GET /hooks/runs', async ({ query: { event, ...page }, call }) => {
-      const asked = { ...pageOf(page), ...(event === undefined ? {} : { event }) };
+      const request = { ...toPageRequest(page), ...(event === undefined ? {} : { event }) };
       const { runs, next } = await bus
-        .request(hooksHistory, { ...asked, event_ids: true }, call)
-        .catch((thrown) => {
+        .request(hooksHistory, { ...request, event_ids: true }, call)
+        .catch((error) => {
           // An older hook-runner rejects `event_ids`.
-          if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
-          return bus.request(hooksHistory, asked, call);
+          if (toColonnadeError(error).code !== 'bad_request') throw error;
+          return bus.request(hooksHistory, request, call);
         });
       return { body: { items: runs, next_cursor: writeCursor(next) } };
     }),
     // The caller controls the hooks' input, so running them needs a separate permission.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
-      const asked = { ...body, event, by: principal.sub };
+      const request = { ...body, event, by: principal.sub };
       const advice = 'see "colonnade hooks history"';
-      return { body: await waitForHooks(call, advice, (longer) => bus.request(hooksTry, asked, longer)) };
+      return {
+        body: await waitForHooks(call, advice, (extendedCall) =>
+          bus.request(hooksTry, request, extendedCall),
+        ),
+      };
     }),
   ];
 }
 
-function pageOf(query: Parameters<typeof pageOptions>[0]): { limit: number; after?: string } {
+function toPageRequest(query: Parameters<typeof pageOptions>[0]): { limit: number; after?: string } {
   const { after, limit } = pageOptions(query);
   return { limit, ...(after === undefined ? {} : { after }) };
 }

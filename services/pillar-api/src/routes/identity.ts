@@ -24,7 +24,7 @@ import type { Parts } from './parts.ts';
 /** Routes that workloads call with their own identity. */
 export function identityRoutes({ estate, kms, rates, events }: Parts): readonly Route[] {
   // Renewals count too, in case an earlier release enrolled the host, or the first note was lost.
-  const noteUse = (workload: Workload, id: string | undefined): void => {
+  const recordUse = (workload: Workload, id: string | undefined): void => {
     if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
     void noteCredential(estate.store, events, { ...workload, id, kind: 'identity', usedAtMs: Date.now() });
   };
@@ -38,17 +38,17 @@ export function identityRoutes({ estate, kms, rates, events }: Parts): readonly 
       if (task !== undefined) {
         if (Object.keys(body).length > 0)
           throw new ColonnadeError('unprocessable', 'task: must be the only field', { field: 'task' });
-        const delivery = await findDelivery(estate.store, masterOf(identity.workload), task);
+        const delivery = await findDelivery(estate.store, requireMasterId(identity.workload), task);
         return { body: viewIssued(await kms.deliverTask({ token, ...delivery }, call)) };
       }
       if (body.minion !== undefined) await findOwnMinion(estate, identity.workload, body.minion);
-      else noteUse(identity.workload, identity.sid);
+      else recordUse(identity.workload, identity.sid);
       return { body: viewIssued(await kms.renewWorkload({ token, ...body }, call)) };
     }),
     implement('POST /identity/enrol', async ({ principal, body: { secret } = {}, call }) => {
       const [token, sid = ''] = requireCredential(principal, ENROLMENT_TOKEN, 'a one-time token');
-      const issued = await kms.enrol({ token, secret }, call).catch(refuseCredential);
-      noteUse(issued.workload, sid);
+      const issued = await kms.enrol({ token, secret }, call).catch(rethrowCredentialError);
+      recordUse(issued.workload, sid);
       if (issued.workload.kind === 'service') summarise(`service ${issued.workload.service}`);
       if (issued.workload.kind === 'master') summarise(`master ${issued.workload.master}`);
       return {
@@ -57,9 +57,9 @@ export function identityRoutes({ estate, kms, rates, events }: Parts): readonly 
     }),
     implement('POST /identity/token', async ({ principal, call }) => {
       const [key, sid] = requireCredential(principal, HOST_KEY, 'a host key from POST /identity/enrol');
-      const issued = await kms.useHostKey(key, call).catch(refuseCredential);
+      const issued = await kms.useHostKey(key, call).catch(rethrowCredentialError);
       noteAcceptedKey(rates, key);
-      noteUse(issued.workload, sid);
+      recordUse(issued.workload, sid);
       return { body: viewIssued(issued) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {
@@ -68,14 +68,17 @@ export function identityRoutes({ estate, kms, rates, events }: Parts): readonly 
       return { body: await readOwnPillars({ estate, kms }, workload, token, ownScopes(workload), call) };
     }),
     implement('GET /identity/minions', async ({ principal, query }) => {
-      const master = masterOf(requireIdentity(principal).identity.workload);
+      const master = requireMasterId(requireIdentity(principal).identity.workload);
       const { rows, next } = await estate.store.listMinions({ master }, pageOptions(query));
       const items = rows.map(({ id, collections }) => ({ id, collections: [...collections] }));
       return { body: { items, next_cursor: writeCursor(next) } };
     }),
     implement('GET /identity/tasks', async ({ principal, query }) => {
-      const all = await listDeliveries(estate.store, masterOf(requireIdentity(principal).identity.workload));
-      const { rows, next } = cutPage(all, pageOptions(query), ({ id }) => id);
+      const deliveries = await listDeliveries(
+        estate.store,
+        requireMasterId(requireIdentity(principal).identity.workload),
+      );
+      const { rows, next } = cutPage(deliveries, pageOptions(query), ({ id }) => id);
       return { body: { items: [...rows], next_cursor: writeCursor(next) } };
     }),
     implement('GET /identity/minions/:id/pillars', async ({ principal, params, call }) => {
@@ -96,7 +99,7 @@ export function requireIdentity({ workload }: Principal): { identity: WorkloadId
   throw new ColonnadeError('forbidden', 'this operation needs the identity token of a workload');
 }
 
-function masterOf(workload: Workload): string {
+function requireMasterId(workload: Workload): string {
   if (workload.kind === 'master') return workload.master;
   throw new ColonnadeError('forbidden', 'this operation needs the identity token of a master');
 }
@@ -106,19 +109,19 @@ function masterOf(workload: Workload): string {
  * @throws ColonnadeError `forbidden` | `not_found`
  */
 export async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
-  const minion = await estate.store.getMinion(masterOf(workload), id);
+  const minion = await estate.store.getMinion(requireMasterId(workload), id);
   if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
   return minion;
 }
 
-function requireCredential({ workload }: Principal, form: RegExp, what: string): RegExpExecArray {
-  const found = form.exec(workload?.token ?? '');
-  if (found === null) throw new ColonnadeError('unauthorized', `this needs ${what}`);
-  return found;
+function requireCredential({ workload }: Principal, pattern: RegExp, description: string): RegExpExecArray {
+  const match = pattern.exec(workload?.token ?? '');
+  if (match === null) throw new ColonnadeError('unauthorized', `this needs ${description}`);
+  return match;
 }
 
 /** Reports a one-time token or host key that crypto-kms refused as an authentication failure. */
-function refuseCredential(thrown: unknown): never {
-  const isRefused = thrown instanceof ColonnadeError && thrown.code === 'kms_refused';
-  throw isRefused ? new ColonnadeError('unauthorized', thrown.message, { cause: thrown }) : thrown;
+function rethrowCredentialError(error: unknown): never {
+  const isRefused = error instanceof ColonnadeError && error.code === 'kms_refused';
+  throw isRefused ? new ColonnadeError('unauthorized', error.message, { cause: error }) : error;
 }

@@ -34,11 +34,11 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
   const inventories = recordsOf(estate, {
     what: 'inventory',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getInventory(master, id),
-    view: viewInventory,
-    target: ({ id }) => itself(id),
+    view: toInventoryView,
+    target: ({ id }) => toScopeTarget(id),
     large: { cursorOf: ({ master, id }) => `${master}/${id}`, shown: ({ facts }) => facts },
   });
-  const tellHooks = noteFailures(estate, events);
+  const notifyHooks = createFailurePublisher(estate, events);
   return [
     {
       ...implement('POST /inventories', async ({ principal, actor, query, body }) => {
@@ -67,7 +67,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         });
         const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted: minion !== undefined };
         const view = {
-          ...viewInventory({ ...record, ...received, tick: clock.tick }, clock.incarnation),
+          ...toInventoryView({ ...record, ...received, tick: clock.tick }, clock.incarnation),
           digest: digestInventory(record),
         };
         if (before !== undefined) return { status: 200, body: view };
@@ -80,7 +80,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         noteRefusedInventory(estate.store, refusal).catch((error) =>
           events.jobFailed('noteRefusedInventory', error),
         );
-        return tellHooks(refusal);
+        return notifyHooks(refusal);
       },
     },
     implement('GET /inventories', async (input) => {
@@ -99,7 +99,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
   ];
 }
 
-const FAULTS_OF_INVENTORY: ReadonlySet<string> = new Set([
+const INVENTORY_ERROR_CODES: ReadonlySet<string> = new Set([
   'bad_request',
   'unsupported_media_type',
   'too_large',
@@ -107,24 +107,24 @@ const FAULTS_OF_INVENTORY: ReadonlySet<string> = new Set([
   'unknown_master',
   'value_invalid',
 ]);
-const REASON_CHARACTERS = 1024;
+const MAX_REASON_CHARS = 1024;
 
 /**
  * Publishes an event when an inventory is refused because of its content, so that hooks can react. Callers with only a
  * scoped role are excluded, because they must not trigger other people's hooks. A rate limit keeps refused inventories
  * from filling the stream.
  */
-function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
+function createFailurePublisher(estate: Estate, telemetry: Parts['events']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;
   const rates = createRateLimiter({ perMinute, burst: perMinute });
   return ({ principal, error, body }) => {
-    if (error.retryable || !FAULTS_OF_INVENTORY.has(error.code)) return undefined;
+    if (error.retryable || !INVENTORY_ERROR_CODES.has(error.code)) return undefined;
     const { whole, inventoriesOf } = principal.access;
-    if (!whole.has('inventory:send') && !isAbout(inventoriesOf, body)) return undefined;
-    const told = rates.take(principal.rateKey).allowed;
-    events.inventoryFailed(told ? 'told' : 'suppressed');
-    if (!told) return undefined;
-    const data = { reason: reasonOf(error), inventory: body };
+    if (!whole.has('inventory:send') && !isForMaster(inventoriesOf, body)) return undefined;
+    const shouldPublish = rates.take(principal.rateKey).allowed;
+    telemetry.inventoryFailed(shouldPublish ? 'told' : 'suppressed');
+    if (!shouldPublish) return undefined;
+    const data = { reason: formatReason(error), inventory: body };
     return async () => {
       await estate.write({
         by: principal.sub,
@@ -136,7 +136,7 @@ function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
 }
 
 /** Whether the body of a refused request names this master. */
-function isAbout(master: string | undefined, body: string): boolean {
+function isForMaster(master: string | undefined, body: string): boolean {
   try {
     return master !== undefined && JSON.parse(body).master === master;
   } catch {
@@ -145,15 +145,15 @@ function isAbout(master: string | undefined, body: string): boolean {
 }
 
 /** Reduces the error to one line that fits in an environment variable. The line may name a field of the inventory. */
-function reasonOf({ message }: ColonnadeError): string {
-  return clipText(message.toWellFormed().replaceAll(/\p{Cc}+/gu, ' '), REASON_CHARACTERS);
+function formatReason({ message }: ColonnadeError): string {
+  return clipText(message.toWellFormed().replaceAll(/\p{Cc}+/gu, ' '), MAX_REASON_CHARS);
 }
 
-function itself(id: string): ScopeTarget {
+function toScopeTarget(id: string): ScopeTarget {
   return { tgtType: 'minion', tgtId: id };
 }
 
-function viewInventory(record: InventoryRecord, incarnation: string): z.output<typeof zInventoryView> {
+function toInventoryView(record: InventoryRecord, incarnation: string): z.output<typeof zInventoryView> {
   const { master, id, facts, receivedBy, receivedAtMs, accepted, tick } = record;
   return {
     master,

@@ -25,7 +25,7 @@ import { viewMaster } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
 export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts): readonly Route[] {
-  const noteIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
+  const recordIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
     noteCredential(estate.store, events, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
   const masters = recordsOf(estate, {
     what: 'master',
@@ -46,14 +46,14 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
         onUnknownMinion: body.on_unknown_minion ?? 'register',
         ...serveField(body.serve),
       };
-      const written = estate.submit({
+      const pendingWrite = estate.submit({
         actor,
         door: 'membership',
         mutations: [{ kind: 'master.put', expect: 'absent', record }],
         events: [masterEvent('master.registered', record)],
       });
-      const { clock } = await revokeQuietly(kms, principal, token.jti, call, written);
-      await noteIssued(id, 'token', token.jti, token.expires_at);
+      const { clock } = await revokeQuietly(kms, principal, token.jti, call, pendingWrite);
+      await recordIssued(id, 'token', token.jti, token.expires_at);
       const view = viewMaster({ ...record, tick: clock.tick }, clock.incarnation);
       const bridge = {
         ...(await createRedisUser(id, config.redisUsersDir)),
@@ -104,10 +104,10 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
             events: [masterEvent('master.deleted', master)],
           };
         },
-        (thrown) => {
-          const how =
+        (error) => {
+          const advice =
             'delete its minions and then the master, or create a token with POST /masters/{id}/tokens';
-          return asHalfDeleted(thrown, 'its tokens were revoked, but the master still exists', how);
+          return asHalfDeleted(error, 'its tokens were revoked, but the master still exists', advice);
         },
       ),
     ),
@@ -115,11 +115,11 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
     implement('POST /masters/:id/tokens', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      await makeRoom({ estate, kms, dateGuard }, input, master);
+      await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
       const token = await issueToken(kms, principal, master.id, body?.token_lifetime_s, call);
-      const written = addToken(estate, input.actor, master.id, token.jti);
-      await revokeQuietly(kms, principal, token.jti, call, written);
-      await noteIssued(master.id, 'token', token.jti, token.expires_at);
+      const pendingWrite = addToken(estate, input.actor, master.id, token.jti);
+      await revokeQuietly(kms, principal, token.jti, call, pendingWrite);
+      await recordIssued(master.id, 'token', token.jti, token.expires_at);
       return { body: token, location: `/masters/${master.id}/tokens/${token.jti}` };
     }),
     implement('DELETE /masters/:id/tokens/:jti', async (input) => {
@@ -129,7 +129,9 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
         throw new ColonnadeError('not_found', 'the master has no such token', missing('token'));
       // Revoke in crypto-kms first. If the second step fails, the token is already invalid and the call can be retried.
       await kms.revokeIdentity(input.principal, jti, input.call);
-      await changeTokens(estate, input.actor, id, (latest) => latest.tokenIds.filter((one) => one !== jti));
+      await changeTokens(estate, input.actor, id, (latest) =>
+        latest.tokenIds.filter((tokenId) => tokenId !== jti),
+      );
       return {};
     }),
     // The enrolment's ID is listed among the master's tokens right away, and deleting it from that list revokes the
@@ -137,12 +139,12 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
     implement('POST /masters/:id/enrolments', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
-      await makeRoom({ estate, kms, dateGuard }, input, master);
+      await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
       const workload = { kind: 'master', master: master.id } as const;
       const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
       // An unlisted token is useless, so no cleanup is needed if this write fails.
       await addToken(estate, input.actor, master.id, view.id);
-      await noteIssued(master.id, 'enrollment', view.id, view.expires_at);
+      await recordIssued(master.id, 'enrollment', view.id, view.expires_at);
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
   ];
@@ -154,7 +156,7 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
  */
 function addToken(estate: Estate, actor: Actor, master: string, tokenId: string) {
   return changeTokens(estate, actor, master, (latest) => {
-    checkRoom(latest);
+    assertTokenCapacity(latest);
     return [...latest.tokenIds, tokenId];
   });
 }
@@ -195,7 +197,7 @@ export function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) 
  * If the master's list is full, removes its expired tokens and the enrollments that expired unused.
  * @throws ColonnadeError `conflict` if there are none
  */
-async function makeRoom(
+async function ensureTokenCapacity(
   { estate, kms, dateGuard }: Pick<Parts, 'estate' | 'kms' | 'dateGuard'>,
   { principal, actor, call }: { principal: Principal; actor: Actor; call: Call },
   master: MasterRecord,
@@ -208,20 +210,20 @@ async function makeRoom(
     master.tokenIds,
     dateGuard.earliestNowMs(),
   );
-  if (expired.length === 0) return checkRoom(master);
+  if (expired.length === 0) return assertTokenCapacity(master);
   await changeTokens(estate, actor, master.id, (latest) =>
     latest.tokenIds.filter((id) => !expired.includes(id)),
   );
 }
 
-function checkRoom(master: MasterRecord): void {
+function assertTokenCapacity(master: MasterRecord): void {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
-  const most = LIMITS.tokensPerMaster;
-  throw new ColonnadeError('conflict', `a master can have at most ${most} tokens: delete one first`);
+  const maxTokens = LIMITS.tokensPerMaster;
+  throw new ColonnadeError('conflict', `a master can have at most ${maxTokens} tokens: delete one first`);
 }
 
 /** An hour is long enough to get the token to the host, and short enough that a forgotten one does no harm. */
-const ENROLMENT_LIFETIME_S = 3600;
+const ENROLLMENT_LIFETIME_S = 3600;
 
 /**
  * Asks crypto-kms for a one-time token, using the admin's grant. The token becomes valid once its ID is listed on the
@@ -235,7 +237,7 @@ export async function makeEnrolment(
   call: Call,
 ) {
   const sid = randomUUID();
-  const asked = { workload, sid, lifetime_s: expiresInS ?? ENROLMENT_LIFETIME_S };
-  const { token, expires_at_ms } = await kms.makeEnrolment(principal, asked, call);
+  const request = { workload, sid, lifetime_s: expiresInS ?? ENROLLMENT_LIFETIME_S };
+  const { token, expires_at_ms } = await kms.makeEnrolment(principal, request, call);
   return { id: sid, token, expires_at: viewTime(expires_at_ms) };
 }

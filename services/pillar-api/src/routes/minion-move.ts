@@ -36,17 +36,17 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
       const to = { master: body.master ?? minion.master, id: body.id ?? minion.id };
       const moved = { ...rest, ...to, collections: namedCollections(minion) };
       if (to.id === minion.id && to.master === minion.master) {
-        const already = body.id === undefined ? 'belongs to this master' : 'has this id';
-        throw new ColonnadeError('conflict', `the minion already ${already}`);
+        const detail = body.id === undefined ? 'belongs to this master' : 'has this id';
+        throw new ColonnadeError('conflict', `the minion already ${detail}`);
       }
       const before = await checkDestination(estate, to);
-      const own = await pillarsToMove(estate, principal, minion);
+      const minionPillars = await findPillarsToMove(estate, principal, minion);
       // The pipeline deletes the generated values that stay behind.
-      const pillars = own.filter((pillar) => !hasOtherNamesAt(pillar, placeAt(pillar, to)));
-      const values = await sealedFor(kms, principal, pillars, to, call);
+      const pillars = minionPillars.filter((pillar) => !hasOtherNamesAt(pillar, toDestination(pillar, to)));
+      const values = await relocateValues(kms, principal, pillars, to, call);
       const names = new Set(pillars.map(({ name }) => name));
       const replaced = (await readOwnPillars(estate.store, to)).filter(
-        (one) => isGenerated(one) && names.has(one.name),
+        (pillar) => isGenerated(pillar) && names.has(pillar.name),
       );
       const { clock } = await estate.submit({
         door: 'minion',
@@ -54,12 +54,12 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
         mutations: [
           { kind: 'minion.put', expect: before?.tick ?? 'absent', record: moved },
           ...replaced.map(deletionOf),
-          ...(await inventoryFor(estate, minion, to)),
+          ...(await buildInventoryCopy(estate, minion, to)),
           ...pillars.map((pillar, i) => movePillar(pillar, to, values[i] as Value)),
           // The store refuses this while any pillar remains, so a pillar created in the meantime fails the whole move.
           { kind: 'minion.delete', master: minion.master, id: minion.id, expect: tick },
         ],
-        known: [...own, ...replaced],
+        known: [...minionPillars, ...replaced],
       });
       const view = await viewWritten(estate, moved, clock);
       return { body: view, location: minionPath(moved) };
@@ -78,19 +78,26 @@ async function checkDestination(
 ): Promise<MinionRecord | undefined> {
   if ((await estate.store.getMaster(master)) === undefined)
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
-  const there = await estate.store.getMinion(master, id);
-  if (there === undefined) return undefined;
-  if (namedCollections(there).length === 0 && (await readOwnPillars(estate.store, there)).every(isGenerated))
-    return there;
-  const how = `the minion ${master}/${id} already exists and has its own collections or pillars: delete or move those first`;
-  throw new ColonnadeError('already_exists', how);
+  const existing = await estate.store.getMinion(master, id);
+  if (existing === undefined) return undefined;
+  if (
+    namedCollections(existing).length === 0 &&
+    (await readOwnPillars(estate.store, existing)).every(isGenerated)
+  )
+    return existing;
+  const message = `the minion ${master}/${id} already exists and has its own collections or pillars: delete or move those first`;
+  throw new ColonnadeError('already_exists', message);
 }
 
 /**
  * Copies the inventory, which would otherwise be deleted with the old record. If the destination already has one, it is
  * newer and is kept.
  */
-async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: MinionKey): Promise<Mutation[]> {
+async function buildInventoryCopy(
+  estate: Estate,
+  from: MinionKey,
+  { master, id }: MinionKey,
+): Promise<Mutation[]> {
   const inventory = await estate.store.getInventory(from.master, from.id);
   if (inventory === undefined || (await estate.store.getInventory(master, id)) !== undefined) return [];
   return [{ kind: 'inventory.put', expect: 'absent', record: { master, id, facts: inventory.facts } }];
@@ -101,24 +108,25 @@ async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: Min
  * move.
  * @throws ColonnadeError `conflict` if the pillars do not fit in one transaction
  */
-async function pillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {
-  const sizeOf = (some: readonly PillarRecord[]) =>
-    some.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
-  const fits = (some: readonly PillarRecord[]) =>
-    some.length <= LIMITS.batchPillars && sizeOf(some) <= LIMITS.batchBytes;
-  const all = await readOwnPillars(estate.store, minion);
-  const orphans = new Set(await findOrphans(estate.store, all));
-  if (fits(all) && [...orphans].every(await selectOn(principal, 'secret:reveal'))) return all;
-  const pillars = all.filter((pillar) => !orphans.has(pillar));
-  if (fits(pillars)) return pillars;
+async function findPillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {
+  const measureBytes = (batch: readonly PillarRecord[]) =>
+    batch.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
+  const fitsInBatch = (batch: readonly PillarRecord[]) =>
+    batch.length <= LIMITS.batchPillars && measureBytes(batch) <= LIMITS.batchBytes;
+  const allPillars = await readOwnPillars(estate.store, minion);
+  const orphans = new Set(await findOrphans(estate.store, allPillars));
+  if (fitsInBatch(allPillars) && [...orphans].every(await selectOn(principal, 'secret:reveal')))
+    return allPillars;
+  const pillars = allPillars.filter((pillar) => !orphans.has(pillar));
+  if (fitsInBatch(pillars)) return pillars;
   throw new ColonnadeError(
     'conflict',
-    `the minion has ${quantity(pillars.length, 'pillar')} of ${sizeOf(pillars)} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
+    `the minion has ${quantity(pillars.length, 'pillar')} of ${measureBytes(pillars)} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
       'can be moved in one transaction: move some elsewhere first (POST /pillars/{pid}/move)',
   );
 }
 
-async function sealedFor(
+async function relocateValues(
   kms: Kms,
   principal: Principal,
   pillars: readonly PillarRecord[],
@@ -126,22 +134,26 @@ async function sealedFor(
   call: Call,
 ): Promise<readonly Value[]> {
   const secrets = pillars.filter(holdsSecrets);
-  const moves = secrets.map((pillar) => ({ from: pillar, to: placeAt(pillar, to), value: pillar.value }));
+  const moves = secrets.map((pillar) => ({
+    from: pillar,
+    to: toDestination(pillar, to),
+    value: pillar.value,
+  }));
   const sealed = (await resealAll(kms, principal, moves, call)).values();
   return await Promise.all(
     pillars.map((pillar) =>
       holdsSecrets(pillar)
         ? (sealed.next().value as Value)
-        : relocateValue(kms, principal, pillar, placeAt(pillar, to), call),
+        : relocateValue(kms, principal, pillar, toDestination(pillar, to), call),
     ),
   );
 }
 
-function placeAt({ name }: PillarRecord, { master, id }: MinionKey) {
+function toDestination({ name }: PillarRecord, { master, id }: MinionKey) {
   return { ...minionTarget(id, master), name };
 }
 
 function movePillar(pillar: PillarRecord, to: MinionKey, value: Value): Mutation {
-  const place = placeAt(pillar, to);
+  const place = toDestination(pillar, to);
   return { kind: 'pillar.move', pid: pillar.pid, expectTick: pillar.tick, place, value };
 }

@@ -26,15 +26,15 @@ import { viewMinion } from './views.ts';
 /**
  * Routes for a master's minions and their collections. The order of the collections matters, because later ones win.
  */
-export function minionRoutes(parts: Parts): readonly Route[] {
-  const { estate } = parts;
+export function minionRoutes(deps: Parts): readonly Route[] {
+  const { estate } = deps;
   const minions = minionsOf(estate);
-  const shownTo = ({ access }: Principal) =>
+  const createHandlersFor = ({ access }: Principal) =>
     recordsOf(estate, {
       what: 'minion',
       async find({ master, id }: { master: string; id: string }) {
         const minion = await estate.store.getMinion(master, id);
-        return minion && (await addStatus(parts, [minion]))[0];
+        return minion && (await addStatus(deps, [minion]))[0];
       },
       view: (minion, incarnation) => ({
         ...viewMinion(minion, incarnation),
@@ -43,7 +43,7 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
     });
   const list = (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof pageOptions>) =>
-    listWithStatus(parts, { ...filter, query }, page);
+    listWithStatus(deps, { ...filter, query }, page);
   return [
     implement(
       'PUT /masters/:master/minions/:id',
@@ -52,25 +52,28 @@ export function minionRoutes(parts: Parts): readonly Route[] {
         await requireMaster(estate, master);
         const before = await estate.store.getMinion(master, id);
         await requireOn(principal, permission, { tgtType: 'minion', tgtId: id });
-        const named = before === undefined ? [] : namedCollections(before);
+        const explicitCollections = before === undefined ? [] : namedCollections(before);
         checkPut(
           'minion',
           conditions,
           before && viewMinion(before, await estate.incarnation()).etag,
           'register',
         );
-        const placed = { master, id, collections: body.collections };
+        const placement = { master, id, collections: body.collections };
         const isNew = before === undefined || before.registeredBy === REGISTRAR;
-        const warned = isNew ? await warnIfUnplaced(estate.store, placed) : {};
+        const unplacedCheck = isNew ? await warnIfUnplaced(estate.store, placement) : {};
         // Saving such a minion unchanged confirms that it needs no other collections, so the caller becomes its registrar.
-        const confirms = before && warned.warnings !== undefined && named.join() === body.collections.join();
-        const registeredBy = !before || confirms ? principal.sub : before.registeredBy;
-        const record = wholeRecord('minion.put', { ...placed, registeredBy });
+        const isConfirmation =
+          before &&
+          unplacedCheck.warnings !== undefined &&
+          explicitCollections.join() === body.collections.join();
+        const registeredBy = !before || isConfirmation ? principal.sub : before.registeredBy;
+        const record = wholeRecord('minion.put', { ...placement, registeredBy });
         const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
         const { clock, warnings } = await estate.submit({ door: 'membership', actor, mutations });
-        warnings.push(...((!confirms && warned.warnings) || []));
-        const were = before === undefined ? '' : `${named.join(', ') || 'none'} → `;
-        summarise(`collections: ${were}${body.collections.join(', ') || 'none'}`);
+        warnings.push(...((!isConfirmation && unplacedCheck.warnings) || []));
+        const previousText = before === undefined ? '' : `${explicitCollections.join(', ') || 'none'} → `;
+        summarise(`collections: ${previousText}${body.collections.join(', ') || 'none'}`);
         const view = {
           ...(await viewWritten(estate, record, clock)),
           ...(warnings.length > 0 && { warnings }),
@@ -83,26 +86,26 @@ export function minionRoutes(parts: Parts): readonly Route[] {
       const { master, search, collection } = input.query;
       if (master !== undefined) await requireMaster(estate, master);
       const filter = { master, search, collections: collection === undefined ? undefined : [collection] };
-      return shownTo(input.principal).page(input, input.query, list(filter, input.query));
+      return createHandlersFor(input.principal).page(input, input.query, list(filter, input.query));
     }),
     implement('GET /masters/:master/minions', async (input) => {
       const { master } = input.params;
       await requireMaster(estate, master);
       const { collection } = input.query;
       const filter = { master, ...(collection === undefined ? {} : { collections: [collection] }) };
-      return shownTo(input.principal).page(input, input.query, list(filter, input.query));
+      return createHandlersFor(input.principal).page(input, input.query, list(filter, input.query));
     }),
     implement('GET /masters/:master/minions/:id', async (input) => {
-      const answer = await shownTo(input.principal).get(input);
-      const minion = answer.body;
-      if (minion?.registered_by !== REGISTRAR) return answer;
+      const result = await createHandlersFor(input.principal).get(input);
+      const minion = result.body;
+      if (minion?.registered_by !== REGISTRAR) return result;
       return { body: { ...minion, ...(await warnIfUnplaced(estate.store, minion)) } };
     }),
     implement('GET /masters/:master/minions/:id/history', async ({ params: { master, id }, query }) => {
       const states = await estate.store.readStates('minions', `${master}/${id}`);
       if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');
-      const keyOf = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
-      const { rows, next } = cutPage(viewMemberships(states), pageOptions(query), keyOf);
+      const toSortKey = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
+      const { rows, next } = cutPage(viewMemberships(states), pageOptions(query), toSortKey);
       return { body: { items: await withReasons(estate.store, rows), next_cursor: writeCursor(next) } };
     }),
     implement(
@@ -128,11 +131,11 @@ export function minionsOf(estate: Estate) {
 /** Reads back a minion that was just written, so that the response includes its rule-based memberships. */
 export async function viewWritten(
   estate: Estate,
-  written: Omit<MinionRecord, 'tick'>,
+  minion: Omit<MinionRecord, 'tick'>,
   { tick, incarnation }: Clock,
 ) {
   return viewMinion(
-    (await estate.store.getMinion(written.master, written.id)) ?? { ...written, tick },
+    (await estate.store.getMinion(minion.master, minion.id)) ?? { ...minion, tick },
     incarnation,
   );
 }

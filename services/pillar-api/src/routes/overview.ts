@@ -20,28 +20,28 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, routine, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
-      const asked = {
+      const request = {
         ...filter,
         limit,
         ...(after === undefined ? {} : { after }),
         ...(notes === 'show' && { with_notes: true }),
       };
-      const search = (more = {}) => searchAudit(bus, { ...asked, ...more }, call);
-      const orWith = (more: object) => (thrown: unknown) =>
-        thrown instanceof ColonnadeError && thrown.code === 'bad_request'
-          ? search(more)
-          : Promise.reject(thrown);
-      const outcome = notes === 'show' ? { with_outcome: true } : {};
-      const newest = {
+      const search = (extraFields = {}) => searchAudit(bus, { ...request, ...extraFields }, call);
+      const fallBackTo = (extraFields: object) => (error: unknown) =>
+        error instanceof ColonnadeError && error.code === 'bad_request'
+          ? search(extraFields)
+          : Promise.reject(error);
+      const outcomeFields = notes === 'show' ? { with_outcome: true } : {};
+      const newestFields = {
         ...(notes === 'show' && { with_cluster: true }),
         ...(routine === 'omit' && { omit_routine: true }),
       };
       // An audit-sink from an earlier release rejects the fields that it doesn't know.
-      const { next, ...page } = await (Object.keys(newest).length === 0
+      const { next, ...page } = await (Object.keys(newestFields).length === 0
         ? search()
-        : search({ ...outcome, ...newest })
-            .catch(orWith(outcome))
-            .catch(orWith({})));
+        : search({ ...outcomeFields, ...newestFields })
+            .catch(fallBackTo(outcomeFields))
+            .catch(fallBackTo({})));
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),
     implement('GET /health', async ({ principal, call }) => {
@@ -61,8 +61,8 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
     }),
     implement('GET /masters/:master/minions/:id/changes', async ({ params: { master, id }, query, call }) => {
       const { store } = estate;
-      const asked = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
-      const { scopes } = await explainNow({ store, bus, call }, asked, async () => []);
+      const request = { master, minion_id: id, pillarenv: 'auto', omit_values: true };
+      const { scopes } = await explainNow({ store, bus, call }, request, async () => []);
       const sinceMs = query.since === undefined ? 0 : Date.parse(query.since);
       const untilMs = query.until === undefined ? Number.POSITIVE_INFINITY : Date.parse(query.until);
       const { rows, next } = await listRecentChanges(store, scopes, { sinceMs, untilMs }, pageOptions(query));

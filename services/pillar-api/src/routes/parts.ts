@@ -78,8 +78,8 @@ export type Parts = SignInSetup & {
 };
 
 /** An import or plan outlasts a request's time budget, so each of its calls to another service gets a fresh budget. */
-export function bulkParts(parts: Parts, call: Call) {
-  const { requestBudgetMs, store, mongodbImportMaxMib } = parts.config;
+export function bulkParts(deps: Parts, call: Call) {
+  const { requestBudgetMs, store, mongodbImportMaxMib } = deps.config;
   const maxMib = store.kind === 'mongodb' ? mongodbImportMaxMib : undefined;
-  return { ...parts, maxMib, newCall: () => restartCall(requestBudgetMs, call) };
+  return { ...deps, maxMib, newCall: () => restartCall(requestBudgetMs, call) };
 }

@@ -35,36 +35,36 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
     implement(
       'POST /pillars/:pid/restore',
       async ({ principal, actor, params: { pid }, body, conditions, call }) => {
-        const now = await findNow(estate, pid, conditions);
-        await requireOn(principal, 'pillar:write', now);
+        const current = await findCurrentPillar(estate, pid, conditions);
+        await requireOn(principal, 'pillar:write', current);
         const version = await findVersion(estate.store, pid, body.tick, 'tick');
-        await requirePastRights(estate, principal, version, now);
-        checkRestorable(version, now);
+        await requirePastRights(estate, principal, version, current);
+        checkRestorable(version, current);
         refuseGenerated(version);
         const { isSecret } = version;
-        const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = now;
-        const value = await valueFor(kms, principal, version, now, call);
+        const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = current;
+        const value = await resolveRestoredValue(kms, principal, version, current, call);
         const past = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
         const { draft, warnings, generate } = await planRenewal(estate.store, past);
-        const changeOf = (record: PillarDraft): Change => ({
+        const buildChange = (record: PillarDraft): Change => ({
           door: 'pillar',
           actor,
-          mutations: [{ kind: 'pillar.restore', expectTick: now.tick, record }],
+          mutations: [{ kind: 'pillar.restore', expectTick: current.tick, record }],
         });
         // Check first, so that a refused restore issues no certificate.
-        if (generate) requirePassed(await estate.preview(changeOf(draft)));
+        if (generate) requirePassed(await estate.preview(buildChange(draft)));
         const record = (await generate?.(kms, call)) ?? draft;
-        const { clock, atMs } = await estate.submit(changeOf(record)).catch(async (thrown) => {
-          throw await withExistingPillarPath(estate, record, thrown);
+        const { clock, atMs } = await estate.submit(buildChange(record)).catch(async (error) => {
+          throw await withExistingPillarPath(estate, record, error);
         });
-        const written = {
+        const metadata = {
           createdBy,
           createdAtMs,
           updatedBy: principal.sub,
           updatedAtMs: atMs,
           tick: clock.tick,
         };
-        const view = viewPillar({ ...record, ...written }, clock.incarnation);
+        const view = viewPillar({ ...record, ...metadata }, clock.incarnation);
         return { body: warnings.length === 0 ? view : { ...view, warnings } };
       },
     ),
@@ -79,20 +79,20 @@ async function requirePastRights(
   estate: Estate,
   principal: Principal,
   version: PillarVersion,
-  now: PillarRecord | PillarVersion,
+  current: PillarRecord | PillarVersion,
 ): Promise<void> {
   const past = createPastTargets(estate.store, principal);
-  if ('op' in now) await requireOn(principal, 'pillar:write', await past.locateVersion(now));
+  if ('op' in current) await requireOn(principal, 'pillar:write', await past.locateVersion(current));
   const source = await past.locateVersion(version);
   await requireOn(principal, 'estate:read', source);
   if (source.branch === undefined || !version.isSecret) return;
-  if (pillarAad(version) === pillarAad(now)) await requireOn(principal, 'pillar:write', source);
+  if (pillarAad(version) === pillarAad(current)) await requireOn(principal, 'pillar:write', source);
   else if (readOutline(version.value)?.sealed.length !== 0)
     await requireOn(principal, 'secret:reveal', source);
 }
 
 /** Finds the pillar and checks the preconditions: If-Match if it exists, or If-None-Match: * if it was deleted. */
-async function findNow(
+async function findCurrentPillar(
   estate: Estate,
   pid: string,
   conditions: Conditions,
@@ -111,8 +111,8 @@ async function findNow(
   if (conditions.ifMatch !== undefined)
     throw new ColonnadeError('precondition_failed', 'the pillar was deleted', { field: 'If-Match' });
   if (conditions.ifNoneMatch === undefined) {
-    const how = 'the pillar was deleted: send If-None-Match: * to bring it back';
-    throw new ColonnadeError('precondition_required', how, { field: 'If-None-Match' });
+    const message = 'the pillar was deleted: send If-None-Match: * to bring it back';
+    throw new ColonnadeError('precondition_required', message, { field: 'If-None-Match' });
   }
   return last;
 }
@@ -122,36 +122,37 @@ async function findNow(
  * `unseal` may do.
  * @throws ColonnadeError `conflict`
  */
-function checkRestorable(version: PillarVersion, now: PillarRecord): void {
+function checkRestorable(version: PillarVersion, current: PillarRecord): void {
   if (version.purged)
     throw new ColonnadeError('conflict', 'the value of this version was purged and cannot be recovered');
-  if (isWholeSecret(version) === isWholeSecret(now)) return;
-  if (hasOutline(version.value) || hasOutline(now.value))
+  if (isWholeSecret(version) === isWholeSecret(current)) return;
+  if (hasOutline(version.value) || hasOutline(current.value))
     throw new ColonnadeError(
       'conflict',
       'a restore cannot change a whole secret into a structured value, or the reverse',
     );
-  const [then, is, how] = version.isSecret
+  const [versionKind, currentKind, route] = version.isSecret
     ? ['sealed', 'plain', 'POST /pillars/{pid}/seal']
     : ['plain', 'a secret', 'POST /pillars/{pid}/unseal'];
   throw new ColonnadeError(
     'conflict',
-    `this version is ${then} but the pillar is ${is}: change that first with ${how}`,
+    `this version is ${versionKind} but the pillar is ${currentKind}: change that first with ${route}`,
   );
 }
 
 /** Reuses the ciphertext only if it was encrypted for the same location and can still be decrypted there. */
-async function valueFor(
+async function resolveRestoredValue(
   kms: Kms,
   principal: Principal,
   version: PillarVersion,
-  now: PillarContext,
+  current: PillarContext,
   call: Call,
 ): Promise<Value> {
   if (!version.isSecret) return version.value;
-  if (pillarAad(version) !== pillarAad(now)) return await relocateValue(kms, principal, version, now, call);
-  const bad = await findUndecryptable(kms, [{ context: version, value: version.value }], call);
-  if (bad.size === 0) return version.value;
+  if (pillarAad(version) !== pillarAad(current))
+    return await relocateValue(kms, principal, version, current, call);
+  const failedIndexes = await findUndecryptable(kms, [{ context: version, value: version.value }], call);
+  if (failedIndexes.size === 0) return version.value;
   throw new ColonnadeError(
     'conflict',
     'this version cannot be decrypted: it was encrypted with a key that crypto-kms does not have',

@@ -42,31 +42,38 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
       const { principal, body, conditions } = input;
       checkCreatedBy(body, principal);
       checkNewName(body.name);
-      let made: PillarView | undefined;
+      let createdView: PillarView | undefined;
       const { replayed, view } = await idempotency.once(
         input,
         'POST /pillars',
-        async (keep) => {
-          const record = await newPillar({ estate, kms }, input);
-          const kept = fromPlain({ pid: record.pid });
+        async (buildReplayRow) => {
+          const record = await draftPillar({ estate, kms }, input);
+          const replayData = fromPlain({ pid: record.pid });
           const mutations = [{ kind: 'pillar.create', record } as const];
           const result = await estate
-            .submit({ door: 'pillar', actor: input.actor, mutations, idempotency: keep(kept) })
-            .catch(async (thrown) => {
-              throw asFailedCreate(await withExistingPillarPath(estate, record, thrown), conditions);
+            .submit({
+              door: 'pillar',
+              actor: input.actor,
+              mutations,
+              idempotency: buildReplayRow(replayData),
+            })
+            .catch(async (error) => {
+              throw asFailedCreate(await withExistingPillarPath(estate, record, error), conditions);
             });
-          if (!result.replayed) made = viewNew(record, principal.sub, result);
-          return { result, kept };
+          if (!result.replayed) createdView = toNewPillarView(record, principal.sub, result);
+          return { result, kept: replayData };
         },
-        async (kept, tick) => ({ view: made ?? (await viewCreated(estate, principal, kept, tick)) }),
+        async (replayData, tick) => ({
+          view: createdView ?? (await readCreatedView(estate, principal, replayData, tick)),
+        }),
       );
       return { body: view, location: `/pillars/${view.pid}`, replayed };
     }),
     implement(
       'PUT /pillars/:pid',
       pillars.change(async (pillar, { body: { value } }) => {
-        refuseOutline(pillar);
-        if (pillar.isSecret) throw secretImmutable(pillar);
+        rejectIfOutline(pillar);
+        if (pillar.isSecret) throw secretImmutableError(pillar);
         checkPlainValue(value);
         return withValue(pillar, value, false);
       }),
@@ -131,7 +138,7 @@ function withValue(
   };
 }
 
-async function newPillar(
+async function draftPillar(
   { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
   input: Input<unknown, unknown, PillarCreate>,
 ) {
@@ -140,19 +147,21 @@ async function newPillar(
   const context = { ...target, name: body.name };
   await requireOn(input.principal, 'pillar:write', context);
   await requireListed(estate.store, body.env);
-  const sent = contentOf(body);
-  if ('outline' in sent) {
-    const { value, isSecret } = await prepareOutline(kms, input, context, undefined, sent);
+  const content = readContent(body);
+  if ('outline' in content) {
+    const { value, isSecret } = await prepareOutline(kms, input, context, undefined, content);
     return { pid: randomUUID(), ...context, value, isSecret };
   }
   const isSecret = body.is_secret ?? false;
-  if (!isSecret) checkPlainValue(sent.value);
-  const value = isSecret ? await sealForStore(kms, input, context, sent.value) : sent.value;
+  if (!isSecret) checkPlainValue(content.value);
+  const value = isSecret ? await sealForStore(kms, input, context, content.value) : content.value;
   return { pid: randomUUID(), ...context, value, isSecret };
 }
 
 /** A hidden value is stored as an outline. @throws ColonnadeError `unprocessable` */
-function contentOf(body: PillarCreate): { value: Value } | { outline: Value; hidden?: boolean | undefined } {
+function readContent(
+  body: PillarCreate,
+): { value: Value } | { outline: Value; hidden?: boolean | undefined } {
   const { value, outline, hidden, is_secret: isSecret } = body;
   if (outline !== undefined && value !== undefined) throw refuse('outline', 'send either value or outline');
   if (isSecret && (outline !== undefined || hidden))
@@ -171,42 +180,48 @@ function contentOf(body: PillarCreate): { value: Value } | { outline: Value; hid
 export async function withExistingPillarPath(
   estate: Estate,
   place: PillarPlace,
-  thrown: unknown,
+  error: unknown,
 ): Promise<unknown> {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'already_exists') return thrown;
+  if (!(error instanceof ColonnadeError) || error.code !== 'already_exists') return error;
   const { tgtType, tgtId, name, pillarenv } = place;
-  const twin = await estate.store.findPillar(tgtType, tgtId, name, pillarenv);
-  if (twin === undefined) return thrown;
-  return new ColonnadeError('already_exists', `${thrown.message}: /pillars/${twin.pid}`, { cause: thrown });
+  const existing = await estate.store.findPillar(tgtType, tgtId, name, pillarenv);
+  if (existing === undefined) return error;
+  return new ColonnadeError('already_exists', `${error.message}: /pillars/${existing.pid}`, { cause: error });
 }
 
 /** Builds the view of a pillar that was just created, without reading it back. */
-function viewNew(
-  record: Awaited<ReturnType<typeof newPillar>>,
-  by: string,
+function toNewPillarView(
+  record: Awaited<ReturnType<typeof draftPillar>>,
+  author: string,
   { clock, atMs }: { clock: Clock; atMs: number },
 ): PillarView {
-  const written = { createdBy: by, updatedBy: by, createdAtMs: atMs, updatedAtMs: atMs, tick: clock.tick };
-  return viewPillar({ ...record, ...written }, clock.incarnation);
+  const metadata = {
+    createdBy: author,
+    updatedBy: author,
+    createdAtMs: atMs,
+    updatedAtMs: atMs,
+    tick: clock.tick,
+  };
+  return viewPillar({ ...record, ...metadata }, clock.incarnation);
 }
 
 /**
  * Reads from the history, so that a replayed request gets the pillar as it was created, even if it has changed since.
  */
-async function viewCreated(estate: Estate, principal: Principal, kept: Value, tick: number) {
-  const { pid } = kept as { pid: string };
-  const [made] = await estate.store.listVersions(pid, { after: 0, limit: 1 });
-  if (made?.tick !== tick || made.purged)
+async function readCreatedView(estate: Estate, principal: Principal, replayData: Value, tick: number) {
+  const { pid } = replayData as { pid: string };
+  const [firstVersion] = await estate.store.listVersions(pid, { after: 0, limit: 1 });
+  if (firstVersion?.tick !== tick || firstVersion.purged)
     throw new ColonnadeError('not_found', 'an earlier request created the pillar, but its history is gone');
-  await requireOn(principal, 'pillar:write', made);
-  return viewPillar(made, await estate.incarnation());
+  await requireOn(principal, 'pillar:write', firstVersion);
+  return viewPillar(firstVersion, await estate.incarnation());
 }
 
 /** As in Salt.Box, `created_by` must be the caller. */
 function checkCreatedBy(body: PillarCreate, principal: Principal): void {
   if (body.created_by === undefined || body.created_by === principal.sub) return;
-  const why = 'created_by: must be the user of the API token, or left out';
-  throw new ColonnadeError('unprocessable', why, { field: 'created_by' });
+  const reason = 'created_by: must be the user of the API token, or left out';
+  throw new ColonnadeError('unprocessable', reason, { field: 'created_by' });
 }
 
 /**
@@ -215,8 +230,8 @@ function checkCreatedBy(body: PillarCreate, principal: Principal): void {
  */
 export function checkNewName(name: string): void {
   if (!name.startsWith(GENERATED_PREFIX)) return;
-  const why = `name: names that begin with ${GENERATED_PREFIX} are reserved for values created by !generate`;
-  throw new ColonnadeError('unprocessable', why, { field: 'name' });
+  const reason = `name: names that begin with ${GENERATED_PREFIX} are reserved for values created by !generate`;
+  throw new ColonnadeError('unprocessable', reason, { field: 'name' });
 }
 
 /** @throws ColonnadeError `conflict` for a minion's own generated value */
@@ -242,7 +257,7 @@ export async function requireDeletable(
  * Refuses a structured value, because the routes for whole values would lose its markers.
  * @throws ColonnadeError `conflict`
  */
-function refuseOutline({ pid, value }: PillarRecord): void {
+function rejectIfOutline({ pid, value }: PillarRecord): void {
   if (!hasOutline(value)) return;
   throw new ColonnadeError(
     'conflict',
@@ -251,26 +266,26 @@ function refuseOutline({ pid, value }: PillarRecord): void {
 }
 
 /** As in Salt.Box, PUT never updates the value of a secret. */
-function secretImmutable({ pid }: PillarRecord): ColonnadeError {
-  const how = `POST /pillars/${pid}/replace replaces it`;
-  return new ColonnadeError('secret_immutable', `the value of a secret cannot be changed by PUT: ${how}`);
+function secretImmutableError({ pid }: PillarRecord): ColonnadeError {
+  const advice = `POST /pillars/${pid}/replace replaces it`;
+  return new ColonnadeError('secret_immutable', `the value of a secret cannot be changed by PUT: ${advice}`);
 }
 
 /** The maximum number of fields listed in the audit record of a reveal. */
-const FIELDS_NAMED = 200;
+const MAX_AUDITED_FIELDS = 200;
 
 /**
  * Routes for secrets: seal, unseal, replace and reveal. Only the first two switch a pillar between plain and secret.
  */
-export function secrecyRoutes(parts: Parts): readonly Route[] {
-  const { estate, kms } = parts;
+export function secrecyRoutes(deps: Parts): readonly Route[] {
+  const { estate, kms } = deps;
   const pillars = pillarsOf(estate);
   return [
     // The store purges plain values from the history in the same transaction.
     implement(
       'POST /pillars/:pid/seal',
       pillars.change(async (pillar, { call }) => {
-        refuseOutline(pillar);
+        rejectIfOutline(pillar);
         if (pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is already a secret');
         return withValue(pillar, await kms.seal(pillar, pillar.value, call), true);
       }),
@@ -281,11 +296,11 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
       requirePermission(input.principal.permissions, 'pillar:write');
       const unseal = pillars.change(async (pillar, { principal, actor, body = {} }: typeof input) => {
         await requireOn(principal, 'secret:reveal', pillar);
-        if (body.field === undefined && body.except === undefined) refuseOutline(pillar);
+        if (body.field === undefined && body.except === undefined) rejectIfOutline(pillar);
         if (!pillar.isSecret)
           throw new ColonnadeError('conflict', 'this pillar is not a secret', { reason: 'not_secret' });
-        const opened = await unsealValue(kms, input, pillar, body);
-        if (actor.way !== 'propose') return withValue(pillar, opened.value, opened.isSecret);
+        const unsealed = await unsealValue(kms, input, pillar, body);
+        if (actor.way !== 'propose') return withValue(pillar, unsealed.value, unsealed.isSecret);
         // Every viewer can read a proposal, so it keeps the ciphertext and only names the step.
         summarise('decrypted when applied');
         const { pid, tick, value } = pillar;
@@ -302,10 +317,10 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
     implement(
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {
-        refuseOutline(pillar);
+        rejectIfOutline(pillar);
         if (!pillar.isSecret) {
-          const how = `PUT /pillars/${pillar.pid} changes its value, POST /pillars/${pillar.pid}/seal makes it a secret`;
-          throw new ColonnadeError('conflict', `this pillar is not a secret: ${how}`, {
+          const advice = `PUT /pillars/${pillar.pid} changes its value, POST /pillars/${pillar.pid}/seal makes it a secret`;
+          throw new ColonnadeError('conflict', `this pillar is not a secret: ${advice}`, {
             reason: 'not_secret',
           });
         }
@@ -328,7 +343,7 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
       const { proposal } = input.query;
       const pillar = await (proposal === undefined
         ? pillars.find(input)
-        : findProposed(parts, input.principal, proposal, input.params.pid));
+        : findProposedPillar(deps, input.principal, proposal, input.params.pid));
       const { pid, name, tick: clock } = pillar;
       if (!pillar.isSecret)
         throw new ColonnadeError(
@@ -341,7 +356,7 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
       const outline = readOutline(pillar.value);
       if (outline !== undefined) {
         const { value, ids } = await revealField(kms, input, pillar, outline, field ?? '');
-        if (ids.length <= FIELDS_NAMED) annotate({ [AUDIT_REVEALED_FIELDS]: ids.join(' ') });
+        if (ids.length <= MAX_AUDITED_FIELDS) annotate({ [AUDIT_REVEALED_FIELDS]: ids.join(' ') });
         return { body: { pid, name, value, clock } };
       }
       if (field !== undefined)
@@ -358,15 +373,15 @@ export function secrecyRoutes(parts: Parts): readonly Route[] {
  * Returns a pillar as a proposal would write it. Revealing a secret that the proposal moves needs permission at both
  * locations, because the move is not approved yet.
  */
-async function findProposed(parts: Parts, principal: Principal, id: string, pid: string) {
-  const { before, after, tick, since, isTransfer } = await readProposedPillar(parts, id, pid);
+async function findProposedPillar(deps: Parts, principal: Principal, id: string, pid: string) {
+  const { before, after, tick, since, isTransfer } = await readProposedPillar(deps, id, pid);
   annotate({ [AUDIT_PROPOSAL]: id });
-  for (const place of [before ?? after, after]) await requireOn(principal, 'secret:reveal', place);
-  const past = createPastTargets(parts.estate.store, principal);
+  for (const pillar of [before ?? after, after]) await requireOn(principal, 'secret:reveal', pillar);
+  const past = createPastTargets(deps.estate.store, principal);
   await requireOn(principal, 'secret:reveal', await past.locateAt(after, since));
   if (isTransfer) {
     // The source's ID may have been reused too. If retention has removed the version, its ancestors are unknown.
-    const version = await parts.estate.store.getVersionBefore(pid, since + 1);
+    const version = await deps.estate.store.getVersionBefore(pid, since + 1);
     const place = before ?? after;
     const source = version ? await past.locateVersion(version) : { ...place, branch: [place.tgtId] };
     await requireOn(principal, 'secret:reveal', source);

@@ -52,14 +52,16 @@ import type { Parts } from './parts.ts';
 type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;
 
 /** Routes for proposals, which are writes that wait for a second person's approval. */
-export function proposalRoutes(parts: Parts): readonly Route[] {
-  const { estate, config, signInSettings } = parts;
-  const inTurn = createTurns();
+export function proposalRoutes(deps: Parts): readonly Route[] {
+  const { estate, config, signInSettings } = deps;
+  const enqueue = createTurns();
   const readEmergencies = createEmergencyReader(estate);
-  const rights = () => ({ store: estate.store, references: parts.references });
+  const getPermissionDeps = () => ({ store: estate.store, references: deps.references });
   const plan = (proposal: Proposal) =>
-    inTurn(proposal.id, () =>
-      planWithStanding(rights(), proposal, async (one) => planProposal(parts, one, await readEmergencies())),
+    enqueue(proposal.id, () =>
+      planWithStanding(getPermissionDeps(), proposal, async (candidate) =>
+        planProposal(deps, candidate, await readEmergencies()),
+      ),
     );
   const isVisible = (principal: Principal, proposal: Proposal) =>
     readsAll(principal) || isAuthor(principal, proposal);
@@ -80,26 +82,26 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
   }
 
   /** Updates a proposal, and retries if someone else changed it first. */
-  async function change(
+  async function updateProposal(
     input: Input,
-    to: (proposal: Proposal, reviewer: Reviewer) => Promise<Transition | ColonnadeError>,
+    buildTransition: (proposal: Proposal, reviewer: Reviewer) => Promise<Transition | ColonnadeError>,
   ) {
-    let made!: Transition;
+    let transition!: Transition;
     const { clock } = await estate.submit(async () => {
       const { proposal, reviewer } = await find(input);
-      const next = await to(proposal, reviewer);
+      const next = await buildTransition(proposal, reviewer);
       if (next instanceof ColonnadeError) throw next;
-      made = next;
-      return made.change;
+      transition = next;
+      return transition.change;
     });
-    await made.finish?.();
-    return { body: viewProposal({ ...made.proposal, tick: clock.tick }) };
+    await transition.finish?.();
+    return { body: viewProposal({ ...transition.proposal, tick: clock.tick }) };
   }
 
   /**
    * Plans a proposal before it is approved or applied, and adds the plan's digest and protections to the audit record.
    */
-  async function planFor(proposal: Proposal, { person }: Reviewer) {
+  async function planAndAnnotate(proposal: Proposal, { person }: Reviewer) {
     const planned = await plan(proposal);
     const protections = planned.needs.map(({ protection }) => protection);
     annotate({ [AUDIT_DIGEST]: planned.digest });
@@ -112,8 +114,8 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       const { rows, next } = await fillPage<Proposal, string>(
         pageOptions(query),
         async (page) => {
-          const found = await estate.store.listProposals(query.state, page);
-          return { ...found, rows: found.rows.map(readProposal) };
+          const storedPage = await estate.store.listProposals(query.state, page);
+          return { ...storedPage, rows: storedPage.rows.map(readProposal) };
         },
         (proposal) => isVisible(principal, proposal),
         ({ id }) => id,
@@ -125,8 +127,8 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     }),
     implement('GET /proposals/:id', async (input) => {
       const { proposal } = await find(input);
-      const written = await readWritten(estate.store, input.principal, proposal, config.compatibility);
-      return { body: { ...(await viewCurrent(estate.store, proposal)), written } };
+      const writtenChanges = await readWritten(estate.store, input.principal, proposal, config.compatibility);
+      return { body: { ...(await viewCurrent(estate.store, proposal)), written: writtenChanges } };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
@@ -141,33 +143,34 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
             config.compatibility,
           );
       const notes = readsAll(input.principal)
-        ? [...(await notesOnProposal(parts, proposal, records)), ...(planned.facts?.notes ?? [])]
+        ? [...(await notesOnProposal(deps, proposal, records)), ...(planned.facts?.notes ?? [])]
         : [];
       if (!planned.outcome && readsAll(input.principal))
         notes.push(...(await notesOnOutdated(estate.store, planned.content)));
       // An outdated proposal's pillars may have moved to places that its author cannot read.
-      const listed = planned.outcome || !readsAll(input.principal) ? mutations : planned.content.mutations;
-      const secrets = await listProposedSecrets(estate.store, listed);
-      const mayApply =
+      const visibleMutations =
+        planned.outcome || !readsAll(input.principal) ? mutations : planned.content.mutations;
+      const secrets = await listProposedSecrets(estate.store, visibleMutations);
+      const canApply =
         !planned.problem &&
-        !(await refuseApplier(rights(), reviewer, proposal, planned)) &&
+        !(await refuseApplier(getPermissionDeps(), reviewer, proposal, planned)) &&
         (await mayRunDeferred(estate.store, input.principal, mutations));
-      const view = viewPlan(planned, proposal, reviewer, mayApply);
-      const shown = viewOutcome(view.effects, planned.outcome);
+      const view = toPlanView(planned, proposal, reviewer, canApply);
+      const outcomeView = viewOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
       const drift =
-        shown && proposal.repository === undefined ? await warnOfDrift(estate.store, pillars) : [];
-      const outcome = shown && {
-        ...shown,
-        warnings: drift.length === 0 ? shown.warnings : [...drift, ...(shown.warnings ?? [])],
+        outcomeView && proposal.repository === undefined ? await warnOfDrift(estate.store, pillars) : [];
+      const outcome = outcomeView && {
+        ...outcomeView,
+        warnings: drift.length === 0 ? outcomeView.warnings : [...drift, ...(outcomeView.warnings ?? [])],
         secrets: fileSecrets?.secrets,
         secrets_more: fileSecrets?.secrets_more,
       };
       return { body: { ...separateMoves(rows), notes, secrets, ...view, outcome } };
     }),
     implement('POST /proposals/:id/approve', (input) =>
-      change(input, async (proposal, reviewer) => {
-        const { planned, protections } = await planFor(proposal, reviewer);
+      updateProposal(input, async (proposal, reviewer) => {
+        const { planned, protections } = await planAndAnnotate(proposal, reviewer);
         const { digest, problem } = planned;
         const refusal = problem ?? refuseApproval(reviewer, proposal, protections);
         if (refusal !== undefined) return refusal;
@@ -177,31 +180,32 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
             'the plan has changed since you read it; read it again',
           );
         const { person } = reviewer;
-        const others = proposal.approvals.filter((one) => nameOf(one.person) !== nameOf(person));
+        const others = proposal.approvals.filter((approval) => nameOf(approval.person) !== nameOf(person));
         const approvals = [...others, { person, digest, atMs: Date.now(), reason: currentReason() }];
         return transitionTo({ ...proposal, approvals }, { type: 'proposal.approved', by: nameOf(person) });
       }),
     ),
     implement('POST /proposals/:id/apply', (input) =>
-      change(input, async (proposal, reviewer) => {
-        const { planned } = await planFor(proposal, reviewer);
-        const refusal = planned.problem ?? (await refuseApplier(rights(), reviewer, proposal, planned));
-        return refusal ?? (await prepareApply(parts, proposal, planned, input));
+      updateProposal(input, async (proposal, reviewer) => {
+        const { planned } = await planAndAnnotate(proposal, reviewer);
+        const refusal =
+          planned.problem ?? (await refuseApplier(getPermissionDeps(), reviewer, proposal, planned));
+        return refusal ?? (await prepareApply(deps, proposal, planned, input));
       }),
     ),
     implement('POST /proposals/:id/close', (input) =>
-      change(input, async (proposal, reviewer) => {
+      updateProposal(input, async (proposal, reviewer) => {
         if (proposal.state !== 'open') return notOpen(proposal);
         const by = input.principal.sub;
-        const how = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
-        const closed = endProposal(proposal, 'closed', by, currentReason(), how);
-        const finish = async () => annotate({ [AUDIT_RESULT]: how });
+        const resolution = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
+        const closed = endProposal(proposal, 'closed', by, currentReason(), resolution);
+        const finish = async () => annotate({ [AUDIT_RESULT]: resolution });
         const next = { ...transitionTo(closed, { type: 'proposal.closed', by }), finish };
         return refuseClose(reviewer, proposal, proposal.protections) ?? next;
       }),
     ),
     implement('POST /proposals/:id/acknowledge', (input) =>
-      change(input, async (proposal, reviewer) => {
+      updateProposal(input, async (proposal, reviewer) => {
         if (proposal.state !== 'overridden' || !isWaiting(proposal))
           return new ColonnadeError(
             'conflict',
@@ -209,16 +213,16 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
           );
         const by = input.principal.sub;
         const emergencies = await readEmergencies();
-        const protections = proposal.protections.map((one) => asReviewed(one, emergencies));
+        const protections = proposal.protections.map((protection) => asReviewed(protection, emergencies));
         const ids = findAcknowledgeable(
           reviewer,
           { ...proposal, protections },
           await estate.store.listProtections(),
         );
         if (ids instanceof ColonnadeError) return ids;
-        const seen = acknowledge(proposal, ids, by, currentReason());
-        const next = transitionTo(seen, { type: 'proposal.closed', by });
-        return seen.ended === undefined ? { ...next, change: { ...next.change, events: [] } } : next;
+        const acknowledged = acknowledge(proposal, ids, by, currentReason());
+        const next = transitionTo(acknowledged, { type: 'proposal.closed', by });
+        return acknowledged.ended === undefined ? { ...next, change: { ...next.change, events: [] } } : next;
       }),
     ),
   ];
@@ -231,20 +235,20 @@ function transitionTo(proposal: Proposal, event: Parameters<typeof putProposal>[
   };
 }
 
-function viewPlan(
+function toPlanView(
   { digest, facts, needs, problem }: Planned,
   proposal: Proposal,
   reviewer: Reviewer,
-  mayApply: boolean,
+  canApply: boolean,
 ): Omit<ProposalPlan, 'changes' | 'notes'> {
   const protections = needs.map(({ protection }) => protection);
   const hasApproved = needs.some(({ approvedBy }) => approvedBy.includes(nameOf(reviewer.person)));
-  const seen = readsAll(reviewer.principal) ? facts : undefined;
+  const visibleFacts = readsAll(reviewer.principal) ? facts : undefined;
   return {
     digest,
-    effects: seen?.effects,
-    newly_protected: seen?.newlyProtected,
-    more_paths: seen?.morePaths.length ? seen.morePaths : undefined,
+    effects: visibleFacts?.effects,
+    newly_protected: visibleFacts?.newlyProtected,
+    more_paths: visibleFacts?.morePaths.length ? visibleFacts.morePaths : undefined,
     authors: [...new Set(authorsOf(proposal).map(nameOf))],
     needs: needs.map(({ protection: { id, approvers }, approvals, approvedBy }) => {
       return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
@@ -252,7 +256,7 @@ function viewPlan(
     problems: problem === undefined ? [] : [problem.message],
     may: {
       approve: !problem && !hasApproved && !refuseApproval(reviewer, proposal, protections),
-      apply: mayApply && needs.every(isMet),
+      apply: canApply && needs.every(isMet),
       close: !refuseClose(reviewer, proposal, proposal.protections),
     },
   };

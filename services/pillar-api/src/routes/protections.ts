@@ -11,29 +11,29 @@ import { type Decoded, implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 /** Routes for protections, which require approval for any change that affects certain minions. */
-export function protectionRoutes(parts: Parts): readonly Route[] {
-  const { estate } = parts;
+export function protectionRoutes(deps: Parts): readonly Route[] {
+  const { estate } = deps;
   const protections = recordsOf(estate, {
     what: 'protection',
     find: ({ id }: { id: string }) => estate.store.getProtection(id),
-    view: viewProtection,
+    view: toProtectionView,
   });
   return [
     implement('PUT /protections/:id', async ({ actor, params: { id }, body, conditions }) => {
       const before = await estate.store.getProtection(id);
-      checkPut('protection', conditions, before && viewProtection(before, await estate.incarnation()).etag);
-      const record = draftOf(id, body);
-      await requireApprovers(parts, record);
+      checkPut('protection', conditions, before && toProtectionView(before, await estate.incarnation()).etag);
+      const record = draftProtection(id, body);
+      await requireApprovers(deps, record);
       const { clock } = await estate.submit({
         actor,
         door: 'settings',
         mutations: [{ kind: 'protection.put', expect: before?.tick ?? 'absent', record }],
         events: [changedEvent(id, false)],
       });
-      const written = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
+      const saved = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
       const view = {
-        ...viewProtection(written, clock.incarnation),
-        notes: await notesOnProtection(parts, written),
+        ...toProtectionView(saved, clock.incarnation),
+        notes: await notesOnProtection(deps, saved),
       };
       return before === undefined
         ? { body: view, location: `/protections/${id}` }
@@ -60,7 +60,7 @@ function changedEvent(id: string, isDeleted: boolean) {
 }
 
 /** @throws ColonnadeError `unprocessable` */
-function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): ProtectionDraft {
+function draftProtection(id: string, body: Decoded<'PUT /protections/:id', 'body'>): ProtectionDraft {
   const distinct = (names: readonly string[] = []) => [...new Set(names)];
   const { collection, approvals = 1, via } = body;
   const approvers = distinct(body.approvers);
@@ -88,24 +88,27 @@ async function requireApprovers(
   { estate, signInSettings, oidc }: Parts,
   { approvers, approvals }: ProtectionDraft,
 ) {
-  const refuse = (why: string) =>
-    new ColonnadeError('unprocessable', `approvers: ${why}`, { field: 'approvers' });
+  const toError = (reason: string) =>
+    new ColonnadeError('unprocessable', `approvers: ${reason}`, { field: 'approvers' });
   const people = signInSettings?.people;
-  const noAddress =
+  const nonEmailName =
     people?.name_claim === 'email' ? approvers.find((name) => !name.includes('@')) : undefined;
-  if (noAddress !== undefined)
-    throw refuse(`people sign in with their email addresses, and ${noAddress} is not one`);
+  if (nonEmailName !== undefined)
+    throw toError(`people sign in with their email addresses, and ${nonEmailName} is not one`);
   // With an issuer, the names cannot be checked, because only the issuer knows its users.
   if (people !== undefined || oidc !== undefined) return;
-  const live = (await estate.store.listTokens()).filter((token) => isLive(token, Date.now()));
-  const unknown = approvers.filter((name) => !live.some(({ sub }) => sub === name));
+  const liveTokens = (await estate.store.listTokens()).filter((token) => isLive(token, Date.now()));
+  const unknown = approvers.filter((name) => !liveTokens.some(({ sub }) => sub === name));
   if (approvers.length - unknown.length < approvals)
-    throw refuse(
+    throw toError(
       `there would be too few approvers, because no token is named ${unknown.join(' or ')}; create their tokens first`,
     );
 }
 
-function viewProtection(protection: ProtectionRecord, incarnation: string): z.output<typeof zProtectionView> {
+function toProtectionView(
+  protection: ProtectionRecord,
+  incarnation: string,
+): z.output<typeof zProtectionView> {
   const { id, collection = null, approvals, via = null, tick } = protection;
   return {
     id,

@@ -55,9 +55,9 @@ async function relocate(
       mutations: [{ kind: 'pillar.move', pid, expectTick, place, value }],
       known: [pillar],
     })
-    .catch(async (thrown) => {
-      throw await withExistingPillarPath(estate, place, thrown);
+    .catch(async (error) => {
+      throw await withExistingPillarPath(estate, place, error);
     });
-  const written = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
-  return viewPillar({ ...pillar, ...place, value, ...written }, clock.incarnation);
+  const metadata = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
+  return viewPillar({ ...pillar, ...place, value, ...metadata }, clock.incarnation);
 }

@@ -16,7 +16,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
   const repositories = recordsOf(estate, {
     what: 'repository',
     find: ({ id }: { id: string }) => estate.store.getRepository(id),
-    view: viewRepository,
+    view: toRepositoryView,
   });
   const check = async (record: RepositoryDraft) => {
     if (new Set(record.trusts.map(({ ci }) => ci)).size < record.trusts.length)
@@ -48,7 +48,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
       const mutations = [{ kind: 'repository.put', expect: 'absent', record }] as const;
       const { clock } = await estate.submit({ door: 'settings', actor, mutations });
       return {
-        body: viewRepository({ ...record, tick: clock.tick }, clock.incarnation),
+        body: toRepositoryView({ ...record, tick: clock.tick }, clock.incarnation),
         location: `/repositories/${id}`,
       };
     }),
@@ -61,11 +61,11 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
       requireReading(principal, record);
       if (record === undefined)
         throw new ColonnadeError('not_found', 'there is no such repository', missing('repository'));
-      return { body: viewRepository(record, await estate.incarnation()) };
+      return { body: toRepositoryView(record, await estate.incarnation()) };
     }),
     implement('PUT /repositories/:id', async (input) => {
       const { body } = input;
-      const answer = await repositories.change(async ({ tick: expect, ...before }) => {
+      const result = await repositories.change(async ({ tick: expect, ...before }) => {
         const record = {
           id: before.id,
           owner: before.owner,
@@ -79,7 +79,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
           mutations: [{ kind: 'repository.put', expect, record }],
         };
       })(input);
-      return { ...answer, body: answer.body && withWarnings(answer.body) };
+      return { ...result, body: result.body && withWarnings(result.body) };
     }),
     implement(
       'DELETE /repositories/:id',
@@ -91,7 +91,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
   ];
 }
 
-function viewRepository(
+function toRepositoryView(
   {
     id,
     owner,

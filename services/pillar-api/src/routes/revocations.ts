@@ -31,16 +31,18 @@ export function revocationRoutes({
         );
       }
       const nowMs = Date.now();
-      const recordOf = (what: Revoked) => revocationRecord(what, nowMs, config.oidcMaxTokenAgeS);
+      const buildRecord = (target: Revoked) => revocationRecord(target, nowMs, config.oidcMaxTokenAgeS);
       const tokens = await estate.store.listTokens();
       const { sub, jti = '' } = body;
       const person = sub === undefined ? undefined : await findPerson(estate, sub, tokens);
-      const record = recordOf(sub === undefined ? { jti } : { sub: userNameOf(sub) });
+      const record = buildRecord(sub === undefined ? { jti } : { sub: userNameOf(sub) });
       // Bearer tokens are matched by name, which may differ from the name that their holder signs in with.
       const aliases =
         oidc === undefined ? [] : [...(person?.names ?? [])].filter((name) => name !== record.sub);
-      const records = [record, ...aliases.map((name) => recordOf({ sub: name }))];
-      const others = tokens.filter((one) => isRevocation(one) && !records.some(({ id }) => id === one.id));
+      const records = [record, ...aliases.map((name) => buildRecord({ sub: name }))];
+      const others = tokens.filter(
+        (token) => isRevocation(token) && !records.some(({ id }) => id === token.id),
+      );
       await withdraw(
         estate,
         {
@@ -49,17 +51,17 @@ export function revocationRoutes({
           isAffected: person?.owns ?? ((holder) => holder.jti === jti),
         },
         [
-          ...records.map((one) => putOf(one, tokens)),
+          ...records.map((revocation) => toPutMutation(revocation, tokens)),
           ...deletionsOfExpired(others, dateGuard.trustedNowMs() ?? 0),
         ],
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
-      const api_tokens = person?.apiTokens.filter((one) => isLive(one, nowMs)).map(viewToken);
+      const api_tokens = person?.apiTokens.filter((token) => isLive(token, nowMs)).map(viewToken);
       return { body: { ...viewRevocation(record), api_tokens }, location: `/revocations/${record.id}` };
     }),
     implement('GET /revocations', async ({ query }) => {
-      const all = (await estate.store.listTokens()).filter(isRevocation);
-      const { rows, next } = cutPage(all, pageOptions(query), ({ id }) => id);
+      const revocations = (await estate.store.listTokens()).filter(isRevocation);
+      const { rows, next } = cutPage(revocations, pageOptions(query), ({ id }) => id);
       return { body: { items: rows.map(viewRevocation), next_cursor: writeCursor(next) } };
     }),
     implement('DELETE /revocations/:id', async ({ principal, params: { id } }) => {
@@ -73,7 +75,7 @@ export function revocationRoutes({
   ];
 }
 
-function putOf(record: TokenDraft, stored: readonly ApiTokenRecord[]): Bookkeeping {
+function toPutMutation(record: TokenDraft, stored: readonly ApiTokenRecord[]): Bookkeeping {
   return { kind: 'token.put', expect: stored.find(({ id }) => id === record.id)?.tick ?? 'absent', record };
 }
 
@@ -83,7 +85,10 @@ async function findPerson(
   user: string,
   tokens: readonly ApiTokenRecord[],
 ): Promise<Traces> {
-  const open = await readOpenProposals(store);
-  const seen = open.flatMap(({ author, approvals }) => [author, ...approvals.map(({ person }) => person)]);
-  return tracePerson(user, tokens, seen);
+  const openProposals = await readOpenProposals(store);
+  const participants = openProposals.flatMap(({ author, approvals }) => [
+    author,
+    ...approvals.map(({ person }) => person),
+  ]);
+  return tracePerson(user, tokens, participants);
 }

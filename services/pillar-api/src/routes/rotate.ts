@@ -29,7 +29,8 @@ export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
     const dropsPrevious = body.drop_previous === true;
     if (source.recipe.per === 'minion' && body.minion === undefined)
       return { door: 'rotation', actor, mutations: [rotateAll(source, dropsPrevious)], known: [pillar] };
-    const slot = body.minion === undefined ? sharedSlot(source) : await slotOf(estate, source, body.minion);
+    const slot =
+      body.minion === undefined ? sharedSlot(source) : await findMinionSlot(estate, source, body.minion);
     return {
       door: 'rotation',
       actor,
@@ -54,15 +55,15 @@ function findSource(pillar: PillarRecord, field: string | undefined): Source {
     );
   if (field === undefined && sources.length === 1) return sources[0] as Source;
   const outline = readOutline(pillar.value)?.value ?? null;
-  const named = field === undefined ? undefined : findField(outline, readFieldPath(field));
-  const source = sources.find(({ marker }) => marker === named?.value);
+  const requestedField = field === undefined ? undefined : findField(outline, readFieldPath(field));
+  const source = sources.find(({ marker }) => marker === requestedField?.value);
   if (source !== undefined) return source;
   const choices = sources.slice(0, 10).map(({ path }) => showPath(path));
   throw refuse('field', `name one of the generated fields: ${choices.join(', ')}`);
 }
 
 /** @throws ColonnadeError `unprocessable` */
-async function slotOf({ store }: Estate, source: Source, minion: string): Promise<Slot> {
+async function findMinionSlot({ store }: Estate, source: Source, minion: string): Promise<Slot> {
   const name = generatedNameOf(source.marker);
   if (name === undefined) throw refuse('minion', 'all minions share this value; rotate it without a minion');
   const [master = '', id = ''] = minion.split('/');
@@ -74,10 +75,13 @@ async function slotOf({ store }: Estate, source: Source, minion: string): Promis
 
 /** Stores the time of the rotation in the recipe. The generator then replaces the values. */
 function rotateAll({ pillar, marker }: Source, dropsPrevious: boolean): Mutation {
-  const at = new Date(Math.max(Date.now(), (timeIn(marker, 'rotated_at') ?? 0) + 1)).toISOString();
-  const rotated = changeState(marker, { rotated_at: at, ...(dropsPrevious ? { dropped_at: at } : {}) });
+  const rotatedAt = new Date(Math.max(Date.now(), (timeIn(marker, 'rotated_at') ?? 0) + 1)).toISOString();
+  const rotated = changeState(marker, {
+    rotated_at: rotatedAt,
+    ...(dropsPrevious ? { dropped_at: rotatedAt } : {}),
+  });
   const outline = readOutline(pillar.value) as Outline;
-  const changed = mapMarkers(outline.value, (found) => (found.marker === marker ? rotated : found.marker));
+  const changed = mapMarkers(outline.value, (field) => (field.marker === marker ? rotated : field.marker));
   const value = joinOutline(pillar.value, { ...outline, value: changed });
   return { kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true };
 }

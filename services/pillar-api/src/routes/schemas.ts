@@ -15,22 +15,22 @@ export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
   const records = recordsOf(estate, {
     what: 'schema',
     find: ({ id }: { id: string }) => estate.store.getSchema(id),
-    view: viewSchema,
-    target: targetOf,
+    view: toSchemaView,
+    target: toScopeTarget,
     large: { cursorOf: ({ id }) => id, shown: ({ document }) => document },
   });
   return [
     implement('PUT /schemas/:id', async ({ principal, actor, params: { id }, body, conditions }) => {
       const before = await estate.store.getSchema(id);
-      checkPut('schema', conditions, before && viewSchema(before, await estate.incarnation()).etag);
+      checkPut('schema', conditions, before && toSchemaView(before, await estate.incarnation()).etag);
       const record = draftSchema(readSchemaId(id), body);
       await schemas.check(principal.rateKey, demandsOf(record).schema);
       const mutations = [{ kind: 'schema.put', expect: before?.tick ?? 'absent', record }] as const;
-      const { clock, atMs } = await estate.submit({ door: 'schema', actor, mutations }).catch((thrown) => {
-        throw asFailedCreate(thrown, conditions);
+      const { clock, atMs } = await estate.submit({ door: 'schema', actor, mutations }).catch((error) => {
+        throw asFailedCreate(error, conditions);
       });
-      const written = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
-      const view = viewSchema({ ...record, ...written }, clock.incarnation);
+      const metadata = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
+      const view = toSchemaView({ ...record, ...metadata }, clock.incarnation);
       if (before !== undefined) return { status: 200, body: view };
       return { body: view, location: `/schemas/${encodeURIComponent(id)}` };
     }),
@@ -49,7 +49,7 @@ export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
   ];
 }
 
-function targetOf({ collectionId, name }: SchemaRecord): ScopeTarget {
+function toScopeTarget({ collectionId, name }: SchemaRecord): ScopeTarget {
   return {
     tgtType: collectionId === undefined ? 'root' : 'collection',
     tgtId: collectionId ?? ROOT_TGT_ID,
@@ -57,7 +57,7 @@ function targetOf({ collectionId, name }: SchemaRecord): ScopeTarget {
   };
 }
 
-function viewSchema(record: SchemaRecord, incarnation: string) {
+function toSchemaView(record: SchemaRecord, incarnation: string) {
   const { id, collectionId, name, updatedBy, updatedAtMs, tick } = record;
   return {
     id,

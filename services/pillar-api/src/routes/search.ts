@@ -20,12 +20,12 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
     implement('POST /pillars/list', async (input) => {
-      const filter = filterOf(input.body);
+      const filter = toPillarFilter(input.body);
       return pillars.page(input, input.body, (page) => estate.store.listPillars(filter, page));
     }),
     implement('GET /pillars/for-target', async (input) => {
       const { tgt_type: tgtType, tgt_id: tgtId } = input.query;
-      const filter = { tgtTypes: [tgtType], tgtId, pillarenv: pillarenvOf(input.query) };
+      const filter = { tgtTypes: [tgtType], tgtId, pillarenv: resolvePillarenv(input.query) };
       return pillars.page(input, input.query, (page) => estate.store.listPillars(filter, page));
     }),
     // This ignores overrides. `GET /explain` shows whether another scope overrides the pillar for a given minion.
@@ -47,8 +47,11 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
     // Each request scans a limited number of rows, so a short or empty page may still have a next page.
     implement('POST /pillars/search', async (input) => {
       const { scopes } = input.body;
-      const completed = await Promise.all((scopes ?? []).map((one) => completeScope(estate.store, one)));
-      const search = searchOf({ ...input.body, scopes: scopes && [...new Set([...scopes, ...completed])] });
+      const completed = await Promise.all((scopes ?? []).map((scope) => completeScope(estate.store, scope)));
+      const search = toPillarSearch({
+        ...input.body,
+        scopes: scopes && [...new Set([...scopes, ...completed])],
+      });
       return pillars.page(input, input.body, async (page) => {
         // Each slice is searched synchronously, so yield between slices to let other requests run.
         await setImmediate();
@@ -58,19 +61,19 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
   ];
 }
 
-function filterOf(body: PillarList): PillarFilter {
-  const ofMinion = body.minion_id !== undefined || body.master !== undefined;
-  if (ofMinion && body.tgt_type === 'root') {
-    const why = 'tgt_type: root pillars have no minion and no master';
-    throw new ColonnadeError('unprocessable', why, { field: 'tgt_type' });
+function toPillarFilter(body: PillarList): PillarFilter {
+  const isForMinion = body.minion_id !== undefined || body.master !== undefined;
+  if (isForMinion && body.tgt_type === 'root') {
+    const reason = 'tgt_type: root pillars have no minion and no master';
+    throw new ColonnadeError('unprocessable', reason, { field: 'tgt_type' });
   }
-  const all = ofMinion ? (['minion'] as const) : (['minion', 'root'] as const);
+  const defaultTypes = isForMinion ? (['minion'] as const) : (['minion', 'root'] as const);
   const { minion_id: id, master } = body;
   // An explicit `env` takes precedence over the minion's own environment, which only narrows the search.
   const pillarenv =
     body.env ?? (id === undefined || master === undefined ? undefined : minionEnv(id, master));
   return {
-    tgtTypes: body.tgt_type === undefined ? all : [body.tgt_type],
+    tgtTypes: body.tgt_type === undefined ? defaultTypes : [body.tgt_type],
     ...(pillarenv === undefined ? {} : { pillarenv }),
     ...(body.name === undefined ? {} : { name: body.name }),
     ...(id === undefined ? {} : { tgtId: id }),
@@ -82,17 +85,17 @@ function filterOf(body: PillarList): PillarFilter {
  * Returns the explicit `pillarenv`, or builds one the way Salt.Box does.
  * @throws ColonnadeError `unprocessable` if both `pillarenv` and `user_sub` are given
  */
-function pillarenvOf(asked: Decoded<'GET /pillars/for-target', 'query'>): string {
-  const { tgt_type, tgt_id, user_sub, pillarenv } = asked;
+function resolvePillarenv(query: Decoded<'GET /pillars/for-target', 'query'>): string {
+  const { tgt_type, tgt_id, user_sub, pillarenv } = query;
   if (pillarenv === undefined)
     return `${tgt_type}:${tgt_id}${user_sub === undefined ? '' : `;user:${user_sub}`}`;
   if (user_sub === undefined) return pillarenv;
-  const why = 'user_sub: is already part of pillarenv; send only one of the two';
-  throw new ColonnadeError('unprocessable', why, { field: 'user_sub' });
+  const reason = 'user_sub: is already part of pillarenv; send only one of the two';
+  throw new ColonnadeError('unprocessable', reason, { field: 'user_sub' });
 }
 
-function searchOf(body: PillarSearchBody): PillarSearch {
-  const asked = {
+function toPillarSearch(body: PillarSearchBody): PillarSearch {
+  const criteria = {
     pillarenvs: body.scopes,
     name: body.name,
     namePrefix: body.name_prefix,
@@ -102,6 +105,8 @@ function searchOf(body: PillarSearchBody): PillarSearch {
     sinceMs: body.since === undefined ? undefined : Date.parse(body.since),
     untilMs: body.until === undefined ? undefined : Date.parse(body.until),
   };
-  const given = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined));
-  return { ...given, tgtTypes: body.tgt_type === undefined ? TGT_TYPES : [body.tgt_type] };
+  const definedCriteria = Object.fromEntries(
+    Object.entries(criteria).filter(([, value]) => value !== undefined),
+  );
+  return { ...definedCriteria, tgtTypes: body.tgt_type === undefined ? TGT_TYPES : [body.tgt_type] };
 }

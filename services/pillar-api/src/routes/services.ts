@@ -38,16 +38,17 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
       await checkTypes(schemas, principal.rateKey, types);
-      const receiving = subscription && { subscription: await subscriptions.plan(subscription) };
-      const record = { id, types: valueOfTypes(types), enrolmentIds: [], ...receiving };
+      const subscriptionField = subscription && { subscription: await subscriptions.plan(subscription) };
+      const record = { id, types: valueOfTypes(types), enrolmentIds: [], ...subscriptionField };
       const mutations = [{ kind: 'service.put', expect: 'absent', record }] as const;
       const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
       const subscriber = subscriberOf(record);
       // Create the inbox now, so that the service's hosts can read right away. If the exchange is down, it is created
       // later.
       if (subscriber) await subscriptions.withInbox(subscriber, async () => {}).catch(() => {});
-      const warned = subscription && (await warnOfIdlePatterns(estate.store, subscription).catch(() => ({})));
-      const body = { ...viewService({ ...record, tick: clock.tick }, clock.incarnation), ...warned };
+      const warningFields =
+        subscription && (await warnOfIdlePatterns(estate.store, subscription).catch(() => ({})));
+      const body = { ...viewService({ ...record, tick: clock.tick }, clock.incarnation), ...warningFields };
       return { body, location: `/services/${id}` };
     }),
     implement(
@@ -71,8 +72,8 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
           for (const sid of enrolmentIds) await kms.revokeIdentity(principal, sid, call);
           return { door: 'settings', mutations: [{ kind: 'service.delete', id, expect }], events: [] };
         },
-        (thrown) =>
-          asHalfDeleted(thrown, 'its enrollments were revoked, but the service still exists', 'delete it'),
+        (error) =>
+          asHalfDeleted(error, 'its enrollments were revoked, but the service still exists', 'delete it'),
       ),
     ),
   ];
@@ -81,16 +82,16 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
 /** Routes for the hosts that may act as a service. */
 export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
-  const enrol = async <V extends { id: string; expires_at?: string }>(
+  const enroll = async <V extends { id: string; expires_at?: string }>(
     input: Parameters<typeof services.find>[0] & { call: Call },
-    make: (workload: Workload) => Promise<V>,
+    createCredential: (workload: Workload) => Promise<V>,
   ) => {
     const service = await services.find(input);
-    await makeRoom({ estate, kms, dateGuard }, input, service);
-    const view = await make({ kind: 'service', service: service.id });
+    await ensureEnrollmentCapacity({ estate, kms, dateGuard }, input, service);
+    const view = await createCredential({ kind: 'service', service: service.id });
     // An unlisted enrolment is useless, so no cleanup is needed if this write fails.
-    await changeEnrolments(estate, input.principal, service.id, (latest) => {
-      checkRoom(latest);
+    await changeEnrollments(estate, input.principal, service.id, (latest) => {
+      assertEnrollmentCapacity(latest);
       return [...latest.enrolmentIds, view.id];
     });
     if (view.expires_at !== undefined) {
@@ -101,22 +102,22 @@ export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): read
   };
   return [
     implement('POST /services/:id/enrolments', (input) =>
-      enrol(input, (workload) =>
+      enroll(input, (workload) =>
         makeEnrolment(kms, input.principal, workload, input.body?.expires_in_s, input.call),
       ),
     ),
     implement('POST /services/:id/trusts', (input) =>
-      enrol(input, async (workload) => {
+      enroll(input, async (workload) => {
         checkPlatformTrust(input.body);
-        const asked = {
+        const request = {
           workload,
           sid: randomUUID(),
           lifetime_s: ENROLMENT_LIFETIME_MAX_S,
           trust: input.body,
         };
         return {
-          id: asked.sid,
-          key_prefix: (await kms.makeEnrolment(input.principal, asked, input.call)).token,
+          id: request.sid,
+          key_prefix: (await kms.makeEnrolment(input.principal, request, input.call)).token,
         };
       }),
     ),
@@ -128,15 +129,15 @@ export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): read
       // Revoke in crypto-kms first. If the second step fails, the identity is already invalid and the call can be
       // retried.
       await kms.revokeIdentity(principal, params.sid, call);
-      await changeEnrolments(estate, principal, id, (latest) =>
-        latest.enrolmentIds.filter((one) => one !== params.sid),
+      await changeEnrollments(estate, principal, id, (latest) =>
+        latest.enrolmentIds.filter((sid) => sid !== params.sid),
       );
       return {};
     }),
   ];
 }
 
-function changeEnrolments(
+function changeEnrollments(
   { store, submit }: Estate,
   { sub }: Principal,
   id: string,
@@ -156,7 +157,7 @@ function changeEnrolments(
  * If the service's list is full, removes the enrollments that expired unused.
  * @throws ColonnadeError `conflict` if there are none
  */
-async function makeRoom(
+async function ensureEnrollmentCapacity(
   { estate, kms, dateGuard }: Pick<Parts, 'estate' | 'kms' | 'dateGuard'>,
   caller: { principal: Principal; call: Call },
   service: ServiceRecord,
@@ -169,14 +170,17 @@ async function makeRoom(
     service.enrolmentIds,
     dateGuard.earliestNowMs(),
   );
-  if (expired.length === 0) return checkRoom(service);
-  await changeEnrolments(estate, caller.principal, service.id, (latest) =>
+  if (expired.length === 0) return assertEnrollmentCapacity(service);
+  await changeEnrollments(estate, caller.principal, service.id, (latest) =>
     latest.enrolmentIds.filter((id) => !expired.includes(id)),
   );
 }
 
-function checkRoom({ enrolmentIds }: ServiceRecord): void {
-  const most = LIMITS.enrolmentsPerService;
-  if (enrolmentIds.length < most) return;
-  throw new ColonnadeError('conflict', `a service can have at most ${most} enrollments: delete one first`);
+function assertEnrollmentCapacity({ enrolmentIds }: ServiceRecord): void {
+  const maxEnrollments = LIMITS.enrolmentsPerService;
+  if (enrolmentIds.length < maxEnrollments) return;
+  throw new ColonnadeError(
+    'conflict',
+    `a service can have at most ${maxEnrollments} enrollments: delete one first`,
+  );
 }

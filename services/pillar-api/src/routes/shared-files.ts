@@ -15,7 +15,7 @@ import type { Parts } from './parts.ts';
 
 /** Routes for sharing files between minions. A master uploads and downloads on behalf of its own minions only. */
 export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] {
-  const actFor = async (
+  const authorizeTransfer = async (
     id: string,
     { principal, call }: { principal: Principal; call: Call },
   ): Promise<Transfer> => {
@@ -25,7 +25,7 @@ export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] 
   };
   return [
     implement('POST /shared-files', async ({ body, ...input }) => {
-      const transfer = await actFor(body.source, input);
+      const transfer = await authorizeTransfer(body.source, input);
       const target = { master: body.target_master ?? transfer.minion.master, id: body.target };
       if ((await estate.store.getMinion(target.master, target.id)) === undefined)
         throw new ColonnadeError('not_found', 'target: there is no such minion; check its id and its master');
@@ -33,18 +33,23 @@ export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] 
       return { body: { id: file.id, key, expires_at: viewTime(file.expiresAtMs) } };
     }),
     implement('PUT /shared-files/:id/pieces/:index', async ({ params: { id, index }, body, ...input }) => {
-      await putPiece(await actFor(body.source, input), id, Number(index), Buffer.from(body.data, 'base64'));
+      await putPiece(
+        await authorizeTransfer(body.source, input),
+        id,
+        Number(index),
+        Buffer.from(body.data, 'base64'),
+      );
       return {};
     }),
     implement('POST /shared-files/:id/finish', async ({ params, body, ...input }) => {
-      await finishUpload(await actFor(body.source, input), params.id, body.mac);
+      await finishUpload(await authorizeTransfer(body.source, input), params.id, body.mac);
       return {};
     }),
     implement('POST /shared-files/open', async ({ body, ...input }) => ({
-      body: await openFile(await actFor(body.target, input), body),
+      body: await openFile(await authorizeTransfer(body.target, input), body),
     })),
     implement('GET /shared-files/:id/pieces/:index', async ({ params: { id, index }, query, ...input }) => {
-      const piece = await readPiece(await actFor(query.target, input), query, id, Number(index));
+      const piece = await readPiece(await authorizeTransfer(query.target, input), query, id, Number(index));
       return { body: { data: piece.toString('base64') } };
     }),
   ];

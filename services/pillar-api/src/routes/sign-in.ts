@@ -9,8 +9,8 @@ import { viewToken } from './views.ts';
 /** The polling interval to use if the issuer does not specify one (RFC 8628). */
 const DEVICE_INTERVAL_S = 5;
 
-export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
-  const { signInSettings: settings } = parts;
+export function signInRoutes(deps: Parts): readonly (Route | OpenRoute)[] {
+  const { signInSettings: settings } = deps;
   const rates = createRateLimiter({ perMinute: LIMITS.signInsPerMinute, burst: LIMITS.signInsPerMinute });
   return [
     implementOpen(
@@ -20,25 +20,35 @@ export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
         const authorization_url =
           redirect_uri === undefined
             ? null
-            : await relyingPartyOf(parts).authorizationUrl(redirect_uri, state, code_challenge);
-        return { body: { methods: methodsOf(settings), audience: settings?.url ?? null, authorization_url } };
+            : await requireRelyingParty(deps).authorizationUrl(redirect_uri, state, code_challenge);
+        return {
+          body: { methods: listSignInMethods(settings), audience: settings?.url ?? null, authorization_url },
+        };
       },
     ),
     implementOpen('POST /sign-in/device', rates, async ({ body }) => {
-      const started = await relyingPartyOf(parts).startDevice(body.code_challenge);
-      const { device_code, user_code, verification_uri, expires_in, interval = DEVICE_INTERVAL_S } = started;
+      const deviceFlow = await requireRelyingParty(deps).startDevice(body.code_challenge);
+      const {
+        device_code,
+        user_code,
+        verification_uri,
+        expires_in,
+        interval = DEVICE_INTERVAL_S,
+      } = deviceFlow;
       const times = { expires_in_s: Math.floor(expires_in), interval_s: Math.ceil(interval) };
       return { body: { device_code, user_code, verification_uri, ...times } };
     }),
     implementOpen('POST /sign-in', rates, async ({ body, call }) => {
-      const proof = await proofOf(parts, body);
+      const proof = await resolveProof(deps, body);
       if ('pending' in proof) return { status: 202, body: proof };
-      const seen: SeenClaims = {};
-      const { token, record } = await signIn(parts, proof, body.ci ?? null, call, seen).catch((thrown) => {
-        const why = toColonnadeError(thrown).message;
-        parts.events.signInFailed({ requestId: call.auditID, rule: body.ci, why, ...seen });
-        throw thrown;
-      });
+      const seenClaims: SeenClaims = {};
+      const { token, record } = await signIn(deps, proof, body.ci ?? null, call, seenClaims).catch(
+        (error) => {
+          const reason = toColonnadeError(error).message;
+          deps.events.signInFailed({ requestId: call.auditID, rule: body.ci, why: reason, ...seenClaims });
+          throw error;
+        },
+      );
       return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('DELETE /sign-in', async ({ principal, call }) => {
@@ -47,13 +57,13 @@ export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
           'conflict',
           'this token is not a sign-in: ask an admin to delete or revoke it',
         );
-      await endSignIns(parts, principal, [principal.signIn], call);
+      await endSignIns(deps, principal, [principal.signIn], call);
       return {};
     }),
   ];
 }
 
-function methodsOf(settings: SignInSettings | undefined) {
+function listSignInMethods(settings: SignInSettings | undefined) {
   const isOffered = {
     browser: settings?.people !== undefined,
     device: settings?.people?.device,
@@ -62,7 +72,7 @@ function methodsOf(settings: SignInSettings | undefined) {
   return (['browser', 'device', 'ci'] as const).filter((method) => isOffered[method]);
 }
 
-function relyingPartyOf({ relyingParty }: Parts) {
+function requireRelyingParty({ relyingParty }: Parts) {
   if (relyingParty === undefined) throw notSetUp('sign-in for people');
   return relyingParty;
 }
@@ -71,9 +81,10 @@ function relyingPartyOf({ relyingParty }: Parts) {
  * Returns the token that proves the caller's identity. A CI job supplies its own, but a person's ID token is always
  * fetched from the issuer.
  */
-async function proofOf(parts: Parts, body: Decoded<'POST /sign-in', 'body'>) {
+async function resolveProof(deps: Parts, body: Decoded<'POST /sign-in', 'body'>) {
   const { token, callback_url, device_code = '', verifier = '' } = body;
   if (token !== undefined) return { token };
-  if (callback_url !== undefined) return await relyingPartyOf(parts).finishBrowser(callback_url, verifier);
-  return await relyingPartyOf(parts).finishDevice(device_code, verifier);
+  if (callback_url !== undefined)
+    return await requireRelyingParty(deps).finishBrowser(callback_url, verifier);
+  return await requireRelyingParty(deps).finishDevice(device_code, verifier);
 }

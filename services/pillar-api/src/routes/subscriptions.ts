@@ -23,7 +23,7 @@ export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscri
 /** Routes for subscriptions, which define the events that each service receives. */
 export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
-  const show = (subscriber: Subscriber, { resumes = false } = {}) =>
+  const readView = (subscriber: Subscriber, { resumes = false } = {}) =>
     subscriptions.withInbox(subscriber, async (inbox) => {
       const { webhook } = subscriber.wants;
       if (resumes && webhook !== undefined) await endPause(inbox, webhook);
@@ -32,24 +32,24 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts
   return [
     implement('PUT /services/:id/subscription', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
-      const warned = await warnOfIdlePatterns(estate.store, input.body);
+      const warningFields = await warnOfIdlePatterns(estate.store, input.body);
       const record = { ...before, subscription: await subscriptions.plan(input.body, subscriberOf(before)) };
       await estate.write({
         by: input.principal.sub,
         mutations: [{ kind: 'service.put', expect, record }],
         events: [],
       });
-      const shown = await show(requireSubscriber(record), { resumes: true }).catch((cause) => {
+      const view = await readView(requireSubscriber(record), { resumes: true }).catch((cause) => {
         throw new ColonnadeError(
           'bus_unavailable',
           'the subscription is saved, but the exchange does not answer',
           { cause, reason: 'exchange_down' },
         );
       });
-      return { body: { ...shown, ...warned } };
+      return { body: { ...view, ...warningFields } };
     }),
     implement('GET /services/:id/subscription', async (input) => ({
-      body: await show(requireSubscriber(await services.find(input))),
+      body: await readView(requireSubscriber(await services.find(input))),
     })),
     implement(
       'DELETE /services/:id/subscription',
@@ -68,12 +68,12 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts
 /** Routes for the events that a subscriber failed to accept. */
 export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
-  const forEachLetter =
+  const createDeadLetterHandler =
     (action: 'replay' | 'discard') =>
     async (input: Input<{ id: string }, unknown, { number?: number | undefined } | undefined>) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
         let count = 0;
-        for await (const page of chosenLetters(inbox, input.body?.number)) {
+        for await (const page of readSelectedDeadLetters(inbox, input.body?.number)) {
           await Promise.all(page.map(inbox[action]));
           count += page.length;
         }
@@ -93,8 +93,8 @@ export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Rou
         };
       }),
     ),
-    implement('POST /services/:id/dead-letters/replay', forEachLetter('replay')),
-    implement('POST /services/:id/dead-letters/discard', forEachLetter('discard')),
+    implement('POST /services/:id/dead-letters/replay', createDeadLetterHandler('replay')),
+    implement('POST /services/:id/dead-letters/discard', createDeadLetterHandler('discard')),
   ];
 }
 
@@ -102,19 +102,22 @@ export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Rou
  * Yields one dead letter, or all that exist right now. The count is fixed up front, because a replayed event may soon
  * become a dead letter again.
  */
-async function* chosenLetters(inbox: Inbox, number: number | undefined): AsyncGenerator<StoredMessage[]> {
+async function* readSelectedDeadLetters(
+  inbox: Inbox,
+  number: number | undefined,
+): AsyncGenerator<StoredMessage[]> {
   if (number !== undefined) {
     const page = await inbox.readDead(number - 1, 1);
     if (page[0]?.seq !== number)
       throw new ColonnadeError('not_found', 'the subscriber has no dead letter with this number');
     return yield page;
   }
-  for (let left = (await inbox.readFill()).dead, afterSeq = 0; left > 0; ) {
-    const page = await inbox.readDead(afterSeq, Math.min(left, LIMITS.eventsPerRequest));
+  for (let remaining = (await inbox.readFill()).dead, afterSeq = 0; remaining > 0; ) {
+    const page = await inbox.readDead(afterSeq, Math.min(remaining, LIMITS.eventsPerRequest));
     const last = page.at(-1);
     if (last === undefined) return;
     yield page;
-    left -= page.length;
+    remaining -= page.length;
     afterSeq = last.seq;
   }
 }

@@ -24,43 +24,55 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
     what: 'task',
     find: ({ task_id }: { task_id: string }) => estate.store.getTask(task_id),
     view: (task, incarnation) => viewTask(task, incarnation, Date.now()),
-    target: ({ id }) => itself(id),
+    target: ({ id }) => toScopeTarget(id),
     large: { cursorOf: ({ id }) => id, shown: ({ minions }) => minions.map(({ id }) => id) },
   });
   return [
     implement('POST /tasks', async (input) => {
       const { principal, body } = input;
-      for (const name of [...body.pillars.map((one) => one.name), ...(body.from_defaults ?? [])]) {
+      for (const name of [...body.pillars.map((pillar) => pillar.name), ...(body.from_defaults ?? [])]) {
         requireNamePermission(principal, name);
       }
       const { replayed, view } = await idempotency.once(
         input,
         'POST /tasks',
-        async (keep) => {
+        async (buildReplayRow) => {
           const { store } = estate;
           const drafts = await draftTask({ store, kms, schemas }, input, Date.now());
           const { record, pillars, mutations } = drafts;
           const events = [taskEvent('task.created', { ...record, state: 'created' })];
-          const kept = fromPlain({ id: record.id, pillars });
+          const replayData = fromPlain({ id: record.id, pillars });
           const result = await estate
-            .submit({ door: 'task', actor: input.actor, mutations, events, idempotency: keep(kept) })
-            .catch((thrown) => {
-              throw asDefaultsRace(thrown);
+            .submit({
+              door: 'task',
+              actor: input.actor,
+              mutations,
+              events,
+              idempotency: buildReplayRow(replayData),
+            })
+            .catch((error) => {
+              throw asDefaultsRace(error);
             });
-          return { result, kept };
+          return { result, kept: replayData };
         },
         // Return the task as it was created, even if it has changed since.
-        async (kept, tick) => {
-          const { id, pillars } = toPlain(kept) as { id: string; pillars: NamedPillar[] };
+        async (replayData, tick) => {
+          const { id, pillars } = toPlain(replayData) as { id: string; pillars: NamedPillar[] };
           const task = await tasks.find({ ...input, params: { task_id: id } });
           const { createdBy: updatedBy, createdAtMs: updatedAtMs } = task;
-          const first = { state: 'created', endedAtMs: undefined, updatedBy, updatedAtMs, tick } as const;
-          const view = viewTask({ ...task, ...first }, await estate.incarnation(), updatedAtMs);
+          const initialFields = {
+            state: 'created',
+            endedAtMs: undefined,
+            updatedBy,
+            updatedAtMs,
+            tick,
+          } as const;
+          const view = viewTask({ ...task, ...initialFields }, await estate.incarnation(), updatedAtMs);
           return { view: { ...view, pillars } };
         },
       );
-      const made = { ...view, ...(await identities.issue(principal, view.id, input.call)) };
-      return { body: made, location: `/tasks/${encodeURIComponent(view.id)}`, replayed };
+      const createdTask = { ...view, ...(await identities.issue(principal, view.id, input.call)) };
+      return { body: createdTask, location: `/tasks/${encodeURIComponent(view.id)}`, replayed };
     }),
     implement('GET /tasks', async (input) => {
       const { tpl_id: templateId, state } = input.query;
@@ -92,8 +104,14 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
         events: [taskEvent('task.state_changed', { ...task, state })],
       });
       const endedAtMs = isEndState(state) ? atMs : undefined;
-      const changed = { state, endedAtMs, updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
-      return { body: viewTask({ ...task, ...changed }, clock.incarnation, atMs) };
+      const changedFields = {
+        state,
+        endedAtMs,
+        updatedBy: principal.sub,
+        updatedAtMs: atMs,
+        tick: clock.tick,
+      };
+      return { body: viewTask({ ...task, ...changedFields }, clock.incarnation, atMs) };
     }),
     // Also deletes the task's pillars.
     implement(
@@ -105,13 +123,13 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
     implement('POST /tasks/:task_id/token', async (input) => {
       const { principal, call } = input;
       const task = await tasks.find(input);
-      await requireOn(principal, 'pillar:write', itself(task.id));
+      await requireOn(principal, 'pillar:write', toScopeTarget(task.id));
       if (isEndState(task.state)) throw new ColonnadeError('conflict', 'the task has ended');
       return { body: await issueTaskToken(kms, principal, task, call) };
     }),
   ];
 }
 
-function itself(id: string): ScopeTarget {
+function toScopeTarget(id: string): ScopeTarget {
   return { tgtType: 'task', tgtId: id };
 }

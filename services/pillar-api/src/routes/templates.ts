@@ -22,19 +22,19 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     what: 'template',
     find: ({ tpl_id }: { tpl_id: string }) => estate.store.getTemplate(tpl_id),
     view: viewTemplate,
-    target: ({ id }) => itself(id),
+    target: ({ id }) => toScopeTarget(id),
     large: { cursorOf: ({ id }) => id, shown: ({ schema }) => schema },
   });
   const checkSchema = async (principal: Principal, schema: Value) => {
     await schemas.check(principal.rateKey, schema);
     readTemplateBlock(schema);
   };
-  const readSaved = async (principal: Principal, templateId: string) => {
+  const readSavedDefaults = async (principal: Principal, templateId: string) => {
     const isVisible = await selectOn(principal, 'estate:read');
     return (await readDefaults(estate.store, templateId, principal.sub)).filter(isVisible);
   };
-  const viewSaved = async (principal: Principal, templateId: string) => {
-    const saved = await readSaved(principal, templateId);
+  const readDefaultsView = async (principal: Principal, templateId: string) => {
+    const saved = await readSavedDefaults(principal, templateId);
     const incarnation = await estate.incarnation();
     return { items: saved.map((pillar) => viewPillar(pillar, incarnation)) };
   };
@@ -42,32 +42,32 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     implement('POST /tasks/templates', async (input) => {
       const { principal, body, conditions } = input;
       const id = body.id ?? randomBytes(12).toString('hex');
-      await requireOn(principal, 'pillar:write', itself(id));
+      await requireOn(principal, 'pillar:write', toScopeTarget(id));
       await checkSchema(principal, body.schema);
       const { replayed, view } = await idempotency.once(
         input,
         'POST /tasks/templates',
-        async (keep) => {
+        async (buildReplayRow) => {
           const record = { id, name: body.name, schema: body.schema };
-          const kept = fromPlain({ id });
+          const replayData = fromPlain({ id });
           const result = await estate
             .submit({
               actor: input.actor,
               door: 'task',
               mutations: [{ kind: 'template.put', expect: 'absent', record }],
               events: [templateEvent('template.created', record)],
-              idempotency: keep(kept),
+              idempotency: buildReplayRow(replayData),
             })
-            .catch((thrown) => {
-              throw asFailedCreate(thrown, conditions);
+            .catch((error) => {
+              throw asFailedCreate(error, conditions);
             });
-          return { result, kept };
+          return { result, kept: replayData };
         },
         // A repeated request gets the template as it is now.
-        async (kept) => {
+        async (replayData) => {
           const template = await templates.find({
             ...input,
-            params: { tpl_id: (kept as { id: string }).id },
+            params: { tpl_id: (replayData as { id: string }).id },
           });
           return { view: viewTemplate(template, await estate.incarnation()) };
         },
@@ -102,7 +102,9 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
         return {
           door: 'task',
           mutations: [
-            ...rows.map((one) => ({ kind: 'pillar.delete', pid: one.pid, expectTick: one.tick }) as const),
+            ...rows.map(
+              (pillar) => ({ kind: 'pillar.delete', pid: pillar.pid, expectTick: pillar.tick }) as const,
+            ),
             { kind: 'template.delete', id, expect: tick },
           ],
           events: [templateEvent('template.deleted', template)],
@@ -112,18 +114,24 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     ),
     implement('GET /tasks/template/:tpl_id/with-defaults', async (input) => {
       const { principal } = input;
-      const { id, name, schema: own, tick: clock } = await templates.find(input);
-      const saved = await readSaved(principal, id);
-      const values = new Map(saved.filter((one) => !one.isSecret).map((one) => [one.name, one.value]));
-      const secrets = saved.filter((one) => one.isSecret).map((one) => one.name);
-      const { schema, applied, leftOut } = await schemas.putDefaults(principal.rateKey, own, values);
+      const { id, name, schema: templateSchema, tick: clock } = await templates.find(input);
+      const saved = await readSavedDefaults(principal, id);
+      const values = new Map(
+        saved.filter((pillar) => !pillar.isSecret).map((pillar) => [pillar.name, pillar.value]),
+      );
+      const secrets = saved.filter((pillar) => pillar.isSecret).map((pillar) => pillar.name);
+      const { schema, applied, leftOut } = await schemas.putDefaults(
+        principal.rateKey,
+        templateSchema,
+        values,
+      );
       return { body: { id, name, schema, applied, secrets, left_out: leftOut, clock } };
     }),
     implement('GET /tasks/template/:tpl_id/defaults', async ({ principal, params: { tpl_id } }) => {
       const template = await estate.store.getTemplate(tpl_id);
       if (template === undefined)
         throw new ColonnadeError('not_found', 'there is no such template', missing('template'));
-      return { body: await viewSaved(principal, tpl_id) };
+      return { body: await readDefaultsView(principal, tpl_id) };
     }),
     // Sets and removes defaults in one transaction. They belong to the caller, so If-Match is not needed.
     implement('PUT /tasks/template/:tpl_id/defaults', async (input) => {
@@ -133,15 +141,15 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
       const change = { pillars: body.pillars, remove: body.remove ?? [] };
       const mutations = await draftDefaults({ store: estate.store, kms }, input, id, change);
       if (mutations.length > 0) {
-        await estate.submit({ door: 'task', actor: input.actor, mutations }).catch((thrown) => {
-          throw asDefaultsRace(thrown);
+        await estate.submit({ door: 'task', actor: input.actor, mutations }).catch((error) => {
+          throw asDefaultsRace(error);
         });
       }
-      return { body: await viewSaved(principal, id) };
+      return { body: await readDefaultsView(principal, id) };
     }),
   ];
 }
 
-function itself(id: string): ScopeTarget {
+function toScopeTarget(id: string): ScopeTarget {
   return { tgtType: 'task_tpl', tgtId: id };
 }

@@ -31,8 +31,8 @@ import { viewToken } from './views.ts';
 export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
-      const lifeS = body.expires_in_s ?? longestTokenLifeS(signInSettings);
-      checkNewToken(signInSettings, body.sub, lifeS);
+      const lifetimeS = body.expires_in_s ?? longestTokenLifeS(signInSettings);
+      checkNewToken(signInSettings, body.sub, lifetimeS);
       summarise(`user: ${body.sub}`);
       const { inventories_of: inventoriesOf } = body;
       if (inventoriesOf !== undefined && (await estate.store.getMaster(inventoriesOf)) === undefined)
@@ -49,16 +49,16 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
         scopedRoles: body.scoped_roles ?? [],
         ...(inventoriesOf && { inventoriesOf }),
         createdAtMs: nowMs,
-        expiresAtMs: lifeS === undefined ? undefined : nowMs + lifeS * 1000,
+        expiresAtMs: lifetimeS === undefined ? undefined : nowMs + lifetimeS * 1000,
         ...(madeBy && { madeBy }),
         makers: await makersOf(estate.store, principal),
       });
-      await makeToken({ estate, kms }, { principal, call }, record, token);
+      await registerToken({ estate, kms }, { principal, call }, record, token);
       return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('GET /tokens', async ({ query }) => {
-      const all = (await estate.store.listTokens()).filter(isListed);
-      const { rows, next } = cutPage(all, pageOptions(query), ({ id }) => id);
+      const tokens = (await estate.store.listTokens()).filter(isListed);
+      const { rows, next } = cutPage(tokens, pageOptions(query), ({ id }) => id);
       return { body: { items: rows.map(viewToken), next_cursor: writeCursor(next) } };
     }),
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
@@ -67,8 +67,8 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
         throw new ColonnadeError('not_found', 'there is no such token', missing('token'));
       summarise(`user: ${token.sub}`);
       if (isSignIn(token)) {
-        const end = { kind: 'token.put', expect: undefined, record: ended(token) } as const;
-        await withdraw(estate, withdrawalOf(principal, token), [end]);
+        const expireMutation = { kind: 'token.put', expect: undefined, record: ended(token) } as const;
+        await withdraw(estate, buildWithdrawal(principal, token), [expireMutation]);
         await forgetSignIns(kms, principal, [token], call);
       } else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
@@ -87,7 +87,7 @@ function isListed(token: ApiTokenRecord): boolean {
 
 /** How long crypto-kms accepts a token that may not be in the estate yet. */
 const PROVISIONAL_MS = 60_000;
-const CLEAN_UP_MS = 2000;
+const CLEANUP_BUDGET_MS = 2000;
 
 /**
  * Registers the token with crypto-kms for one minute, writes it to the estate, and then registers it for its full
@@ -95,7 +95,7 @@ const CLEAN_UP_MS = 2000;
  * expires in crypto-kms. Otherwise it could count as an admin there, and crypto-kms would not accept the bootstrap
  * token again when no other admin is left.
  */
-async function makeToken(
+async function registerToken(
   { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
   { principal, call }: { principal: Principal; call: Call },
   record: TokenDraft,
@@ -117,21 +117,21 @@ async function makeToken(
   const expiresAtMs = Math.min(record.expiresAtMs ?? Number.POSITIVE_INFINITY, Date.now() + PROVISIONAL_MS);
   const write = (mutation: Bookkeeping) =>
     estate.write({ by: principal.sub, mutations: [mutation], events: [] });
-  let written: Clock | undefined;
+  let writeClock: Clock | undefined;
   try {
     await register(expiresAtMs);
-    written = (await write({ kind: 'token.put', expect: 'absent', record })).clock;
+    writeClock = (await write({ kind: 'token.put', expect: 'absent', record })).clock;
     if (expiresAtMs !== record.expiresAtMs) await register(record.expiresAtMs);
-  } catch (thrown) {
+  } catch (error) {
     // Try to clean up with a fresh time budget, since the request's may be spent. Anything left over expires by itself,
     // and its token was never shown.
     if (readerRights(record).length > 0) {
-      const time = restartCall(CLEAN_UP_MS, call);
-      await kms.deleteReader(principal, record.id, time).catch(() => undefined);
+      const cleanupCall = restartCall(CLEANUP_BUDGET_MS, call);
+      await kms.deleteReader(principal, record.id, cleanupCall).catch(() => undefined);
     }
-    if (written !== undefined)
-      await write({ kind: 'token.delete', id: record.id, expect: written.tick }).catch(() => undefined);
-    throw thrown;
+    if (writeClock !== undefined)
+      await write({ kind: 'token.delete', id: record.id, expect: writeClock.tick }).catch(() => undefined);
+    throw error;
   }
 }
 
@@ -151,20 +151,22 @@ async function deleteToken(
     estate.write({ by: principal.sub, mutations, events: [] });
   let expect = token.tick;
   if (token.roles.includes('admin')) {
-    const end = { kind: 'token.put', expect, record: ended(token) } as const;
+    const expireMutation = { kind: 'token.put', expect, record: ended(token) } as const;
     const needsOther = principal.identity !== undefined && !signInSettings?.retire_bootstrap_token;
-    const keep = needsOther ? await keepAnyAdmin(estate, token) : keepAdmin(principal, token);
-    expect = (await write([keep, end])).clock.tick;
+    const adminGuard = needsOther
+      ? await buildAnyAdminGuard(estate, token)
+      : buildCallerAdminGuard(principal, token);
+    expect = (await write([adminGuard, expireMutation])).clock.tick;
   }
   if (readerRights(token).length > 0) await kms.deleteReader(principal, token.id, call);
-  await withdraw(estate, withdrawalOf(principal, token), [{ kind: 'token.delete', id: token.id, expect }]);
+  await withdraw(estate, buildWithdrawal(principal, token), [{ kind: 'token.delete', id: token.id, expect }]);
 }
 
-function withdrawalOf({ sub }: Principal, { id }: ApiTokenRecord): Withdrawal {
+function buildWithdrawal({ sub }: Principal, { id }: ApiTokenRecord): Withdrawal {
   return {
     by: sub,
     reason: "its author's token was deleted",
-    isAffected: ({ tokens: [own] }) => own.id === id,
+    isAffected: ({ tokens: [ownToken] }) => ownToken.id === id,
   };
 }
 
@@ -172,7 +174,7 @@ function withdrawalOf({ sub }: Principal, { id }: ApiTokenRecord): Withdrawal {
  * Ensures that the caller's own admin token survives a deletion, because only an admin can create another. Other admin
  * tokens don't count: the response that contained one may have been lost, so nobody may have it.
  */
-function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
+function buildCallerAdminGuard(principal: Principal, token: ApiTokenRecord): Bookkeeping {
   if (principal.tokenId === undefined) {
     throw new ColonnadeError(
       'forbidden',
@@ -180,8 +182,8 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
     );
   }
   if (token.id === principal.tokenId) {
-    const how = 'create another admin token and use it to delete this one';
-    throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${how}`);
+    const advice = 'create another admin token and use it to delete this one';
+    throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${advice}`);
   }
   return { kind: 'token.requireAdmin', id: principal.tokenId };
 }
@@ -190,9 +192,9 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
  * Ensures that some admin token remains when the caller is a signed-in admin, who has no permanent token. Otherwise the
  * next start would bring back the bootstrap token.
  */
-async function keepAnyAdmin(estate: Estate, token: ApiTokenRecord): Promise<Bookkeeping> {
+async function buildAnyAdminGuard(estate: Estate, token: ApiTokenRecord): Promise<Bookkeeping> {
   const tokens = await estate.store.listTokens();
-  const other = tokens.find((one) => one.id !== token.id && isLiveAdmin(one, Date.now()));
+  const other = tokens.find((candidate) => candidate.id !== token.id && isLiveAdmin(candidate, Date.now()));
   if (other !== undefined) return { kind: 'token.requireAdmin', id: other.id };
   throw new ColonnadeError('conflict', 'this is the last admin API token: create another one first');
 }

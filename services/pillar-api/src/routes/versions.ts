@@ -16,14 +16,17 @@ import type { Parts } from './parts.ts';
 import { requireDeletable } from './pillars.ts';
 
 /** The part of a request's time budget that is reserved for sending the response. */
-const ANSWER_MS = 500;
+const RESPONSE_RESERVE_MS = 500;
 
 /** Routes that list, compare and purge the versions of pillars, including deleted ones. */
 export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
   const readEmergencies = createEmergencyReader(estate);
-  const viewWithCauses = async (versions: readonly PillarVersion[]) => {
+  const buildVersionViews = async (versions: readonly PillarVersion[]) => {
     const emergencies = await readEmergencyIds(estate.store, versions);
-    const views = versions.map((one) => ({ ...viewVersion(one), emergency: emergencies.get(one.tick) }));
+    const views = versions.map((version) => ({
+      ...viewVersion(version),
+      emergency: emergencies.get(version.tick),
+    }));
     return await withReasons(estate.store, views);
   };
   return [
@@ -32,14 +35,14 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       const past = createPastTargets(estate.store, principal);
       const { after, limit } = pageOptions(query);
       const { rows, next } = await fillPage(
-        { after: readTick(after), limit },
+        { after: parseCursorTick(after), limit },
         (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
         async (version) => isVisible(await past.locateVersion(version)),
         ({ tick }) => tick,
         shownContent,
       );
-      if (rows.length === 0 && after === undefined) throw noPillar();
-      const items = await viewWithCauses(rows);
+      if (rows.length === 0 && after === undefined) throw pillarNotFoundError();
+      const items = await buildVersionViews(rows);
       return { body: { items, next_cursor: writeCursor(next?.toString()) } };
     }),
     implement('GET /pillars/:pid/versions/:tick', async ({ principal, permission, params }) => {
@@ -47,11 +50,11 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       if (version === undefined) throw new ColonnadeError('not_found', 'there is no such version');
       const past = createPastTargets(estate.store, principal);
       await requireOn(principal, permission, await past.locateVersion(version));
-      return { body: (await viewWithCauses([version]))[0] };
+      return { body: (await buildVersionViews([version]))[0] };
     }),
     implement('GET /pillars/:pid/diff', async ({ principal, permission, params, query }) => {
       const newest = await estate.store.getVersion(params.pid);
-      if (newest === undefined) throw noPillar();
+      if (newest === undefined) throw pillarNotFoundError();
       const find = (tick: string, field: string) =>
         findVersion(estate.store, newest.pid, Number(tick), field);
       const to = query.to === undefined ? newest : await find(query.to, 'to');
@@ -62,7 +65,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       const past = createPastTargets(estate.store, principal);
       for (const version of [from, to])
         await requireOn(principal, permission, await past.locateVersion(version));
-      return { body: viewDiff(from, to) };
+      return { body: toDiffView(from, to) };
     }),
     // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
     implement('POST /pillars/:pid/purge-history', async ({ actor, params: { pid } }) => {
@@ -74,7 +77,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
     // This cannot be undone. On SQLite, the file is rewritten before the response is sent.
     implement('POST /pillars/:pid/purge', async ({ principal, actor, params: { pid }, conditions }) => {
       const last = await estate.store.getVersion(pid);
-      if (last === undefined) throw noPillar();
+      if (last === undefined) throw pillarNotFoundError();
       const pillar = await estate.store.getPillar(pid);
       if (pillar !== undefined) {
         await requireDeletable(estate, principal, pillar);
@@ -107,13 +110,13 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       return { body: { keep_versions: keepVersions ?? null, keep_days: keepDays ?? null, run_ms: runMs } };
     }),
     implement('POST /history/retention', async ({ principal, call }) => {
-      const budgetMs = Math.max(0, remainingMs(call) - ANSWER_MS);
+      const budgetMs = Math.max(0, remainingMs(call) - RESPONSE_RESERVE_MS);
       return { body: await retention.run(budgetMs, principal.sub) };
     }),
   ];
 }
 
-function noPillar(): ColonnadeError {
+function pillarNotFoundError(): ColonnadeError {
   return new ColonnadeError('not_found', 'there is no such pillar');
 }
 
@@ -123,12 +126,12 @@ async function readVersions(
   page: { after: number | undefined; limit: number; newestFirst: boolean },
 ) {
   // Fetch one extra row to find out whether there is a next page.
-  const found = await store.listVersions(pid, { ...page, limit: page.limit + 1 });
-  const rows = found.slice(0, page.limit);
-  return { rows, next: found.length > page.limit ? rows.at(-1)?.tick : undefined };
+  const versions = await store.listVersions(pid, { ...page, limit: page.limit + 1 });
+  const rows = versions.slice(0, page.limit);
+  return { rows, next: versions.length > page.limit ? rows.at(-1)?.tick : undefined };
 }
 
-function readTick(after: string | undefined): number | undefined {
+function parseCursorTick(after: string | undefined): number | undefined {
   if (after === undefined) return undefined;
   if (/^[1-9][0-9]{0,14}$/u.test(after)) return Number(after);
   throw new ColonnadeError(
@@ -172,7 +175,7 @@ export function viewVersion(version: PillarVersion) {
  * For a secret, the diff says only whether the ciphertext is the same. A re-encrypted value counts as changed, because
  * comparing plaintexts would let a caller guess them.
  */
-function viewDiff(from: PillarVersion, to: PillarVersion) {
+function toDiffView(from: PillarVersion, to: PillarVersion) {
   const { value: _from, outline: earlier, ...before } = viewVersion(from);
   const { value: _to, outline: later, ...after } = viewVersion(to);
   const versions = { pid: from.pid, from: before, to: after };

@@ -138,13 +138,13 @@ export function viewRevocation(record: Omit<ApiTokenRecord, 'tick'>): z.output<t
   };
 }
 
-/** @param use the number of values stored under each kid */
+/** @param usage the number of values stored under each kid */
 export function viewKeyVersion(
   key: { name: string; min_version: number },
-  one: z.output<typeof zKeyVersion>,
-  use: ReadonlyMap<string, number>,
+  keyVersion: z.output<typeof zKeyVersion>,
+  usage: ReadonlyMap<string, number>,
 ): z.output<typeof zKeyVersionView> {
-  const { version, kid, state, encryptions } = one;
+  const { version, kid, state, encryptions } = keyVersion;
   return {
     name: key.name,
     purpose: key.name === IDENTITY_KEY ? 'sign' : 'seal',
@@ -153,11 +153,11 @@ export function viewKeyVersion(
     state,
     encryptions,
     opens: version >= key.min_version && state !== 'destroyed',
-    values: use.get(kid) ?? 0,
-    created_at: viewTime(one.created_at_ms),
-    active_from: viewTime(one.active_from_ms),
-    destroyed_at: viewOptionalTime(one.destroyed_at_ms ?? undefined),
-    erased_after: viewOptionalTime(one.erase_after_ms ?? undefined),
+    values: usage.get(kid) ?? 0,
+    created_at: viewTime(keyVersion.created_at_ms),
+    active_from: viewTime(keyVersion.active_from_ms),
+    destroyed_at: viewOptionalTime(keyVersion.destroyed_at_ms ?? undefined),
+    erased_after: viewOptionalTime(keyVersion.erase_after_ms ?? undefined),
   };
 }
 
@@ -186,7 +186,14 @@ export function viewRewrap({ key, kid, left, pending, run }: RewrapStatus): z.ou
 
 export function viewTemplate(template: TemplateRecord, incarnation: string): z.output<typeof zTemplateView> {
   const { id, name, schema, tick } = template;
-  return { id, name, schema, ...viewWritten(template), clock: tick, etag: etagOf(id, incarnation, tick) };
+  return {
+    id,
+    name,
+    schema,
+    ...toAuthorshipFields(template),
+    clock: tick,
+    etag: etagOf(id, incarnation, tick),
+  };
 }
 
 /** @param nowMs the time used to decide whether the task is still active */
@@ -201,7 +208,7 @@ export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): 
     collections: [...task.collections],
     pillarenv: taskEnv(id),
     ...viewIdentityBlock(task),
-    ...viewWritten(task),
+    ...toAuthorshipFields(task),
     expires_at: expiresAtMs === undefined ? null : viewTime(expiresAtMs),
     ended_at: endedAtMs === undefined ? null : viewTime(endedAtMs),
     clock: tick,
@@ -209,7 +216,7 @@ export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): 
   };
 }
 
-function viewWritten(
+function toAuthorshipFields(
   record: Pick<TemplateRecord, 'createdBy' | 'updatedBy' | 'createdAtMs' | 'updatedAtMs'>,
 ) {
   return {

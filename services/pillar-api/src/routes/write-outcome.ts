@@ -13,66 +13,66 @@ import { isGenerated } from '../generated/slots.ts';
 import { findOwner } from '../git/owners.ts';
 import { withAllBelow } from '../minions/reach.ts';
 
-type Parts = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };
+type Deps = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };
 
-const MOST_CHANGES = 10;
+const MAX_LISTED_CHANGES = 10;
 /** The write waits for the comparison of all minions, so give up on counting them after this many milliseconds. */
-const LONGEST_MS = 3000;
+const COUNT_TIMEOUT_MS = 3000;
 /** The count stops this much earlier, to leave time for the sample. */
-const SAMPLE_MS = 500;
+const SAMPLE_RESERVE_MS = 500;
 /** Without a count, the warnings come from this many of the pillar's minions. */
-const SAMPLED = 50;
+const SAMPLE_SIZE = 50;
 
 /** Returns undefined unless the change is a direct write to exactly one pillar. */
 export async function describeWrite(
-  parts: Parts,
+  deps: Deps,
   { actor, bulk, proposal }: Change,
   { pillars, mutations, warnings }: Outcome,
 ): Promise<WriteOutcome | undefined> {
   if (bulk !== undefined || proposal !== undefined || actor.way === 'propose') return undefined;
-  const [written, other] = pillars.filter(
-    ({ before, after }) => ![before, after].some((one) => one && isGenerated(one)),
+  const [pillarChange, otherChange] = pillars.filter(
+    ({ before, after }) => ![before, after].some((draft) => draft && isGenerated(draft)),
   );
-  const pillar = written?.after ?? written?.before;
-  if (written === undefined || pillar === undefined || other !== undefined) return undefined;
-  const { before, after } = written;
-  const verb = verbOf(written);
-  const changes = listChanges(written);
-  const owner = await findOwner(parts.store, written);
+  const pillar = pillarChange?.after ?? pillarChange?.before;
+  if (pillarChange === undefined || pillar === undefined || otherChange !== undefined) return undefined;
+  const { before, after } = pillarChange;
+  const verb = classifyWrite(pillarChange);
+  const changes = listChanges(pillarChange);
+  const owner = await findOwner(deps.store, pillarChange);
   // Even a count would let a caller with scoped roles test guesses about the values in other scopes.
   const readsAll = actor.request?.principal.access.whole.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
-  const isCounted = readsAll && !actor.omitsAffected && !isRotation(contentOf(before), contentOf(after));
-  const end = AbortSignal.timeout(LONGEST_MS);
-  const counted = isCounted
-    ? await countMinions(parts, mutations, AbortSignal.timeout(LONGEST_MS - SAMPLE_MS))
+  const isCounted = readsAll && !actor.omitsAffected && !isRotation(getOutline(before), getOutline(after));
+  const deadline = AbortSignal.timeout(COUNT_TIMEOUT_MS);
+  const fullCount = isCounted
+    ? await countMinions(deps, mutations, AbortSignal.timeout(COUNT_TIMEOUT_MS - SAMPLE_RESERVE_MS))
     : undefined;
-  const isSampled = readsAll && counted === undefined && after !== undefined && isMapping(after.value);
-  const compared = isSampled
-    ? await countMinions(parts, mutations, end, () => sampleMinions(parts.store, after))
-    : counted;
+  const isSampled = readsAll && fullCount === undefined && after !== undefined && isMapping(after.value);
+  const comparison = isSampled
+    ? await countMinions(deps, mutations, deadline, () => sampleMinions(deps.store, after))
+    : fullCount;
   return {
     verb,
-    pillar: viewPlace(pillar),
-    former: before && after && viewPlace(before),
-    changes: changes.slice(0, MOST_CHANGES),
-    changes_more: Math.max(0, changes.length - MOST_CHANGES),
+    pillar: toPlaceView(pillar),
+    former: before && after && toPlaceView(before),
+    changes: changes.slice(0, MAX_LISTED_CHANGES),
+    changes_more: Math.max(0, changes.length - MAX_LISTED_CHANGES),
     repository: owner === undefined ? undefined : { id: readsAll ? owner : undefined },
-    ...counted,
-    warnings: [...warnings.map(({ detail }) => detail), ...(compared?.warnings ?? [])],
+    ...fullCount,
+    warnings: [...warnings.map(({ detail }) => detail), ...(comparison?.warnings ?? [])],
   };
 }
 
-function verbOf({ before, after, isRestored }: PillarChange): WriteOutcome['verb'] {
+function classifyWrite({ before, after, isRestored }: PillarChange): WriteOutcome['verb'] {
   if (after === undefined) return 'deleted';
   if (isRestored) return 'restored';
   if (before === undefined) return 'created';
   if (before.pillarenv !== after.pillarenv) return 'moved';
   if (before.name !== after.name) return 'renamed';
-  return isRotation(contentOf(before), contentOf(after)) ? 'rotated' : 'changed';
+  return isRotation(getOutline(before), getOutline(after)) ? 'rotated' : 'changed';
 }
 
-function viewPlace(pillar: PillarDraft): WriteOutcome['pillar'] {
+function toPlaceView(pillar: PillarDraft): WriteOutcome['pillar'] {
   const { name, tgtType, tgtId, pillarenv, value } = pillar;
   const hidden = readOutline(value)?.hidden ?? false;
   return {
@@ -86,19 +86,19 @@ function viewPlace(pillar: PillarDraft): WriteOutcome['pillar'] {
 }
 
 /** Returns the pillar as an outline, or undefined if it is missing or a whole secret. */
-function contentOf(pillar: PillarDraft | undefined): Value | undefined {
+function getOutline(pillar: PillarDraft | undefined): Value | undefined {
   if (pillar === undefined) return undefined;
   return pillar.isSecret ? readOutline(pillar.value)?.value : outlineOf(pillar.value);
 }
 
 function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
-  const [old, fresh] = [contentOf(before), contentOf(after)];
-  if (after === undefined || fresh === undefined) return [];
-  if (before === undefined) return [{ path: showPath([], after.name), after: fresh }];
-  if (old === undefined) return [];
+  const [previous, current] = [getOutline(before), getOutline(after)];
+  if (after === undefined || current === undefined) return [];
+  if (before === undefined) return [{ path: showPath([], after.name), after: current }];
+  if (previous === undefined) return [];
   const holdsSecret = (side: Value | undefined) =>
     markersIn(side ?? null).some(({ tag }) => tag === '!sealed');
-  return Array.from(findDifferences(old, fresh, isMarker), ({ steps, ...sides }) => {
+  return Array.from(findDifferences(previous, current, isMarker), ({ steps, ...sides }) => {
     // Don't repeat a plain value that is becoming a secret.
     const isSealed = sides.before !== undefined && !holdsSecret(sides.before) && holdsSecret(sides.after);
     return { path: showPath(steps, after.name), ...sides, ...(isSealed && { before: SECRET_MASK }) };
@@ -107,27 +107,27 @@ function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
 
 /** Returns undefined if the comparison fails or takes too long, because that must not stop the write. */
 async function countMinions(
-  { store, references, logFailure }: Parts,
+  { store, references, logFailure }: Deps,
   mutations: Outcome['mutations'],
   signal: AbortSignal,
   sample?: () => Promise<string[]>,
 ): Promise<Pick<WriteOutcome, 'affected' | 'warnings'> | undefined> {
   const warnings: string[] = [];
-  let coverageOf: CoverageOf | undefined;
+  let getCoverage: CoverageOf | undefined;
   try {
     const { affected: count, changes } = await findEffects(store, references, mutations, {
       signal,
       among: await sample?.(),
       suspectsAll: true,
-      onWarnings: (found) => warnings.push(...found.map(({ detail }) => detail)),
-      onCoverage(found) {
-        coverageOf = found;
+      onWarnings: (mergeWarnings) => warnings.push(...mergeWarnings.map(({ detail }) => detail)),
+      onCoverage(coverageGetter) {
+        getCoverage = coverageGetter;
       },
     });
-    const ofAll = changes.find((row) => row.count === count);
-    return { affected: { count, ...(ofAll && coverageOf?.(ofAll)) }, warnings };
-  } catch (thrown) {
-    if (!signal.aborted) logFailure(thrown);
+    const commonChange = changes.find((row) => row.count === count);
+    return { affected: { count, ...(commonChange && getCoverage?.(commonChange)) }, warnings };
+  } catch (error) {
+    if (!signal.aborted) logFailure(error);
     return undefined;
   }
 }
@@ -139,6 +139,6 @@ async function sampleMinions(
 ): Promise<string[]> {
   if (tgtType !== 'root' && tgtType !== 'collection') return [pillarenv];
   const filter = tgtType === 'root' ? {} : { collections: [...(await withAllBelow(store, [tgtId]))] };
-  const { rows } = await store.listMinions(filter, { after: undefined, limit: SAMPLED });
+  const { rows } = await store.listMinions(filter, { after: undefined, limit: SAMPLE_SIZE });
   return rows.map(({ id, master }) => minionEnv(id, master));
 }

@@ -14,7 +14,7 @@ export function createFairQueue<T>(): FairQueue<T> {
   // A Map preserves insertion order, so the first key is the caller whose turn is next.
   const byCaller = new Map<string, T[]>();
   let length = 0;
-  let last: string | undefined;
+  let lastCaller: string | undefined;
   return {
     get length() {
       return length;
@@ -28,9 +28,9 @@ export function createFairQueue<T>(): FairQueue<T> {
     },
     take() {
       // Items that a caller added during its turn go behind the callers that arrived in the meantime.
-      if (last !== undefined) moveToEnd(byCaller, last);
+      if (lastCaller !== undefined) moveToEnd(byCaller, lastCaller);
       const [first] = byCaller;
-      last = first?.[0];
+      lastCaller = first?.[0];
       if (first === undefined) return undefined;
       const [caller, items] = first;
       const item = items.shift();
@@ -40,9 +40,9 @@ export function createFairQueue<T>(): FairQueue<T> {
     },
     remove(caller, item) {
       const queued = byCaller.get(caller) ?? [];
-      const at = queued.indexOf(item);
-      if (at < 0) return;
-      queued.splice(at, 1);
+      const index = queued.indexOf(item);
+      if (index < 0) return;
+      queued.splice(index, 1);
       length -= 1;
       if (queued.length === 0) byCaller.delete(caller);
     },

@@ -22,35 +22,39 @@ export function propertyOf(
 /** Returns the schemas that always apply along with the one at this location. */
 export function alwaysWith({ index }: Pick<Validator, 'index'>, location: string): string[] {
   const ref = index.refOf(location);
-  return [...listAt(index, location, 'allOf'), ...(ref === undefined ? [] : [ref])];
+  return [...listSubschemas(index, location, 'allOf'), ...(ref === undefined ? [] : [ref])];
 }
 
 /** Returns the groups of branches that apply only conditionally. Template defaults may be placed in them. */
 export function branchesOf({ index }: Pick<Validator, 'index'>, location: string): string[][] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
-  const choices = ['then', 'else'].flatMap((key) => singleAt(index, location, key));
-  const groups = [listAt(index, location, 'anyOf'), listAt(index, location, 'oneOf'), choices];
+  const choices = ['then', 'else'].flatMap((key) => findSubschema(index, location, key));
+  const groups = [
+    listSubschemas(index, location, 'anyOf'),
+    listSubschemas(index, location, 'oneOf'),
+    choices,
+  ];
   const dependent = ['dependentSchemas', 'dependencies'].flatMap((keyword) => {
     const map = own(schema, keyword);
     return isObject(map) ? Object.keys(map).map((key) => pointer(location, keyword, key)) : [];
   });
-  return [...groups, ...dependent.map((one) => [one])]
-    .map((group) => group.filter((one) => index.at(one) !== undefined))
+  return [...groups, ...dependent.map((branch) => [branch])]
+    .map((group) => group.filter((branch) => index.at(branch) !== undefined))
     .filter((group) => group.length > 0);
 }
 
 type Index = Validator['index'];
 
-function listAt(index: Index, location: string, keyword: string): string[] {
+function listSubschemas(index: Index, location: string, keyword: string): string[] {
   const schema = index.at(location);
   const list = isObject(schema) ? own(schema, keyword) : undefined;
-  return Array.isArray(list) ? list.map((_, at) => pointer(location, keyword, String(at))) : [];
+  return Array.isArray(list) ? list.map((_, i) => pointer(location, keyword, String(i))) : [];
 }
 
-function singleAt(index: Index, location: string, keyword: string): string[] {
-  const at = pointer(location, keyword);
-  return index.at(at) === undefined ? [] : [at];
+function findSubschema(index: Index, location: string, keyword: string): string[] {
+  const childLocation = pointer(location, keyword);
+  return index.at(childLocation) === undefined ? [] : [childLocation];
 }
 
 /** Whether this schema, or one that always applies with it, has a property with this name. */
@@ -63,7 +67,7 @@ export function hasSite(validator: Validator, location: string, name: string): b
 export function hasAnySite(validator: Validator, location: string, name: string): boolean {
   if (propertyOf(validator, location, name) !== undefined) return true;
   const next = [...alwaysWith(validator, location), ...branchesOf(validator, location).flat()];
-  return next.some((one) => hasAnySite(validator, one, name));
+  return next.some((child) => hasAnySite(validator, child, name));
 }
 
 /**
@@ -74,18 +78,24 @@ export function canHave(validator: Validator, location: string, name: string, va
   const { index } = validator;
   const schema = index.at(location);
   if (typeof schema === 'boolean') return schema;
-  if (!rulesFor(validator, location, name).every((rule) => validator.fits(rule, value))) return false;
+  if (!listPropertySchemas(validator, location, name).every((rule) => validator.fits(rule, value)))
+    return false;
   const names = pointer(location, 'propertyNames');
   if (index.at(names) !== undefined && !validator.fits(names, name)) return false;
   if (!alwaysWith(validator, location).every((next) => canHave(validator, next, name, value))) return false;
-  const lists = ['anyOf', 'oneOf'].map((keyword) => listAt(index, location, keyword));
-  const isFree = lists.every(
-    (list) => list.length === 0 || list.some((one) => canHave(validator, one, name, value)),
+  const lists = ['anyOf', 'oneOf'].map((keyword) => listSubschemas(index, location, keyword));
+  const isAllowedByChoices = lists.every(
+    (list) => list.length === 0 || list.some((branch) => canHave(validator, branch, name, value)),
   );
-  return isFree && canHaveConditionally(validator, location, name, value);
+  return isAllowedByChoices && allowsPropertyConditionally(validator, location, name, value);
 }
 
-function canHaveConditionally(validator: Validator, location: string, name: string, value: Value): boolean {
+function allowsPropertyConditionally(
+  validator: Validator,
+  location: string,
+  name: string,
+  value: Value,
+): boolean {
   if (validator.index.at(pointer(location, 'if')) === undefined) return true;
   return ['then', 'else'].some((key) => {
     const branch = pointer(location, key);
@@ -94,7 +104,7 @@ function canHaveConditionally(validator: Validator, location: string, name: stri
 }
 
 /** Returns the subschemas that a property with this name must satisfy. */
-function rulesFor(validator: Validator, location: string, name: string): string[] {
+function listPropertySchemas(validator: Validator, location: string, name: string): string[] {
   const schema = validator.index.at(location);
   if (!isObject(schema)) return [];
   const rules: string[] = [];
@@ -104,8 +114,9 @@ function rulesFor(validator: Validator, location: string, name: string): string[
   for (const pattern of isObject(patterns) ? Object.keys(patterns) : []) {
     if (new RegExp(pattern, 'u').test(name)) rules.push(pointer(location, 'patternProperties', pattern));
   }
-  const others = pointer(location, 'additionalProperties');
-  if (rules.length === 0 && validator.index.at(others) !== undefined) rules.push(others);
+  const additionalLocation = pointer(location, 'additionalProperties');
+  if (rules.length === 0 && validator.index.at(additionalLocation) !== undefined)
+    rules.push(additionalLocation);
   return rules;
 }
 
@@ -118,15 +129,15 @@ export function isBranchOf(validator: Validator, branch: string, defaults: Defau
   if (keyword === undefined || validator.index.at(base) === undefined) return true;
   // Without `if`, neither `then` nor `else` applies.
   if (validator.index.at(condition) === undefined) return false;
-  if (keyword === 'else') return !isSettled(validator, condition, defaults);
+  if (keyword === 'else') return !isSatisfiedByDefaults(validator, condition, defaults);
   return [...defaults].every(([name, value]) => canHave(validator, condition, name, value));
 }
 
 /** Whether the defaults alone satisfy the condition, regardless of the instance's other properties. */
-function isSettled(validator: Validator, condition: string, defaults: Defaults): boolean {
+function isSatisfiedByDefaults(validator: Validator, condition: string, defaults: Defaults): boolean {
   const schema = validator.index.at(condition);
   const properties = isObject(schema) ? own(schema, 'properties') : undefined;
-  const asks = isObject(properties) ? Object.keys(properties) : [];
-  if (asks.length === 0 || !asks.every((name) => defaults.has(name))) return false;
+  const testedNames = isObject(properties) ? Object.keys(properties) : [];
+  if (testedNames.length === 0 || !testedNames.every((name) => defaults.has(name))) return false;
   return validator.fits(condition, Object.fromEntries(defaults));
 }

@@ -20,31 +20,35 @@ export const SAME_SINGLES = ['not', 'if', 'then', 'else'] as const;
 export const SAME_MAPS = ['dependentSchemas', 'dependencies'] as const;
 
 /** Keywords whose subschemas apply to parts of the instance, or are only definitions. */
-const PART_SINGLES = [
+const CHILD_SINGLE_KEYWORDS = [
   ...['additionalProperties', 'unevaluatedProperties', 'propertyNames', 'contains', 'contentSchema'],
   ...['items', 'additionalItems', 'unevaluatedItems'],
 ];
-const PART_LISTS = ['prefixItems', 'items'];
-const PART_MAPS = ['properties', 'patternProperties', '$defs', 'definitions'];
+const CHILD_LIST_KEYWORDS = ['prefixItems', 'items'];
+const CHILD_MAP_KEYWORDS = ['properties', 'patternProperties', '$defs', 'definitions'];
 
-const SINGLES = new Set<string>([...SAME_SINGLES, ...PART_SINGLES]);
-const LISTS = new Set<string>([...SAME_LISTS, ...PART_LISTS]);
-const MAPS = new Set<string>([...SAME_MAPS, ...PART_MAPS]);
+const SINGLE_KEYWORDS = new Set<string>([...SAME_SINGLES, ...CHILD_SINGLE_KEYWORDS]);
+const LIST_KEYWORDS = new Set<string>([...SAME_LISTS, ...CHILD_LIST_KEYWORDS]);
+const MAP_KEYWORDS = new Set<string>([...SAME_MAPS, ...CHILD_MAP_KEYWORDS]);
 
 /** The keywords in either dialect that take no subschema. */
-const OTHERS = `$schema $id $ref $anchor $dynamicRef $dynamicAnchor $vocabulary $comment type enum const
+const OTHER_KEYWORDS =
+  `$schema $id $ref $anchor $dynamicRef $dynamicAnchor $vocabulary $comment type enum const
   multipleOf maximum exclusiveMaximum minimum exclusiveMinimum maxLength minLength pattern maxItems minItems uniqueItems
   maxContains minContains maxProperties minProperties required dependentRequired format contentEncoding contentMediaType
   title description default deprecated readOnly writeOnly examples`.split(/\s+/u);
-const KEYWORDS = new Set([...SINGLES, ...LISTS, ...MAPS, ...OTHERS]);
+const KEYWORDS = new Set([...SINGLE_KEYWORDS, ...LIST_KEYWORDS, ...MAP_KEYWORDS, ...OTHER_KEYWORDS]);
 
 /** Finds the first key that a validator would ignore. Keys starting with `x-` are ignored on purpose. */
-export function findUnknownKeyword(schema: Value, at = ''): { keyword: string; at: string } | undefined {
+export function findUnknownKeyword(
+  schema: Value,
+  location = '',
+): { keyword: string; at: string } | undefined {
   if (!isObject(schema)) return undefined;
   const keyword = Object.keys(schema).find((key) => !KEYWORDS.has(key) && !key.startsWith('x-'));
-  if (keyword !== undefined) return { keyword, at };
+  if (keyword !== undefined) return { keyword, at: location };
   for (const child of childrenOf(schema)) {
-    const found = findUnknownKeyword(child.schema, pointer(at, ...child.steps));
+    const found = findUnknownKeyword(child.schema, pointer(location, ...child.steps));
     if (found !== undefined) return found;
   }
   return undefined;
@@ -61,10 +65,10 @@ export function own(object: ValueObject, key: string): Value | undefined {
 /** Yields a schema's direct subschemas, each with the keyword and key that lead to it. */
 export function* childrenOf(schema: ValueObject): Generator<{ steps: readonly string[]; schema: Value }> {
   for (const [keyword, value] of Object.entries(schema)) {
-    if (SINGLES.has(keyword) && !Array.isArray(value)) yield { steps: [keyword], schema: value };
-    else if (LISTS.has(keyword) && Array.isArray(value)) {
-      for (const [at, item] of value.entries()) yield { steps: [keyword, String(at)], schema: item };
-    } else if (MAPS.has(keyword) && isObject(value)) {
+    if (SINGLE_KEYWORDS.has(keyword) && !Array.isArray(value)) yield { steps: [keyword], schema: value };
+    else if (LIST_KEYWORDS.has(keyword) && Array.isArray(value)) {
+      for (const [index, item] of value.entries()) yield { steps: [keyword, String(index)], schema: item };
+    } else if (MAP_KEYWORDS.has(keyword) && isObject(value)) {
       for (const [key, item] of Object.entries(value)) {
         // In draft-07, `dependencies` may contain lists of names.
         if (!Array.isArray(item)) yield { steps: [keyword, key], schema: item };

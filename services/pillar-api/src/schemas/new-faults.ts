@@ -17,53 +17,79 @@ export type Case = {
 /** The cases for one schema. `former` is the schema that applied before the change. Both are JSON strings. */
 export type Cases = { schema: string; former: string; cases: readonly Case[] };
 
-const MAX_FAULTS = 10;
-const MESSAGE_CHARS = 200;
-const MISSING = new Set(['required', 'dependentRequired', 'dependencies', 'minProperties', 'minItems']);
-const CHOICES = new Set(['anyOf', 'oneOf', 'contains']);
+const MAX_VIOLATIONS = 10;
+const MAX_MESSAGE_CHARS = 200;
+const MISSING_DATA_KEYWORDS = new Set([
+  'required',
+  'dependentRequired',
+  'dependencies',
+  'minProperties',
+  'minItems',
+]);
+const CHOICE_KEYWORDS = new Set(['anyOf', 'oneOf', 'contains']);
 
 /** Returns the first few violations that a value did not have before. They never quote a value. */
-export function findNewFaults(now: Validator, former: () => Validator, one: Case): Fault[] {
-  const faults = faultsOf(now, one.after, one.isPartial);
-  if (faults.size > 0 && one.before !== undefined)
-    for (const key of faultsOf(former(), one.before, one.isPartial).keys()) faults.delete(key);
-  return [...faults.values()].slice(0, MAX_FAULTS);
+export function findNewFaults(
+  validator: Validator,
+  getPreviousValidator: () => Validator,
+  validationCase: Case,
+): Fault[] {
+  const violations = findViolations(validator, validationCase.after, validationCase.isPartial);
+  if (violations.size > 0 && validationCase.before !== undefined)
+    for (const key of findViolations(
+      getPreviousValidator(),
+      validationCase.before,
+      validationCase.isPartial,
+    ).keys())
+      violations.delete(key);
+  return [...violations.values()].slice(0, MAX_VIOLATIONS);
 }
 
-function faultsOf(validator: Validator, { json, unknown }: Instance, isPartial: boolean): Map<string, Fault> {
+function findViolations(
+  validator: Validator,
+  { json, unknown }: Instance,
+  isPartial: boolean,
+): Map<string, Fault> {
   const errors = validator.errorsOf(JSON.parse(json));
-  const standIns = new Set(unknown);
-  const isOpen = ({ instancePath, keyword }: ErrorObject) =>
-    (standIns.has(instancePath) && keyword !== SECRET_KEYWORD) || (isPartial && MISSING.has(keyword));
-  const open = errors.filter(isOpen);
+  const placeholders = new Set(unknown);
+  const isInconclusive = ({ instancePath, keyword }: ErrorObject) =>
+    (placeholders.has(instancePath) && keyword !== SECRET_KEYWORD) ||
+    (isPartial && MISSING_DATA_KEYWORDS.has(keyword));
+  const inconclusive = errors.filter(isInconclusive);
   // The real value behind a placeholder may satisfy one of the choices.
   const undecided = errors.filter(
-    (one) => CHOICES.has(one.keyword) && open.some((part) => isPartOf(part, one)),
+    (error) => CHOICE_KEYWORDS.has(error.keyword) && inconclusive.some((part) => isNestedError(part, error)),
   );
-  const faults = errors
+  const violations = errors
     // An `if` error only repeats that `then` or `else` failed.
     .filter(
-      (one) => one.keyword !== 'if' && !isOpen(one) && !undecided.some((choice) => isPartOf(one, choice)),
+      (error) =>
+        error.keyword !== 'if' &&
+        !isInconclusive(error) &&
+        !undecided.some((choice) => isNestedError(error, choice)),
     )
     .map((error) => {
-      const fault = toFault(error);
+      const violation = toViolation(error);
       // A value that was already outside an `enum` is not a new problem when the list changes.
-      return [`${fault.path}\0${error.keyword === 'enum' ? 'enum' : fault.message}`, fault] as const;
+      return [
+        `${violation.path}\0${error.keyword === 'enum' ? 'enum' : violation.message}`,
+        violation,
+      ] as const;
     });
-  return new Map(faults);
+  return new Map(violations);
 }
 
-function isPartOf(part: ErrorObject, whole: ErrorObject): boolean {
+function isNestedError(part: ErrorObject, parent: ErrorObject): boolean {
   const isWithin = (inner: string, outer: string) => `${inner}/`.startsWith(`${outer}/`);
-  return isWithin(part.schemaPath, whole.schemaPath) && isWithin(part.instancePath, whole.instancePath);
+  return isWithin(part.schemaPath, parent.schemaPath) && isWithin(part.instancePath, parent.instancePath);
 }
 
 /** ajv's message does not name an unexpected key, so add it to the path. */
-function toFault(error: ErrorObject): Fault {
+function toViolation(error: ErrorObject): Fault {
   const { instancePath, keyword, params } = error;
   const key: unknown = params.additionalProperty ?? params.unevaluatedProperty;
   if (typeof key === 'string') return { path: pointer(instancePath, key), message: 'is not allowed' };
   if (keyword === 'const' && typeof params.allowedValue === 'boolean')
     return { path: instancePath, message: `must be ${params.allowedValue}` };
-  return { path: instancePath, message: describeError(error).slice(0, MESSAGE_CHARS).toWellFormed() };
+  return { path: instancePath, message: describeError(error).slice(0, MAX_MESSAGE_CHARS).toWellFormed() };
 }

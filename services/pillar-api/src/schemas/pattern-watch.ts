@@ -12,10 +12,10 @@ export function createPatternNote(): PatternNote {
 }
 
 /** Returns the pattern that is currently running, if any. */
-export function readPatternNote(note: PatternNote): string | undefined {
-  const length = Atomics.load(new Int32Array(note, 0, 1), 0);
+export function readPatternNote(buffer: PatternNote): string | undefined {
+  const length = Atomics.load(new Int32Array(buffer, 0, 1), 0);
   if (length === 0) return undefined;
-  const text = new TextDecoder().decode(new Uint8Array(note, HEAD_BYTES, length).slice());
+  const text = new TextDecoder().decode(new Uint8Array(buffer, HEAD_BYTES, length).slice());
   return text.replace(/\uFFFD+$/u, '');
 }
 
@@ -25,9 +25,9 @@ type Engine = (pattern: string, flags: string) => RegExp;
  * Returns a regex engine that records each pattern as it runs, so that a timeout error can name it. JavaScript regular
  * expressions backtrack, and cannot be inspected or interrupted while running.
  */
-export function watchPatterns(note: PatternNote): Engine & { code: string } {
-  const head = new Int32Array(note, 0, 1);
-  const body = new Uint8Array(note, HEAD_BYTES);
+export function watchPatterns(buffer: PatternNote): Engine & { code: string } {
+  const head = new Int32Array(buffer, 0, 1);
+  const body = new Uint8Array(buffer, HEAD_BYTES);
   const engine: Engine = (pattern, flags) => {
     const regExp = new RegExp(pattern, flags);
     const text = new TextEncoder().encode(pattern || '(empty)').subarray(0, MAX_BYTES);
@@ -35,9 +35,9 @@ export function watchPatterns(note: PatternNote): Engine & { code: string } {
     regExp.test = (subject) => {
       body.set(text);
       Atomics.store(head, 0, text.length);
-      const found = test(subject);
+      const isMatch = test(subject);
       Atomics.store(head, 0, 0);
-      return found;
+      return isMatch;
     };
     return regExp;
   };

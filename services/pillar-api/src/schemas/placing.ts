@@ -40,69 +40,71 @@ const MAX_COPIES = 50;
  * @param defaults the defaults that satisfy the schema and have a property in it
  */
 export function findPlaces(validator: Validator, defaults: Defaults): Edits {
-  const room = { copies: MAX_COPIES };
-  return place({ validator, defaults, room }, '', [...defaults.keys()], false);
+  const budget = { copies: MAX_COPIES };
+  return placeDefaults({ validator, defaults, room: budget }, '', [...defaults.keys()], false);
 }
 
 type Search = { validator: Validator; defaults: Defaults; room: { copies: number } };
 
 /** @param isCopy whether this is a copy, which can be edited freely because nothing refers to it */
-function place(search: Search, location: string, names: readonly string[], isCopy: boolean): Edits {
+function placeDefaults(search: Search, location: string, names: readonly string[], isCopy: boolean): Edits {
   const edits: Edits = { inPlace: new Map(), beside: new Map(), placed: new Set() };
   if (!isCopy && search.validator.index.isTarget(location)) {
-    placeBeside(search, edits, location, location, names);
+    placeAlongside(search, edits, location, location, names);
     return edits;
   }
-  const wanted = new Set(names.filter((name) => hasAnySite(search.validator, location, name)));
-  placeOwn(search, edits, location, wanted, isCopy);
-  placeAlways(search, edits, location, wanted, isCopy);
-  placeInBranches(search, edits, location, wanted, isCopy);
+  const pending = new Set(names.filter((name) => hasAnySite(search.validator, location, name)));
+  placeOnProperties(search, edits, location, pending, isCopy);
+  placeInUnconditional(search, edits, location, pending, isCopy);
+  placeInBranches(search, edits, location, pending, isCopy);
   return edits;
 }
 
-/** Places the names that are direct properties of this schema, and removes them from `wanted`. */
-function placeOwn(
+/** Places the names that are direct properties of this schema, and removes them from `pending`. */
+function placeOnProperties(
   { validator, defaults }: Search,
   edits: Edits,
   location: string,
-  wanted: Set<string>,
+  pending: Set<string>,
   isCopy: boolean,
 ): void {
-  for (const name of wanted) {
+  for (const name of pending) {
     const property = propertyOf(validator, location, name);
     if (property === undefined) continue;
     const value = defaults.get(name) as Value;
     if (isCopy || !validator.index.isTarget(property)) edits.inPlace.set(property, value);
-    else besideOf(edits, location).properties.set(name, value);
+    else ensureAdditions(edits, location).properties.set(name, value);
     edits.placed.add(name);
-    wanted.delete(name);
+    pending.delete(name);
   }
 }
 
 /**
  * Descends into the schemas that always apply along with this one. A name placed there is not searched for elsewhere.
  */
-function placeAlways(
+function placeInUnconditional(
   search: Search,
   edits: Edits,
   location: string,
-  wanted: Set<string>,
+  pending: Set<string>,
   isCopy: boolean,
 ): void {
   const { validator } = search;
   const ref = validator.index.refOf(location);
-  const always = alwaysWith(validator, location);
-  for (const next of always) {
-    const sure = [...wanted].filter((name) => hasSite(validator, next, name));
-    for (const name of sure) wanted.delete(name);
+  const unconditional = alwaysWith(validator, location);
+  for (const next of unconditional) {
+    const directNames = [...pending].filter((name) => hasSite(validator, next, name));
+    for (const name of directNames) pending.delete(name);
     // In conditional branches, a name may be placed more than once.
-    const unsure = [...wanted].filter(
-      (name) => hasAnySite(validator, next, name) && !always.some((one) => hasSite(validator, one, name)),
+    const branchNames = [...pending].filter(
+      (name) =>
+        hasAnySite(validator, next, name) &&
+        !unconditional.some((sibling) => hasSite(validator, sibling, name)),
     );
-    const names = [...sure, ...unsure];
+    const names = [...directNames, ...branchNames];
     if (names.length === 0) continue;
-    if (next === ref) placeBeside(search, edits, location, next, names);
-    else merge(edits, place(search, next, names, isCopy));
+    if (next === ref) placeAlongside(search, edits, location, next, names);
+    else mergeEdits(edits, placeDefaults(search, next, names, isCopy));
   }
 }
 
@@ -110,53 +112,53 @@ function placeInBranches(
   search: Search,
   edits: Edits,
   location: string,
-  wanted: ReadonlySet<string>,
+  pending: ReadonlySet<string>,
   isCopy: boolean,
 ): void {
   const { validator, defaults } = search;
   for (const branch of branchesOf(validator, location).flat()) {
-    const names = [...wanted].filter((name) => hasAnySite(validator, branch, name));
+    const names = [...pending].filter((name) => hasAnySite(validator, branch, name));
     if (names.length === 0 || !isBranchOf(validator, branch, defaults)) continue;
-    merge(edits, place(search, branch, names, isCopy));
+    mergeEdits(edits, placeDefaults(search, branch, names, isCopy));
   }
 }
 
 /**
- * Places defaults for the shared schema at `of`. Those for its unconditional properties go next to this reference to
+ * Places defaults for the shared schema at `source`. Those for its unconditional properties go next to this reference to
  * it, and the rest go into a copy.
  */
-function placeBeside(
+function placeAlongside(
   search: Search,
   edits: Edits,
   location: string,
-  of: string,
+  source: string,
   names: readonly string[],
 ): void {
   const { validator, defaults, room } = search;
-  const unsure: string[] = [];
+  const branchNames: string[] = [];
   for (const name of names) {
-    if (!hasSite(validator, of, name)) unsure.push(name);
+    if (!hasSite(validator, source, name)) branchNames.push(name);
     else {
-      besideOf(edits, location).properties.set(name, defaults.get(name) as Value);
+      ensureAdditions(edits, location).properties.set(name, defaults.get(name) as Value);
       edits.placed.add(name);
     }
   }
-  if (unsure.length === 0 || room.copies === 0) return;
+  if (branchNames.length === 0 || room.copies === 0) return;
   room.copies -= 1;
-  const inCopy = place(search, of, unsure, true);
-  if (inCopy.placed.size === 0) return;
-  besideOf(edits, location).copies.push({ of, edits: inCopy });
-  for (const name of inCopy.placed) edits.placed.add(name);
+  const copyEdits = placeDefaults(search, source, branchNames, true);
+  if (copyEdits.placed.size === 0) return;
+  ensureAdditions(edits, location).copies.push({ of: source, edits: copyEdits });
+  for (const name of copyEdits.placed) edits.placed.add(name);
 }
 
-function besideOf(edits: Edits, location: string): Beside {
-  const found = edits.beside.get(location) ?? { properties: new Map(), copies: [] };
-  edits.beside.set(location, found);
-  return found;
+function ensureAdditions(edits: Edits, location: string): Beside {
+  const additions = edits.beside.get(location) ?? { properties: new Map(), copies: [] };
+  edits.beside.set(location, additions);
+  return additions;
 }
 
-function merge(edits: Edits, more: Edits): void {
-  for (const [location, value] of more.inPlace) edits.inPlace.set(location, value);
-  for (const [location, beside] of more.beside) edits.beside.set(location, beside);
-  for (const name of more.placed) edits.placed.add(name);
+function mergeEdits(edits: Edits, otherEdits: Edits): void {
+  for (const [location, value] of otherEdits.inPlace) edits.inPlace.set(location, value);
+  for (const [location, additions] of otherEdits.beside) edits.beside.set(location, additions);
+  for (const name of otherEdits.placed) edits.placed.add(name);
 }

@@ -27,8 +27,15 @@ const MAX_SCHEMAS = 2000;
 /**
  * These keywords change what a reference means or when a schema applies, which would make placing defaults unreliable.
  */
-const REFUSED = ['$dynamicRef', '$dynamicAnchor', '$recursiveRef', '$recursiveAnchor', '$async', 'id'];
-const BESIDE_REF_IN_07 = new Set([
+const UNSUPPORTED_KEYWORDS = [
+  '$dynamicRef',
+  '$dynamicAnchor',
+  '$recursiveRef',
+  '$recursiveAnchor',
+  '$async',
+  'id',
+];
+const DRAFT_07_REF_SIBLINGS = new Set([
   ...['$ref', '$schema', '$id', '$comment', 'definitions', '$defs', 'title', 'description', 'default'],
   ...['examples', 'readOnly', 'writeOnly'],
 ]);
@@ -41,11 +48,11 @@ const BESIDE_REF_IN_07 = new Set([
 export function indexSchema(schema: Value): SchemaIndex {
   const bytes = canonicalBytes(schema).length;
   if (bytes > LIMITS.schemaBytes) throw refuse('', `it has ${bytes} bytes, more than ${LIMITS.schemaBytes}`);
-  const dialect = dialectOf(schema);
+  const dialect = detectDialect(schema);
   const { places, anchors } = walk(schema, dialect);
   const refs = new Map<string, string>();
-  for (const [location, place] of places) {
-    const ref = isObject(place) ? own(place, '$ref') : undefined;
+  for (const [location, subschema] of places) {
+    const ref = isObject(subschema) ? own(subschema, '$ref') : undefined;
     if (ref !== undefined) refs.set(location, resolveRef(ref, location, places, anchors));
   }
   const targets = new Set(refs.values());
@@ -56,11 +63,11 @@ export function indexSchema(schema: Value): SchemaIndex {
     refOf: (location) => refs.get(location),
     isTarget: (location) => targets.has(location),
   };
-  checkNoLoop(index);
+  assertNoRefLoop(index);
   return index;
 }
 
-function dialectOf(schema: Value): Dialect {
+function detectDialect(schema: Value): Dialect {
   const uri = isObject(schema) ? own(schema, '$schema') : undefined;
   if (uri === undefined) return '2020-12';
   const dialect = typeof uri === 'string' ? DIALECTS.get(uri.replace(/#$/u, '')) : undefined;
@@ -68,21 +75,21 @@ function dialectOf(schema: Value): Dialect {
   throw refuse('/$schema', 'must name JSON Schema draft 2020-12 or draft-07');
 }
 
-type Walked = { places: Map<string, Value>; anchors: Map<string, string> };
+type WalkResult = { places: Map<string, Value>; anchors: Map<string, string> };
 
-function walk(root: Value, dialect: Dialect): Walked {
-  const walked: Walked = { places: new Map(), anchors: new Map() };
+function walk(root: Value, dialect: Dialect): WalkResult {
+  const result: WalkResult = { places: new Map(), anchors: new Map() };
   const visit = (schema: Value, location: string, depth: number): void => {
     if (depth > MAX_DEPTH) throw refuse(location, `schemas are nested more than ${MAX_DEPTH} levels deep`);
-    if (walked.places.size >= MAX_SCHEMAS) throw refuse('', `more than ${MAX_SCHEMAS} schemas`);
-    walked.places.set(location, schema);
+    if (result.places.size >= MAX_SCHEMAS) throw refuse('', `more than ${MAX_SCHEMAS} schemas`);
+    result.places.set(location, schema);
     if (typeof schema === 'boolean') return;
     if (!isObject(schema)) throw refuse(location, 'must be an object, true or false');
-    checkKeywords(schema, location, dialect, walked.anchors);
+    checkKeywords(schema, location, dialect, result.anchors);
     for (const child of childrenOf(schema)) visit(child.schema, pointer(location, ...child.steps), depth + 1);
   };
   visit(root, '', 0);
-  return walked;
+  return result;
 }
 
 function checkKeywords(
@@ -91,15 +98,15 @@ function checkKeywords(
   dialect: Dialect,
   anchors: Map<string, string>,
 ): void {
-  const refused = REFUSED.find((keyword) => Object.hasOwn(schema, keyword));
-  if (refused !== undefined) throw refuse(pointer(location, refused), 'is not supported');
+  const unsupported = UNSUPPORTED_KEYWORDS.find((keyword) => Object.hasOwn(schema, keyword));
+  if (unsupported !== undefined) throw refuse(pointer(location, unsupported), 'is not supported');
   for (const keyword of location === '' ? [] : ['$id', '$schema']) {
     if (Object.hasOwn(schema, keyword))
       throw refuse(pointer(location, keyword), 'is allowed only at the top level of the schema');
   }
-  const beside = Object.keys(schema).find((key) => !BESIDE_REF_IN_07.has(key));
-  if (dialect === '07' && Object.hasOwn(schema, '$ref') && beside !== undefined) {
-    throw refuse(pointer(location, beside), 'draft-07 ignores keywords next to $ref: put both into allOf');
+  const sibling = Object.keys(schema).find((key) => !DRAFT_07_REF_SIBLINGS.has(key));
+  if (dialect === '07' && Object.hasOwn(schema, '$ref') && sibling !== undefined) {
+    throw refuse(pointer(location, sibling), 'draft-07 ignores keywords next to $ref: put both into allOf');
   }
   const anchor = own(schema, '$anchor');
   if (anchor === undefined) return;
@@ -112,18 +119,18 @@ function checkKeywords(
 function resolveRef(
   ref: Value,
   location: string,
-  places: ReadonlyMap<string, Value>,
+  subschemas: ReadonlyMap<string, Value>,
   anchors: ReadonlyMap<string, string>,
 ): string {
-  const fault = (why: string) => refuse(pointer(location, '$ref'), why);
+  const toError = (reason: string) => refuse(pointer(location, '$ref'), reason);
   if (typeof ref !== 'string' || !ref.startsWith('#')) {
-    throw fault('must begin with "#": a reference can only point into the schema itself');
+    throw toError('must begin with "#": a reference can only point into the schema itself');
   }
   const fragment = decodeFragment(ref.slice(1));
-  if (fragment === undefined) throw fault('has invalid percent-encoding');
+  if (fragment === undefined) throw toError('has invalid percent-encoding');
   const isPointer = fragment === '' || fragment.startsWith('/');
   const target = isPointer ? fragment : anchors.get(fragment);
-  if (target === undefined || !places.has(target)) throw fault('does not point to a schema');
+  if (target === undefined || !subschemas.has(target)) throw toError('does not point to a schema');
   return target;
 }
 
@@ -143,15 +150,15 @@ export function sameInstance(index: SchemaIndex, location: string): string[] {
   const next = ref === undefined ? [] : [ref];
   for (const { steps } of childrenOf(schema)) {
     const [keyword = ''] = steps;
-    if (SAME.has(keyword)) next.push(pointer(location, ...steps));
+    if (IN_PLACE_KEYWORDS.has(keyword)) next.push(pointer(location, ...steps));
   }
   return next;
 }
 
-const SAME = new Set<string>([...SAME_LISTS, ...SAME_SINGLES, ...SAME_MAPS]);
+const IN_PLACE_KEYWORDS = new Set<string>([...SAME_LISTS, ...SAME_SINGLES, ...SAME_MAPS]);
 
 /** Rejects a schema that refers back to itself on the same instance, because validation would never finish. */
-function checkNoLoop(index: SchemaIndex): void {
+function assertNoRefLoop(index: SchemaIndex): void {
   const done = new Set<string>();
   for (const start of index.locations) {
     const path = new Set<string>();
@@ -178,10 +185,10 @@ function checkNoLoop(index: SchemaIndex): void {
 }
 
 /** Locations are cut to this many characters in messages, because schema keys can be long. */
-const SHOWN = 200;
+const MAX_LOCATION_CHARS = 200;
 
 /** Builds the error for a problem at a location in a schema. */
-export function refuse(location: string, why: string): ColonnadeError {
-  const where = location === '' ? 'schema' : `schema at ${location.slice(0, SHOWN)}`;
-  return new ColonnadeError('unprocessable', `${where}: ${why}`, { field: 'schema' });
+export function refuse(location: string, reason: string): ColonnadeError {
+  const prefix = location === '' ? 'schema' : `schema at ${location.slice(0, MAX_LOCATION_CHARS)}`;
+  return new ColonnadeError('unprocessable', `${prefix}: ${reason}`, { field: 'schema' });
 }

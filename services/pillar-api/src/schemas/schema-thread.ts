@@ -42,70 +42,75 @@ const MEMORY_MB = 128;
  * On a busy machine, a job's time limit can stretch by up to this factor. The result is still shorter than the queue's
  * wait limit.
  */
-const MOST_STRETCH = 4;
+const MAX_TIMEOUT_FACTOR = 4;
 
 /** @param limitMs the time limit for one job */
 export function startSchemaThread(limitMs: number): SchemaThread {
-  const note = createPatternNote();
+  const patternBuffer = createPatternNote();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
-    workerData: note,
+    workerData: patternBuffer,
     resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
   });
   worker.unref();
   worker.on('error', () => undefined);
   // The first check compiles the meta-schema, which takes longer than most schemas.
-  const warm: SchemaJob = { kind: 'check', schema: '{"type":"object"}' };
-  const online = askOnce(worker, warm, START_LIMIT_MS, note).catch((thrown: unknown) => {
-    throw new ColonnadeError('unavailable', 'schemas cannot be checked right now', { cause: thrown });
+  const warmUpJob: SchemaJob = { kind: 'check', schema: '{"type":"object"}' };
+  const online = runJob(worker, warmUpJob, START_LIMIT_MS, patternBuffer).catch((error: unknown) => {
+    throw new ColonnadeError('unavailable', 'schemas cannot be checked right now', { cause: error });
   });
   online.catch(() => undefined);
   return {
     async ask(job) {
       await online;
-      return await askOnce(worker, job, limitMs, note);
+      return await runJob(worker, job, limitMs, patternBuffer);
     },
     end: () => worker.terminate(),
   };
 }
 
-function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternNote): Promise<SchemaAnswer> {
+function runJob(
+  worker: Worker,
+  job: SchemaJob,
+  limitMs: number,
+  patternBuffer: PatternNote,
+): Promise<SchemaAnswer> {
   const done = Promise.withResolvers<SchemaAnswer>();
-  const fail = (why: string) =>
-    done.reject(new SchemaLimitError('unprocessable', `schema: ${why}`, { field: 'schema' }));
+  const fail = (reason: string) =>
+    done.reject(new SchemaLimitError('unprocessable', `schema: ${reason}`, { field: 'schema' }));
   const onMessage = (reply: SchemaReply) => {
     if (reply.ok) return done.resolve(reply.answer);
     const { code, message, field } = reply;
     done.reject(new SchemaRefusal(code, message, field === undefined ? {} : { field }));
   };
-  const onEnd = () => fail('it needs more memory than is allowed');
-  const onLate = () => {
-    const pattern = readPatternNote(note);
-    const what = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;
-    fail(`${what} takes longer to check than the limit of ${limitMs} ms`);
+  const onExit = () => fail('it needs more memory than is allowed');
+  const onTimeout = () => {
+    const pattern = readPatternNote(patternBuffer);
+    const subject = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;
+    fail(`${subject} takes longer to check than the limit of ${limitMs} ms`);
   };
-  const stopWatch = watchTime(limitMs, onLate);
-  worker.once('message', onMessage).once('exit', onEnd);
+  const cancelTimeout = setCpuTimeout(limitMs, onTimeout);
+  worker.once('message', onMessage).once('exit', onExit);
   worker.postMessage(job);
   return done.promise.finally(() => {
-    stopWatch();
-    worker.off('message', onMessage).off('exit', onEnd);
+    cancelTimeout();
+    worker.off('message', onMessage).off('exit', onExit);
   });
 }
 
 /**
- * Calls `onLate` after `limitMs`, not counting time when this process was not scheduled.
+ * Calls `onTimeout` after `limitMs`, not counting time when this process was not scheduled.
  * @returns a function that cancels the timer
  */
-function watchTime(limitMs: number, onLate: () => void): () => void {
+function setCpuTimeout(limitMs: number, onTimeout: () => void): () => void {
   const start = process.cpuUsage();
-  const endMs = performance.now() + MOST_STRETCH * limitMs;
-  const look = () => {
+  const deadlineMs = performance.now() + MAX_TIMEOUT_FACTOR * limitMs;
+  const checkElapsed = () => {
     const { user, system } = process.cpuUsage(start);
-    const leftMs = Math.min(limitMs - (user + system) / 1000, endMs - performance.now());
-    if (leftMs > 0) timer = setTimeout(look, leftMs);
+    const remainingMs = Math.min(limitMs - (user + system) / 1000, deadlineMs - performance.now());
+    if (remainingMs > 0) timer = setTimeout(checkElapsed, remainingMs);
     // Let a pending reply be read first, because the delay may have been in the main thread.
-    else setImmediate(onLate);
+    else setImmediate(onTimeout);
   };
-  let timer = setTimeout(look, limitMs);
+  let timer = setTimeout(checkElapsed, limitMs);
   return () => clearTimeout(timer);
 }

@@ -5,18 +5,18 @@ import { createSchemas } from './schemas.ts';
 
 const slow = { type: 'string', pattern: '^(a+)+$' };
 const long = `${'a'.repeat(60)}!`;
-const late = { code: 'unprocessable', message: /the pattern "\^\(a\+\)\+\$" takes longer/u };
+const timeoutError = { code: 'unprocessable', message: /the pattern "\^\(a\+\)\+\$" takes longer/u };
 
 test('aborts a pattern that would run forever, and still answers later requests', async () => {
   await using schemas = createSchemas({ waitLimitMs: 60_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const stuck = schemas.faultsOf('one', schema, fromPlain({ x: long }));
-  const behind = schemas.faultsOf('one', schema, fromPlain({ x: 'aa' }));
+  const queued = schemas.faultsOf('one', schema, fromPlain({ x: 'aa' }));
   const wrong = schemas.check('one', fromPlain({ type: 'int' }));
   const refused = { code: 'unprocessable', field: 'schema' };
-  await Promise.all([assert.rejects(stuck, late), assert.rejects(wrong, refused)]);
-  assert.deepEqual(await behind, []);
-  await assert.rejects(schemas.putDefaults('one', schema, new Map([['x', long]])), late);
+  await Promise.all([assert.rejects(stuck, timeoutError), assert.rejects(wrong, refused)]);
+  assert.deepEqual(await queued, []);
+  await assert.rejects(schemas.putDefaults('one', schema, new Map([['x', long]])), timeoutError);
   const { applied } = await schemas.putDefaults('one', schema, new Map([['x', 'a']]));
   assert.deepEqual(applied, ['x']);
 });
@@ -24,17 +24,17 @@ test('aborts a pattern that would run forever, and still answers later requests'
 test('keeps rejecting a request that timed out, but accepts others for the same schema', async () => {
   await using schemas = createSchemas({ waitLimitMs: 15_000 });
   const schema = fromPlain({ properties: { x: slow } });
-  const ask = (value: string) => schemas.putDefaults('one', schema, new Map([['x', value]]));
-  const first = ask(long);
-  const others = Array.from({ length: 15 }, () => ask(long));
+  const putDefault = (value: string) => schemas.putDefaults('one', schema, new Map([['x', value]]));
+  const first = putDefault(long);
+  const others = Array.from({ length: 15 }, () => putDefault(long));
   const order: string[] = [];
   void first.catch(() => order.push('first'));
   // This request is queued last, and would time out waiting if all the others actually ran.
-  const good = ask('aa').then(() => order.push('good'));
-  await Promise.all([first, ...others].map((one) => assert.rejects(one, late)));
+  const good = putDefault('aa').then(() => order.push('good'));
+  await Promise.all([first, ...others].map((pending) => assert.rejects(pending, timeoutError)));
   await good;
   assert.deepEqual(order, ['first', 'good']);
-  await assert.rejects(ask(long), late);
+  await assert.rejects(putDefault(long), timeoutError);
 });
 
 test('callers take turns, so a slow caller delays another by only one turn', async () => {
@@ -63,16 +63,16 @@ test('rejects requests immediately when the queue is full, with a lower limit pe
   await first;
   await Promise.all(rest);
   const again = assert.rejects(schemas.faultsOf('one', schema, `${long}!`), { code: 'unprocessable' });
-  const ofOne = Array.from({ length: 16 }, () => schemas.check('one', true));
+  const sameCallerChecks = Array.from({ length: 16 }, () => schemas.check('one', true));
   await assert.rejects(schemas.check('one', true), { code: 'overloaded', message: /of your schemas/u });
   await schemas.check('two', true);
   await again;
-  await Promise.all(ofOne);
+  await Promise.all(sameCallerChecks);
 });
 
 test('tells a caller that has waited too long to try again', async () => {
   await using schemas = createSchemas({ timeLimitMs: 2000, waitLimitMs: 200 });
-  const stuck = assert.rejects(schemas.faultsOf('one', fromPlain(slow), long), late);
+  const stuck = assert.rejects(schemas.faultsOf('one', fromPlain(slow), long), timeoutError);
   await assert.rejects(schemas.check('two', true), { code: 'overloaded', message: /within 200 ms/u });
   await stuck;
 });

@@ -65,13 +65,13 @@ const DEFAULT_LIMITS: SchemaLimits = {
   maxWaitingOfOne: 16,
   batchSize: 1,
 };
-const MAX_REMEMBERED = 256;
+const MAX_CACHED_FAILURES = 256;
 /**
  * How long to remember a validation that exceeded a limit. Entries expire because the machine may just have been busy.
  */
-const REMEMBERED_MS = 600_000;
+const FAILURE_CACHE_MS = 600_000;
 
-type Waiting = {
+type QueuedJob = {
   caller: string;
   isLate?: true;
   job: SchemaJob;
@@ -84,92 +84,94 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
     ...DEFAULT_LIMITS,
     ...options,
   };
-  const queue = createFairQueue<Waiting>();
-  const tooMuch = createLimitFailureCache();
+  const queue = createFairQueue<QueuedJob>();
+  const limitFailures = createLimitFailureCache();
   let thread: SchemaThread | undefined;
   let isBusy = false;
   let turnsWithoutBatches = 0;
 
-  const answer = async (job: SchemaJob): Promise<SchemaAnswer> => {
-    tooMuch.refuse(job);
+  const execute = async (job: SchemaJob): Promise<SchemaAnswer> => {
+    limitFailures.refuse(job);
     thread ??= startSchemaThread(timeLimitMs);
     try {
       return await thread.ask(job);
-    } catch (thrown) {
+    } catch (error) {
       // Reuse the thread only if it rejected the schema normally.
-      if (!(thrown instanceof SchemaRefusal)) {
+      if (!(error instanceof SchemaRefusal)) {
         const { end } = thread;
         thread = undefined;
         await end();
       }
-      if (thrown instanceof SchemaLimitError) tooMuch.note(job, thrown);
-      throw thrown;
+      if (error instanceof SchemaLimitError) limitFailures.note(job, error);
+      throw error;
     }
   };
-  const answerOne = async ({ job, done, timer }: Waiting): Promise<void> => {
+  const executeSingle = async ({ job, done, timer }: QueuedJob): Promise<void> => {
     clearTimeout(timer);
     turnsWithoutBatches -= 1;
-    await answer(job).then(done.resolve, done.reject);
+    await execute(job).then(done.resolve, done.reject);
   };
-  const answerBatch = async (batch: Waiting[]): Promise<void> => {
+  const executeBatch = async (batch: QueuedJob[]): Promise<void> => {
     // After an error, the jobs run again one by one, and only the one that caused it fails.
-    const all = await answer({ kind: 'batch', jobs: batch.map(({ job }) => job) }).catch(() => undefined);
-    for (const one of all && 'answers' in all ? all.answers : []) {
-      const waiting = batch.shift();
-      clearTimeout(waiting?.timer);
-      waiting?.done.resolve(one);
+    const batchResult = await execute({ kind: 'batch', jobs: batch.map(({ job }) => job) }).catch(
+      () => undefined,
+    );
+    for (const result of batchResult && 'answers' in batchResult ? batchResult.answers : []) {
+      const queuedJob = batch.shift();
+      clearTimeout(queuedJob?.timer);
+      queuedJob?.done.resolve(result);
     }
-    for (const waiting of batch) if (!waiting.isLate) queue.add(waiting.caller, waiting);
+    for (const queuedJob of batch) if (!queuedJob.isLate) queue.add(queuedJob.caller, queuedJob);
     turnsWithoutBatches = batch.length > 0 ? batchSize : 0;
   };
-  const next = async (): Promise<void> => {
+  const processNext = async (): Promise<void> => {
     const first = isBusy ? undefined : queue.take();
     if (first === undefined) return;
     isBusy = true;
     const length = turnsWithoutBatches > 0 ? 0 : Math.min(queue.length, batchSize - 1);
     const others = Array.from({ length }).flatMap(() => queue.take() ?? []);
-    await (length === 0 ? answerOne(first) : answerBatch([first, ...others]));
+    await (length === 0 ? executeSingle(first) : executeBatch([first, ...others]));
     isBusy = false;
-    void next();
+    void processNext();
   };
   const run = async (caller: string, job: SchemaJob): Promise<SchemaAnswer> => {
-    tooMuch.refuse(job);
-    if (queue.length >= maxWaiting) throw busy('too many schemas are waiting to be checked');
+    limitFailures.refuse(job);
+    if (queue.length >= maxWaiting) throw overloadedError('too many schemas are waiting to be checked');
     if (queue.lengthOf(caller) >= maxWaitingOfOne)
-      throw busy('too many of your schemas are waiting to be checked');
+      throw overloadedError('too many of your schemas are waiting to be checked');
     const done = Promise.withResolvers<SchemaAnswer>();
     const timer = setTimeout(() => {
-      waiting.isLate = true;
-      queue.remove(caller, waiting);
-      done.reject(busy(`the schema could not be checked within ${waitLimitMs} ms`));
+      queuedJob.isLate = true;
+      queue.remove(caller, queuedJob);
+      done.reject(overloadedError(`the schema could not be checked within ${waitLimitMs} ms`));
     }, waitLimitMs);
-    const waiting: Waiting = { caller, job, done, timer };
-    queue.add(caller, waiting);
-    void next();
+    const queuedJob: QueuedJob = { caller, job, done, timer };
+    queue.add(caller, queuedJob);
+    void processNext();
     return await done.promise;
   };
-  return { ...questions(run), [Symbol.asyncDispose]: async () => void (await thread?.end()) };
+  return { ...createMethods(run), [Symbol.asyncDispose]: async () => void (await thread?.end()) };
 }
 
-function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer>) {
+function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer>) {
   return {
     async check(caller: string, schema: Value) {
       await run(caller, { kind: 'check', schema: orderedText(schema) });
     },
     async faultsOf(caller: string, schema: Value, instance: Value) {
       const job = { schema: orderedText(schema), instance: orderedText(instance) };
-      const answer = await run(caller, { kind: 'faults', ...job });
-      return 'faults' in answer ? answer.faults : [];
+      const result = await run(caller, { kind: 'faults', ...job });
+      return 'faults' in result ? result.faults : [];
     },
     async newFaultsOf(caller: string, cases: Cases) {
-      const answer = await run(caller, { kind: 'cases', ...cases });
-      return 'cases' in answer ? answer.cases : [];
+      const result = await run(caller, { kind: 'cases', ...cases });
+      return 'cases' in result ? result.cases : [];
     },
     async putDefaults(caller: string, schema: Value, saved: Defaults) {
       const texts = [...saved].map(([name, value]): [string, string] => [name, orderedText(value)]);
-      const answer = await run(caller, { kind: 'put', schema: orderedText(schema), saved: texts });
-      if (!('schema' in answer)) throw new ColonnadeError('internal', 'the schema thread returned no schema');
-      return { ...answer, schema: parseValue(answer.schema, { maxDepth: 512 }) };
+      const result = await run(caller, { kind: 'put', schema: orderedText(schema), saved: texts });
+      if (!('schema' in result)) throw new ColonnadeError('internal', 'the schema thread returned no schema');
+      return { ...result, schema: parseValue(result.schema, { maxDepth: 512 }) };
     },
   };
 }
@@ -179,28 +181,28 @@ function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer
  * may be secret. A digest covers both schema and values, because the schema may be fine with other values.
  */
 function createLimitFailureCache() {
-  const known = new Map<string, { refusal: SchemaLimitError; untilMs: number }>();
+  const failures = new Map<string, { refusal: SchemaLimitError; untilMs: number }>();
   return {
     refuse(job: SchemaJob): void {
-      if (known.size === 0) return;
-      const key = digestOf(job);
-      const found = known.get(key);
-      if (found === undefined) return;
-      if (found.untilMs > performance.now()) throw found.refusal;
-      known.delete(key);
+      if (failures.size === 0) return;
+      const key = hashJob(job);
+      const failure = failures.get(key);
+      if (failure === undefined) return;
+      if (failure.untilMs > performance.now()) throw failure.refusal;
+      failures.delete(key);
     },
     note(job: SchemaJob, refusal: SchemaLimitError): void {
-      const [oldest] = known.keys();
-      if (known.size >= MAX_REMEMBERED && oldest !== undefined) known.delete(oldest);
-      known.set(digestOf(job), { refusal, untilMs: performance.now() + REMEMBERED_MS });
+      const [oldest] = failures.keys();
+      if (failures.size >= MAX_CACHED_FAILURES && oldest !== undefined) failures.delete(oldest);
+      failures.set(hashJob(job), { refusal, untilMs: performance.now() + FAILURE_CACHE_MS });
     },
   };
 }
 
-function digestOf(job: SchemaJob): string {
+function hashJob(job: SchemaJob): string {
   return createHash('sha256').update(JSON.stringify(job)).digest('base64');
 }
 
-function busy(why: string): ColonnadeError {
-  return new ColonnadeError('overloaded', `${why}: try again`);
+function overloadedError(reason: string): ColonnadeError {
+  return new ColonnadeError('overloaded', `${reason}: try again`);
 }

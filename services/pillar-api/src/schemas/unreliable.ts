@@ -3,7 +3,7 @@ import { isObject, pointer } from './keywords.ts';
 import { refuse, type SchemaIndex, sameInstance } from './schema-index.ts';
 
 /** Combinations in which ajv gets "evaluated" wrong, as the official JSON Schema test suite shows. */
-const MISJUDGED: Readonly<
+const UNRELIABLE_COMBINATIONS: Readonly<
   Record<string, { beside: string; instead: string; isIn(schema: ValueObject): boolean }>
 > = {
   unevaluatedProperties: {
@@ -28,11 +28,11 @@ export function refuseUnreliable(index: SchemaIndex): void {
     if (!isObject(schema)) continue;
     if (isObject(schema.properties) && Object.hasOwn(schema.properties, '__proto__'))
       throw refuse(pointer(location, 'properties', '__proto__'), 'a property of this name cannot be checked');
-    for (const [keyword, { beside, instead, isIn }] of Object.entries(MISJUDGED)) {
+    for (const [keyword, { beside, instead, isIn }] of Object.entries(UNRELIABLE_COMBINATIONS)) {
       if (
         index.dialect === '07' ||
         (schema[keyword] ?? true) === true ||
-        !appliedWith(index, location).some(isIn)
+        !collectInPlaceSchemas(index, location).some(isIn)
       )
         continue;
       throw refuse(pointer(location, keyword), `is not supported together with ${beside}; use ${instead}`);
@@ -41,8 +41,8 @@ export function refuseUnreliable(index: SchemaIndex): void {
 }
 
 /** Returns a schema together with all the subschemas that it applies to the same value. */
-function appliedWith(index: SchemaIndex, start: string): ValueObject[] {
-  const found = new Set([start]);
-  for (const location of found) for (const next of sameInstance(index, location)) found.add(next);
-  return [...found].map((location) => index.at(location)).filter(isObject);
+function collectInPlaceSchemas(index: SchemaIndex, start: string): ValueObject[] {
+  const locations = new Set([start]);
+  for (const location of locations) for (const next of sameInstance(index, location)) locations.add(next);
+  return [...locations].map((location) => index.at(location)).filter(isObject);
 }

@@ -23,8 +23,8 @@ export type Validator = {
 
 export type Fault = { path: string; message: string };
 
-const MAX_FAULTS = 10;
-const DOCUMENT = 'colonnade:template';
+const MAX_VIOLATIONS = 10;
+const DOCUMENT_ID = 'colonnade:template';
 
 /**
  * `ownProperties` keeps inherited keys such as `constructor` from counting. `logger` is off because it would print
@@ -49,75 +49,76 @@ const NO_SECRET: KeywordDefinition = {
   validate: (isAllowed: boolean, text: string) => isAllowed || !text.startsWith(SECRET_STAND_IN),
 };
 
-const META: Readonly<Record<Dialect, Ajv | Ajv2020>> = {
+const META_VALIDATORS: Readonly<Record<Dialect, Ajv | Ajv2020>> = {
   '2020-12': new Ajv2020(OPTIONS),
   '07': new Ajv(OPTIONS),
 };
 
 /**
  * Validates a schema against its dialect (draft 2020-12 unless `$schema` says draft-07) and compiles it.
- * @param note records which pattern is running
+ * @param patternBuffer records which pattern is running
  * @throws ColonnadeError `unprocessable`, with the location of the problem
  */
-export function openSchema(schema: Value, note?: PatternNote): Validator {
+export function openSchema(schema: Value, patternBuffer?: PatternNote): Validator {
   const index = indexSchema(schema);
   const document = toDocument(schema);
-  const patterns = note === undefined ? {} : { code: { regExp: watchPatterns(note) } };
+  const patterns = patternBuffer === undefined ? {} : { code: { regExp: watchPatterns(patternBuffer) } };
   checkMeta(index.dialect, document);
-  const ajv = newAjv(index.dialect, patterns);
+  const ajv = createAjv(index.dialect, patterns);
   const compiled = new Map<string, (data: unknown) => boolean>();
   const compile = (location: string) => {
-    const known = compiled.get(location) ?? ajv.compile<unknown>({ $ref: DOCUMENT + fragmentOf(location) });
-    compiled.set(location, known);
-    return known;
+    const validateAt =
+      compiled.get(location) ?? ajv.compile<unknown>({ $ref: DOCUMENT_ID + fragmentOf(location) });
+    compiled.set(location, validateAt);
+    return validateAt;
   };
   try {
-    ajv.addSchema(document, DOCUMENT);
+    ajv.addSchema(document, DOCUMENT_ID);
     compile('');
-  } catch (thrown) {
+  } catch (error) {
     // ajv's message may quote a pattern, which is safe because the schema is the caller's own.
-    const why = thrown instanceof Error ? thrown.message.slice(0, 200) : 'it cannot be compiled';
-    throw new ColonnadeError('unprocessable', `schema: ${why}`, { field: 'schema' });
+    const reason = error instanceof Error ? error.message.slice(0, 200) : 'it cannot be compiled';
+    throw new ColonnadeError('unprocessable', `schema: ${reason}`, { field: 'schema' });
   }
   let validate: ValidateFunction | undefined;
-  const errorsOf = (data: unknown) => {
-    validate ??= newAjv(index.dialect, { ...patterns, allErrors: true })
-      .addSchema(document, DOCUMENT)
-      .compile<unknown>({ $ref: `${DOCUMENT}#` });
+  const listRawErrors = (data: unknown) => {
+    validate ??= createAjv(index.dialect, { ...patterns, allErrors: true })
+      .addSchema(document, DOCUMENT_ID)
+      .compile<unknown>({ $ref: `${DOCUMENT_ID}#` });
     return validate(data) ? [] : (validate.errors ?? []);
   };
   return {
     index,
-    errorsOf,
+    errorsOf: listRawErrors,
     fits: (location, value) => compile(location)(toInstance(value)),
     faultsOf(instance) {
-      return errorsOf(toInstance(instance))
-        .slice(0, MAX_FAULTS)
+      return listRawErrors(toInstance(instance))
+        .slice(0, MAX_VIOLATIONS)
         .map((error) => ({ path: error.instancePath, message: describeError(error) }));
     },
   };
 }
 
-function newAjv(dialect: Dialect, more: Pick<Options, 'allErrors' | 'code'>): Ajv | Ajv2020 {
+function createAjv(dialect: Dialect, overrides: Pick<Options, 'allErrors' | 'code'>): Ajv | Ajv2020 {
   const options = {
     ...OPTIONS,
     meta: false,
     validateSchema: false,
     addUsedSchema: false,
     keywords: [NO_SECRET],
-    ...more,
+    ...overrides,
   };
   return dialect === '07' ? new Ajv(options) : new Ajv2020(options);
 }
 
 function checkMeta(dialect: Dialect, document: object | boolean): void {
-  const meta = META[dialect];
+  const meta = META_VALIDATORS[dialect];
   if (meta.validateSchema(document) === true) return;
-  const [fault] = meta.errors ?? [];
-  const where = fault?.instancePath ? ` at ${fault.instancePath.slice(0, 200)}` : '';
+  const [error] = meta.errors ?? [];
+  const location = error?.instancePath ? ` at ${error.instancePath.slice(0, 200)}` : '';
   throw new ColonnadeError(
     'unprocessable',
-    `schema${where}: ${fault ? describeError(fault) : 'is not a JSON Schema'}`,
+    `schema${location}: ${error ? describeError(error) : 'is not a JSON Schema'}`,
     {
       field: 'schema',
     },

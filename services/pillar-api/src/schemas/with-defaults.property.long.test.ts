@@ -23,7 +23,7 @@ const leaf: fc.Arbitrary<unknown> = fc.oneof(
 );
 
 /** Schemas with branches, conditions, closed objects, and references to definitions or to the root. */
-const someSchema: fc.Arbitrary<{ schema: Plain; dialect: string }> = fc
+const schemaArbitrary: fc.Arbitrary<{ schema: Plain; dialect: string }> = fc
   .record({
     root: fc.letrec<{ schema: Plain; property: unknown }>((tie) => ({
       property: fc.oneof(
@@ -102,11 +102,11 @@ const instance: fc.Arbitrary<Value> = fc
     { maxKeys: 4, noNullPrototype: true },
   )
   .map(fromPlain);
-const someDefaults = fc
+const defaultsArbitrary = fc
   .dictionary(fc.constantFrom(...NAMES, 'other'), scalar, { minKeys: 1, maxKeys: 4, noNullPrototype: true })
   .map((plain) => new Map(Object.entries(plain).map(([name, value]) => [name, fromPlain(value)])));
 
-function open(schema: Plain): Validator | undefined {
+function tryCompile(schema: Plain): Validator | undefined {
   try {
     return openSchema(fromPlain(schema));
   } catch {
@@ -116,68 +116,72 @@ function open(schema: Plain): Validator | undefined {
 
 /** Digests a location, following references a few levels deep. Equivalent locations have the same digest. */
 function createUnfold(index: Validator['index']) {
-  const known = new Map<string, string>();
+  const digests = new Map<string, string>();
   const unfold = (location: string, levels: number): string => {
     const key = `${levels} ${location}`;
-    const found = known.get(key) ?? digest(show(index.at(location), location, levels));
-    known.set(key, found);
-    return found;
+    const result = digests.get(key) ?? digest(expand(index.at(location), location, levels));
+    digests.set(key, result);
+    return result;
   };
-  const show = (schema: unknown, at: string, levels: number): unknown => {
-    if (Array.isArray(schema)) return schema.map((item, i) => show(item, `${at}/${i}`, levels));
+  const expand = (schema: unknown, location: string, levels: number): unknown => {
+    if (Array.isArray(schema)) return schema.map((item, i) => expand(item, `${location}/${i}`, levels));
     if (typeof schema === 'bigint') return Number(schema);
     if (typeof schema !== 'object' || schema === null) return schema;
-    const shown = Object.entries(schema).map(([key, value]): [string, unknown] => {
-      const target = key === '$ref' ? index.refOf(at) : undefined;
-      if (target === undefined) return [key, show(value, `${at}/${key}`, levels)];
+    const entries = Object.entries(schema).map(([key, value]): [string, unknown] => {
+      const target = key === '$ref' ? index.refOf(location) : undefined;
+      if (target === undefined) return [key, expand(value, `${location}/${key}`, levels)];
       return [key, levels === 0 ? '…' : unfold(target, levels - 1)];
     });
-    return Object.fromEntries(shown.filter(([key]) => key !== '$defs' && key !== '$schema').sort());
+    return Object.fromEntries(entries.filter(([key]) => key !== '$defs' && key !== '$schema').sort());
   };
   return unfold;
 }
 
-const digest = (shown: unknown) => createHash('sha256').update(JSON.stringify(shown)).digest('hex');
+const digest = (value: unknown) => createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
 test('the result accepts exactly the same instances as the original schema', () => {
-  let tried = 0;
+  let runCount = 0;
   fc.assert(
     fc.property(
-      someSchema,
-      someDefaults,
+      schemaArbitrary,
+      defaultsArbitrary,
       fc.array(instance, { minLength: 12, maxLength: 12 }),
-      (some, saved, all) => {
-        const before = open(some.schema);
+      (sample, saved, instances) => {
+        const before = tryCompile(sample.schema);
         fc.pre(before !== undefined);
-        tried += 1;
+        runCount += 1;
         const { schema, applied, leftOut } = putDefaults(before, saved);
         const after = openSchema(schema);
         assert.deepEqual([...applied, ...leftOut.map(({ name }) => name)].sort(), [...saved.keys()].sort());
-        for (const one of all)
-          assert.equal(after.fits('', one), before.fits('', one), JSON.stringify(toPlain(one)));
+        for (const value of instances)
+          assert.equal(after.fits('', value), before.fits('', value), JSON.stringify(toPlain(value)));
         for (const name of applied) assert.ok(hasAnySite(after, '', name));
       },
     ),
     { numRuns: 100 },
   );
-  assert.ok(tried >= 100);
+  assert.ok(runCount >= 100);
 });
 
 test('referenced schemas look the same to their other users, and the input is not mutated', () => {
   fc.assert(
-    fc.property(someSchema, someDefaults, ({ schema: plain }, saved) => {
-      const before = open(plain);
+    fc.property(schemaArbitrary, defaultsArbitrary, ({ schema: plain }, saved) => {
+      const before = tryCompile(plain);
       fc.pre(before !== undefined);
       const text = JSON.stringify(toPlain(before.index.at('') ?? null));
       const after = indexSchema(putDefaults(before, saved).schema);
       assert.equal(JSON.stringify(toPlain(before.index.at('') ?? null)), text);
-      const targets = (index: Validator['index']) => {
+      const digestTargets = (index: Validator['index']) => {
         const unfold = createUnfold(index);
-        const all = index.locations.flatMap((one) => index.refOf(one) ?? []);
-        return all.map((target) => unfold(target, 3));
+        const refTargets = index.locations.flatMap((location) => index.refOf(location) ?? []);
+        return refTargets.map((target) => unfold(target, 3));
       };
-      const [was, is] = [new Set(targets(before.index)), new Set(targets(after))];
-      for (const one of is) assert.ok(was.has(one), `a target that was not there: ${one}`);
+      const [targetsBefore, targetsAfter] = [
+        new Set(digestTargets(before.index)),
+        new Set(digestTargets(after)),
+      ];
+      for (const target of targetsAfter)
+        assert.ok(targetsBefore.has(target), `a target that was not there: ${target}`);
     }),
     { numRuns: 150 },
   );

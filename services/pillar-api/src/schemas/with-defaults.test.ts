@@ -14,12 +14,12 @@ function put(schema: unknown, defaults: Record<string, unknown>) {
   return { ...result, schema: toPlain(result.schema) };
 }
 
-function refusal(schema: unknown): string {
+function getRefusalMessage(schema: unknown): string {
   try {
     openSchema(fromPlain(schema));
-  } catch (thrown) {
-    assert.ok(thrown instanceof ColonnadeError && thrown.code === 'unprocessable', String(thrown));
-    return thrown.message;
+  } catch (error) {
+    assert.ok(error instanceof ColonnadeError && error.code === 'unprocessable', String(error));
+    return error.message;
   }
   return 'taken';
 }
@@ -52,9 +52,9 @@ describe('with-defaults', () => {
       ['b', parseValue('9007199254740993')],
     ]);
     const { schema } = putDefaults(openSchema(parseValue(text)), saved);
-    const wanted =
+    const expected =
       '{"properties":{"a":{"default":1.0,"maximum":1.5},"b":{"default":9007199254740993,"multipleOf":1.0}}}';
-    assert.deepEqual(schema, parseValue(wanted));
+    assert.deepEqual(schema, parseValue(expected));
   });
 
   test('reports and omits a default that is invalid or has no property', () => {
@@ -93,7 +93,7 @@ describe('with-defaults', () => {
       };
       assert.deepEqual(out, { [keyword]: [branch('a'), chosen] });
       assert.deepEqual(applied, ['kind', 'port']);
-      const torn = put(
+      const conflicting = put(
         {
           [keyword]: [
             { properties: { x: {} }, additionalProperties: false },
@@ -102,21 +102,21 @@ describe('with-defaults', () => {
         },
         { x: 1, y: 2 },
       );
-      assert.deepEqual(torn.applied, []);
+      assert.deepEqual(conflicting.applied, []);
       assert.deepEqual(
-        torn.leftOut.map(({ reason }) => reason),
+        conflicting.leftOut.map(({ reason }) => reason),
         ['other_branch', 'other_branch'],
       );
     }
   });
 
   test('a property outside the branches gets its default there, and selects the branch', () => {
-    const of = (kind: string) => ({ properties: { kind: { const: kind }, port } });
-    const schema = { properties: { kind: { type: 'string' } }, oneOf: [of('a'), of('b')] };
+    const branch = (kind: string) => ({ properties: { kind: { const: kind }, port } });
+    const schema = { properties: { kind: { type: 'string' } }, oneOf: [branch('a'), branch('b')] };
     const { schema: out } = put(schema, { kind: 'a', port: 80 });
     assert.deepEqual(out, {
       properties: { kind: { type: 'string', default: 'a' } },
-      oneOf: [{ properties: { kind: { const: 'a' }, port: { ...port, default: 80 } } }, of('b')],
+      oneOf: [{ properties: { kind: { const: 'a' }, port: { ...port, default: 80 } } }, branch('b')],
     });
   });
 
@@ -204,51 +204,69 @@ describe('with-defaults', () => {
 
 describe('a template schema', () => {
   test('must use draft 2020-12 or draft-07', () => {
-    assert.equal(refusal({ type: 'object' }), 'taken');
-    assert.equal(refusal(true), 'taken');
-    assert.equal(refusal({ $schema: 'https://json-schema.org/draft/2020-12/schema' }), 'taken');
-    assert.equal(refusal({ $schema: DRAFT_07, items: [{ type: 'string' }] }), 'taken');
-    assert.match(refusal({ items: [{ type: 'string' }] }), /\/items: must be object,boolean/u);
-    assert.match(refusal({ $schema: 'http://json-schema.org/draft-04/schema#' }), /\$schema: must name/u);
-    assert.match(refusal({ type: 'int' }), /schema at \/type: must be one of "array", "boolean", "integer"/u);
+    assert.equal(getRefusalMessage({ type: 'object' }), 'taken');
+    assert.equal(getRefusalMessage(true), 'taken');
+    assert.equal(getRefusalMessage({ $schema: 'https://json-schema.org/draft/2020-12/schema' }), 'taken');
+    assert.equal(getRefusalMessage({ $schema: DRAFT_07, items: [{ type: 'string' }] }), 'taken');
+    assert.match(getRefusalMessage({ items: [{ type: 'string' }] }), /\/items: must be object,boolean/u);
     assert.match(
-      refusal({ properties: { a: { minimum: 'x' } } }),
+      getRefusalMessage({ $schema: 'http://json-schema.org/draft-04/schema#' }),
+      /\$schema: must name/u,
+    );
+    assert.match(
+      getRefusalMessage({ type: 'int' }),
+      /schema at \/type: must be one of "array", "boolean", "integer"/u,
+    );
+    assert.match(
+      getRefusalMessage({ properties: { a: { minimum: 'x' } } }),
       /\/properties\/a\/minimum: must be number/u,
     );
-    assert.match(refusal({ properties: { a: 1 } }), /schema at \/properties\/a: must be an object/u);
-    assert.match(refusal(5), /must be an object/u);
+    assert.match(
+      getRefusalMessage({ properties: { a: 1 } }),
+      /schema at \/properties\/a: must be an object/u,
+    );
+    assert.match(getRefusalMessage(5), /must be an object/u);
   });
 
   test('may refer only to schemas inside itself, and must not loop', () => {
-    assert.match(refusal({ $ref: 'http://127.0.0.1:1/x' }), /must begin with "#"/u);
-    assert.match(refusal({ $ref: '#/$defs/a' }), /does not point to a schema/u);
-    assert.match(refusal({ $ref: '#/enum/0', enum: [{ type: 'int' }] }), /does not point to a schema/u);
-    assert.match(refusal({ $ref: '#/%zz' }), /percent-encoding/u);
-    assert.match(refusal({ $ref: '#' }), /refers back to itself/u);
+    assert.match(getRefusalMessage({ $ref: 'http://127.0.0.1:1/x' }), /must begin with "#"/u);
+    assert.match(getRefusalMessage({ $ref: '#/$defs/a' }), /does not point to a schema/u);
+    assert.match(
+      getRefusalMessage({ $ref: '#/enum/0', enum: [{ type: 'int' }] }),
+      /does not point to a schema/u,
+    );
+    assert.match(getRefusalMessage({ $ref: '#/%zz' }), /percent-encoding/u);
+    assert.match(getRefusalMessage({ $ref: '#' }), /refers back to itself/u);
     const loop = { anyOf: [{ $ref: '#/$defs/a' }], $defs: { a: { not: { allOf: [{ $ref: '#' }] } } } };
-    assert.match(refusal(loop), /refers back to itself/u);
-    assert.equal(refusal({ $ref: '#/$defs/node', $defs: { node } }), 'taken');
-    for (const key of ['$dynamicRef', '$async']) assert.match(refusal({ [key]: '#' }), /not supported/u);
-    assert.match(refusal({ properties: { a: { $id: 'urn:y' } } }), /only at the top/u);
-    const beside = { $schema: DRAFT_07, $ref: '#/definitions/a', definitions: { a: true }, type: 'string' };
-    assert.match(refusal(beside), /schema at \/type: draft-07 ignores/u);
+    assert.match(getRefusalMessage(loop), /refers back to itself/u);
+    assert.equal(getRefusalMessage({ $ref: '#/$defs/node', $defs: { node } }), 'taken');
+    for (const key of ['$dynamicRef', '$async'])
+      assert.match(getRefusalMessage({ [key]: '#' }), /not supported/u);
+    assert.match(getRefusalMessage({ properties: { a: { $id: 'urn:y' } } }), /only at the top/u);
+    const withRefSibling = {
+      $schema: DRAFT_07,
+      $ref: '#/definitions/a',
+      definitions: { a: true },
+      type: 'string',
+    };
+    assert.match(getRefusalMessage(withRefSibling), /schema at \/type: draft-07 ignores/u);
   });
 
   test('must stay within the size limits and have valid patterns', () => {
     let deep: unknown = true;
     for (let i = 0; i < 40; i++) deep = { not: deep };
-    assert.match(refusal(deep), /more than 32 levels/u);
+    assert.match(getRefusalMessage(deep), /more than 32 levels/u);
     const many = Object.fromEntries(Array.from({ length: 2001 }, (_, i) => [`p${i}`, true]));
-    assert.match(refusal({ properties: many }), /more than 2000 schemas/u);
-    assert.match(refusal({ description: 'x'.repeat(200_000) }), /more than 131072/u);
-    assert.match(refusal({ pattern: '(' }), /schema/u);
+    assert.match(getRefusalMessage({ properties: many }), /more than 2000 schemas/u);
+    assert.match(getRefusalMessage({ description: 'x'.repeat(200_000) }), /more than 131072/u);
+    assert.match(getRefusalMessage({ pattern: '(' }), /schema/u);
   });
 
   test("reports an instance's violations without quoting its values", () => {
     const { faultsOf } = openSchema(fromPlain({ properties: { port, s: { const: 1 } }, required: ['z'] }));
-    const faults = faultsOf(fromPlain({ port: 0, s: 'hidden' }));
-    assert.deepEqual(faults.map(({ path }) => path).sort(), ['', '/port', '/s']);
-    assert.ok(!JSON.stringify(faults).includes('hidden'));
+    const violations = faultsOf(fromPlain({ port: 0, s: 'hidden' }));
+    assert.deepEqual(violations.map(({ path }) => path).sort(), ['', '/port', '/s']);
+    assert.ok(!JSON.stringify(violations).includes('hidden'));
     assert.deepEqual(faultsOf(fromPlain({ z: 1, constructor: 1 })), []);
     const strange = openSchema(fromPlain({ required: ['constructor'] }));
     assert.equal(strange.faultsOf(fromPlain({})).length, 1, 'what a prototype has is no property');

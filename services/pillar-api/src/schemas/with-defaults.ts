@@ -20,18 +20,18 @@ export type LeftOut = {
  */
 export function putDefaults(
   validator: Validator,
-  saved: Defaults,
+  savedDefaults: Defaults,
 ): { schema: Value; applied: string[]; leftOut: LeftOut[] } {
   const leftOut: LeftOut[] = [];
-  const fitting = new Map<string, Value>();
-  for (const [name, value] of saved) {
+  const validDefaults = new Map<string, Value>();
+  for (const [name, value] of savedDefaults) {
     if (!hasAnySite(validator, '', name)) leftOut.push({ name, reason: 'no_property' });
     else if (!canHave(validator, '', name, value)) leftOut.push({ name, reason: 'breaks_schema' });
-    else fitting.set(name, value);
+    else validDefaults.set(name, value);
   }
-  const edits = findPlaces(validator, fitting);
+  const edits = findPlaces(validator, validDefaults);
   const applied: string[] = [];
-  for (const name of fitting.keys()) {
+  for (const name of validDefaults.keys()) {
     if (edits.placed.has(name)) applied.push(name);
     else leftOut.push({ name, reason: 'other_branch' });
   }

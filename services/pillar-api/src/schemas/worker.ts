@@ -11,29 +11,30 @@ import { putDefaults } from './with-defaults.ts';
 /** The worker thread that runs users' schemas and patterns. `schema-thread.ts` terminates it if one takes too long. */
 
 parentPort?.on('message', (job: SchemaJob) => {
-  parentPort?.postMessage(reply(job));
+  parentPort?.postMessage(buildReply(job));
 });
 
-function reply(job: SchemaJob): SchemaReply {
+function buildReply(job: SchemaJob): SchemaReply {
   try {
-    return { ok: true, answer: run(job) };
-  } catch (thrown) {
-    const { code, message, field } = toColonnadeError(thrown);
+    return { ok: true, answer: runJob(job) };
+  } catch (error) {
+    const { code, message, field } = toColonnadeError(error);
     return { ok: false, code, message, field };
   }
 }
 
-function run(job: SchemaJob): SchemaAnswer {
+function runJob(job: SchemaJob): SchemaAnswer {
   if (job.kind === 'batch') return runBatch(job.jobs);
-  if (job.kind === 'faults') return { faults: openKept(job.schema).faultsOf(read(job.instance)) };
+  if (job.kind === 'faults')
+    return { faults: getCachedValidator(job.schema).faultsOf(parseDeepValue(job.instance)) };
   if (job.kind === 'cases') return runCases(job);
-  const validator = openSchema(read(job.schema), workerData as PatternNote);
+  const validator = openSchema(parseDeepValue(job.schema), workerData as PatternNote);
   if (job.kind === 'check') {
     refuseUnreliable(validator.index);
     return { faults: [] };
   }
-  const saved = new Map(job.saved.map(([name, text]) => [name, read(text)]));
-  const { schema, ...rest } = putDefaults(validator, saved);
+  const savedDefaults = new Map(job.saved.map(([name, text]) => [name, parseDeepValue(text)]));
+  const { schema, ...rest } = putDefaults(validator, savedDefaults);
   return { ...rest, schema: orderedText(schema) };
 }
 
@@ -41,43 +42,47 @@ const BATCH_MS = 100;
 
 /** Stops early if the jobs are slow, because the whole batch has only one job's time limit. */
 function runBatch(jobs: readonly SchemaJob[]): SchemaAnswer {
-  const endMs = performance.now() + BATCH_MS;
+  const deadlineMs = performance.now() + BATCH_MS;
   const answers: SchemaAnswer[] = [];
-  for (const job of jobs) if (performance.now() < endMs) answers.push(run(job));
+  for (const job of jobs) if (performance.now() < deadlineMs) answers.push(runJob(job));
   return { answers };
 }
 
 function runCases({ schema, former, cases }: Cases): SchemaAnswer {
-  const now = openReliable(schema);
-  return { cases: cases.map((one) => findNewFaults(now, () => openReliable(former), one)) };
+  const validator = getReliableValidator(schema);
+  return {
+    cases: cases.map((schemaCase) =>
+      findNewFaults(validator, () => getReliableValidator(former), schemaCase),
+    ),
+  };
 }
 
-const reliable = new WeakSet<Validator>();
+const reliableValidators = new WeakSet<Validator>();
 
-function openReliable(text: string): Validator {
-  const validator = openKept(text);
-  if (!reliable.has(validator)) refuseUnreliable(validator.index);
-  reliable.add(validator);
+function getReliableValidator(text: string): Validator {
+  const validator = getCachedValidator(text);
+  if (!reliableValidators.has(validator)) refuseUnreliable(validator.index);
+  reliableValidators.add(validator);
   return validator;
 }
 
 /** Caches validators, because the same schemas recur for each event and each page of minions. */
-const kept = new Map<string, Validator>();
-const MOST_KEPT = 256;
+const validatorCache = new Map<string, Validator>();
+const MAX_CACHED_VALIDATORS = 256;
 /** Enough for sixteen maximum-size schemas. Their compiled code must fit in the thread's memory. */
-const MOST_KEPT_CHARS = 2 * 1024 * 1024;
-let keptChars = 0;
+const MAX_CACHED_CHARS = 2 * 1024 * 1024;
+let cachedChars = 0;
 
-function openKept(text: string): Validator {
-  const known = kept.get(text);
-  if (known !== undefined) return known;
-  const validator = openSchema(read(text), workerData as PatternNote);
-  kept.set(text, validator);
-  keptChars += text.length;
-  for (const oldest of kept.keys()) {
-    if (kept.size <= MOST_KEPT && keptChars <= MOST_KEPT_CHARS) break;
-    kept.delete(oldest);
-    keptChars -= oldest.length;
+function getCachedValidator(text: string): Validator {
+  const cached = validatorCache.get(text);
+  if (cached !== undefined) return cached;
+  const validator = openSchema(parseDeepValue(text), workerData as PatternNote);
+  validatorCache.set(text, validator);
+  cachedChars += text.length;
+  for (const oldest of validatorCache.keys()) {
+    if (validatorCache.size <= MAX_CACHED_VALIDATORS && cachedChars <= MAX_CACHED_CHARS) break;
+    validatorCache.delete(oldest);
+    cachedChars -= oldest.length;
   }
   return validator;
 }
@@ -86,6 +91,6 @@ function openKept(text: string): Validator {
  * Allows extra depth: a stored schema may exceed the current limits, and one with copies may be deeper than the
  * original.
  */
-function read(text: string): Value {
+function parseDeepValue(text: string): Value {
   return parseValue(text, { maxDepth: 512 });
 }

@@ -4,10 +4,11 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
 import { checkPlainValue, isSealedValue } from './pillar-value.ts';
 
-const nested = (levels: number) => parseValue('['.repeat(levels) + ']'.repeat(levels), { maxDepth: 100 });
-const invalid = (thrown: unknown) =>
-  thrown instanceof ColonnadeError && thrown.code === 'value_invalid' && thrown.field === 'value';
-const sealed = (change: object = {}): Value =>
+const buildNestedList = (levels: number) =>
+  parseValue('['.repeat(levels) + ']'.repeat(levels), { maxDepth: 100 });
+const isInvalidValueError = (error: unknown) =>
+  error instanceof ColonnadeError && error.code === 'value_invalid' && error.field === 'value';
+const buildSealedValue = (overrides: object = {}): Value =>
   fromPlain({
     $enc: {
       v: 1,
@@ -18,31 +19,31 @@ const sealed = (change: object = {}): Value =>
       dek_wrap_alg: 'A256GCM',
       dek_wrap_nonce_b64: 'AAAA',
       dek_wrapped_b64: 'AAAA',
-      ...change,
+      ...overrides,
     },
   });
 
 test('allows depth and size up to the limit, but not beyond', () => {
-  checkPlainValue(nested(LIMITS.valueDepth));
-  assert.throws(() => checkPlainValue(nested(LIMITS.valueDepth + 1)), invalid);
+  checkPlainValue(buildNestedList(LIMITS.valueDepth));
+  assert.throws(() => checkPlainValue(buildNestedList(LIMITS.valueDepth + 1)), isInvalidValueError);
   // Size is measured in canonical UTF-8 bytes, including the quotes.
   checkPlainValue('x'.repeat(LIMITS.valueBytes - 2));
-  assert.throws(() => checkPlainValue('x'.repeat(LIMITS.valueBytes - 1)), invalid);
+  assert.throws(() => checkPlainValue('x'.repeat(LIMITS.valueBytes - 1)), isInvalidValueError);
   checkPlainValue('ж'.repeat(LIMITS.valueBytes / 2 - 1));
-  assert.throws(() => checkPlainValue('ж'.repeat(LIMITS.valueBytes / 2)), invalid);
+  assert.throws(() => checkPlainValue('ж'.repeat(LIMITS.valueBytes / 2)), isInvalidValueError);
 });
 
 test('rejects the key $enc anywhere in a plain value', () => {
   for (const text of ['{"$enc":1}', '{"a":{"$enc":1}}', '[[{"$enc":{}}]]', '{"a":1,"$enc":null}']) {
-    assert.throws(() => checkPlainValue(parseValue(text)), invalid, text);
+    assert.throws(() => checkPlainValue(parseValue(text)), isInvalidValueError, text);
   }
   checkPlainValue(parseValue('{"a":"$enc","$Enc":1,"enc":{"$ enc":1}}'));
 });
 
 test('recognizes an encrypted value by its key, and requires it to be complete', () => {
-  assert.ok(isSealedValue(sealed()));
+  assert.ok(isSealedValue(buildSealedValue()));
   assert.ok(!isSealedValue('text') && !isSealedValue(parseValue('{"a":{"$enc":1}}')));
-  for (const change of [
+  for (const overrides of [
     { v: 2 },
     { v: 1.5 },
     { alg: 'none' },
@@ -51,14 +52,19 @@ test('recognizes an encrypted value by its key, and requires it to be complete',
     { ct_b64: 'A A=' },
     { more: 1 },
   ]) {
-    assert.throws(() => isSealedValue(sealed(change)), invalid, JSON.stringify(change));
+    assert.throws(
+      () => isSealedValue(buildSealedValue(overrides)),
+      isInvalidValueError,
+      JSON.stringify(overrides),
+    );
   }
-  const extra = Object.assign(Object.create(null), sealed() as object, { more: 1n }) as Value;
-  assert.throws(() => isSealedValue(extra), invalid);
+  const extra = Object.assign(Object.create(null), buildSealedValue() as object, { more: 1n }) as Value;
+  assert.throws(() => isSealedValue(extra), isInvalidValueError);
 });
 
 test('an encrypted value has the same size limit as a plain one', () => {
-  const ofBytes = (bytes: number) => sealed({ ct_b64: Buffer.alloc(bytes + 16).toString('base64') });
-  assert.ok(isSealedValue(ofBytes(LIMITS.valueBytes)));
-  assert.throws(() => isSealedValue(ofBytes(LIMITS.valueBytes + 1)), invalid);
+  const buildSealedWithSize = (bytes: number) =>
+    buildSealedValue({ ct_b64: Buffer.alloc(bytes + 16).toString('base64') });
+  assert.ok(isSealedValue(buildSealedWithSize(LIMITS.valueBytes)));
+  assert.throws(() => isSealedValue(buildSealedWithSize(LIMITS.valueBytes + 1)), isInvalidValueError);
 });

@@ -21,10 +21,13 @@ const TAG_BYTES = 16;
 export function checkPlainValue(value: Value): void {
   checkShape(value);
   if (hasEncMarker(value) || hasNestedEncMarker(value)) {
-    throw invalid('the key "$enc" marks a sealed value and is allowed only at the top of a new secret');
+    throw invalidValueError(
+      'the key "$enc" marks a sealed value and is allowed only at the top of a new secret',
+    );
   }
   const bytes = canonicalBytes(value).length;
-  if (bytes > LIMITS.valueBytes) throw invalid(`it has ${bytes} bytes, more than ${LIMITS.valueBytes}`);
+  if (bytes > LIMITS.valueBytes)
+    throw invalidValueError(`it has ${bytes} bytes, more than ${LIMITS.valueBytes}`);
 }
 
 /**
@@ -36,30 +39,31 @@ export function isSealedValue(value: Value): boolean {
   if (!hasEncMarker(value)) return false;
   const { ct_b64 } = decodeEnc(value).$enc;
   const bytes = Buffer.byteLength(ct_b64, 'base64') - TAG_BYTES;
-  if (bytes > LIMITS.valueBytes) throw invalid(`it holds ${bytes} bytes, more than ${LIMITS.valueBytes}`);
+  if (bytes > LIMITS.valueBytes)
+    throw invalidValueError(`it holds ${bytes} bytes, more than ${LIMITS.valueBytes}`);
   return true;
 }
 
 function decodeEnc(value: Value): Enc {
   try {
     return decodeTree(zEnc, value);
-  } catch (thrown) {
-    throw invalid('it is not a well-formed "$enc" object of version 1', thrown);
+  } catch (error) {
+    throw invalidValueError('it is not a well-formed "$enc" object of version 1', error);
   }
 }
 
 function checkShape(value: Value): void {
   try {
     checkValue(value, { maxDepth: LIMITS.valueDepth });
-  } catch (thrown) {
-    throw fromValueError(thrown, FIELD, FIELD);
+  } catch (error) {
+    throw fromValueError(error, FIELD, FIELD);
   }
 }
 
-function invalid(why: string, cause?: unknown): ColonnadeError {
+function invalidValueError(reason: string, cause?: unknown): ColonnadeError {
   return new ColonnadeError(
     'value_invalid',
-    `${FIELD}: ${why}`,
+    `${FIELD}: ${reason}`,
     cause === undefined ? { field: FIELD } : { field: FIELD, cause },
   );
 }

@@ -17,30 +17,30 @@ type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
  */
 export async function sealForStore(
   kms: Kms,
-  asked: Caller,
+  caller: Caller,
   context: PillarContext,
   value: Value,
 ): Promise<Value> {
   if (!isSealedValue(value)) {
     checkPlainValue(value);
-    return kms.seal(context, value, asked.call);
+    return kms.seal(context, value, caller.call);
   }
-  await requireOn(asked.principal, 'secret:reveal', context);
+  await requireOn(caller.principal, 'secret:reveal', context);
   try {
-    await kms.verify(asked.principal, context, value, asked.call);
-  } catch (thrown) {
-    throw asValueFault(thrown);
+    await kms.verify(caller.principal, context, value, caller.call);
+  } catch (error) {
+    throw asValueFault(error);
   }
   return value;
 }
 
 /** Reports a decryption failure as a problem with the client's value rather than a stored one. */
-export function asValueFault(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError)) return thrown;
-  if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(thrown.code)) return thrown;
-  const why =
+export function asValueFault(error: unknown): unknown {
+  if (!(error instanceof ColonnadeError)) return error;
+  if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(error.code)) return error;
+  const reason =
     'value: this "$enc" cannot be decrypted for this pillar (it belongs to another key, target, environment or name)';
-  return new ColonnadeError('value_invalid', why, { field: 'value', cause: thrown });
+  return new ColonnadeError('value_invalid', reason, { field: 'value', cause: error });
 }
 
 /**
@@ -54,11 +54,11 @@ export async function openStored(
 ): Promise<Value> {
   try {
     return await kms.open(principal, pillar, pillar.value, call);
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || !['value_invalid', 'bad_request'].includes(thrown.code))
-      throw thrown;
-    const why = 'the stored value of this pillar is not a valid encrypted value';
-    throw new ColonnadeError('decrypt_failed', why, { cause: thrown });
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || !['value_invalid', 'bad_request'].includes(error.code))
+      throw error;
+    const reason = 'the stored value of this pillar is not a valid encrypted value';
+    throw new ColonnadeError('decrypt_failed', reason, { cause: error });
   }
 }
 
@@ -78,7 +78,7 @@ export async function resealAll(
   const sealed: Value[] = [];
   for (const chunk of chunksOf(moves)) {
     for (const [i, item] of (await kms.reseal(principal, chunk, call)).entries()) {
-      if (!item.ok) throw asStored(item.error.code, item.error.message, chunk[i]?.from.name ?? '');
+      if (!item.ok) throw toStoredValueError(item.error.code, item.error.message, chunk[i]?.from.name ?? '');
       sealed.push(item.result);
     }
   }
@@ -99,10 +99,10 @@ export async function resealOne(
 }
 
 /** Reports an invalid value as `decrypt_failed`, because the stored value is at fault rather than the request. */
-function asStored(code: ColonnadeError['code'], message: string, name: string): ColonnadeError {
-  const isStored = code === 'value_invalid' || code === 'decrypt_failed';
+function toStoredValueError(code: ColonnadeError['code'], message: string, name: string): ColonnadeError {
+  const isStoredValueInvalid = code === 'value_invalid' || code === 'decrypt_failed';
   return new ColonnadeError(
-    isStored ? 'decrypt_failed' : code,
+    isStoredValueInvalid ? 'decrypt_failed' : code,
     `the secret ${JSON.stringify(name)}: ${message}`,
   );
 }

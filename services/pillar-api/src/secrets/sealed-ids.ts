@@ -4,7 +4,7 @@ import { ENC_MARKER, isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { contentOf, markerOf, markersIn, type Step } from '@colonnade/value/outline';
 
-type Stored = { value: Value; isSecret: boolean };
+type StoredValue = { value: Value; isSecret: boolean };
 
 const ID_LENGTH = 12;
 
@@ -12,7 +12,7 @@ const ID_LENGTH = 12;
  * Returns a pillar's outline, or null if it is plain. A whole secret appears as a single `!sealed`, whose ID comes from
  * its ciphertext and so survives a rewrap.
  */
-export function secretOutline(pillar: Stored | undefined): Value {
+export function secretOutline(pillar: StoredValue | undefined): Value {
   if (pillar === undefined) return null;
   if (!isWholeSecret(pillar)) return readOutline(pillar.value)?.value ?? null;
   const enc = (pillar.value as ValueObject | null)?.[ENC_MARKER] as ValueObject | undefined;
@@ -20,7 +20,7 @@ export function secretOutline(pillar: Stored | undefined): Value {
 }
 
 /** Lists a pillar's secrets, without its generated values. */
-export function sealedIds(pillar: Stored | undefined): { id: string; path: readonly Step[] }[] {
+export function sealedIds(pillar: StoredValue | undefined): { id: string; path: readonly Step[] }[] {
   return markersIn(secretOutline(pillar))
     .filter(({ tag }) => tag === '!sealed')
     .map(({ marker, path }) => ({ id: contentOf(marker) as string, path }));

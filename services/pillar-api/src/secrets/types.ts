@@ -13,7 +13,7 @@ export async function findTypes(
   call: Call,
 ): Promise<(ValueType | undefined)[]> {
   const types: (ValueType | undefined)[] = [];
-  const brief = restartCall(remainingMs(call) / 2, call);
+  const shortCall = restartCall(remainingMs(call) / 2, call);
   try {
     for (const chunk of chunksOf(secrets)) {
       const items = chunk.map(({ context, value, field }) => ({
@@ -21,11 +21,11 @@ export async function findTypes(
         field,
         enc: sealedPart(value),
       }));
-      const answer = await kms.types({ items }, brief);
-      types.push(...answer.items.map((item) => (item.ok ? item.result : undefined)));
+      const reply = await kms.types({ items }, shortCall);
+      types.push(...reply.items.map((item) => (item.ok ? item.result : undefined)));
     }
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
   }
   return secrets.map((_, i) => types[i]);
 }

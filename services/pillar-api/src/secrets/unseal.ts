@@ -35,53 +35,57 @@ export async function unsealValue(
   pillar: PillarRecord,
   { field, except = [] }: Selection,
 ): Promise<Pick<PillarRecord, 'value' | 'isSecret'>> {
-  const stored = readOutline(pillar.value);
+  const storedOutline = readOutline(pillar.value);
   let outline: Value;
-  if (stored !== undefined) outline = await openFields(kms, caller, pillar, stored, { field, except });
+  if (storedOutline !== undefined)
+    outline = await decryptSelectedFields(kms, caller, pillar, storedOutline, { field, except });
   else {
     if (field !== undefined)
       throw new ColonnadeError('conflict', 'this pillar is encrypted as a whole: unseal it without a field');
     const value = await openStored(kms, caller, pillar);
     checkPlainValue(value);
     if (except.length === 0) return { value, isSecret: false };
-    const opened = outlineOf(value);
+    const plainOutline = outlineOf(value);
     outline = except.reduce(
-      (kept, path) => setField(kept, readFieldPath(path), sealScalars(requireField(opened, path).value)),
-      opened,
+      (result, path) =>
+        setField(result, readFieldPath(path), sealScalars(requireField(plainOutline, path).value)),
+      plainOutline,
     );
   }
   const { value, isSecret } = await prepareOutline(kms, caller, pillar, pillar, { outline });
   return { value, isSecret };
 }
 
-async function openFields(
+async function decryptSelectedFields(
   kms: Kms,
   { principal, call }: Caller,
   pillar: PillarRecord,
   { value: outline }: Outline,
   { field = '', except = [] }: Selection,
 ): Promise<Value> {
-  const below = (top: string) => {
-    const steps = requireField(outline, top).path;
+  const createPathMatcher = (rootPath: string) => {
+    const steps = requireField(outline, rootPath).path;
     return (path: readonly Step[]) => steps.every((step, i) => path[i] === step);
   };
-  const [isNamed, exceptions] = [below(field), except.map(below)];
+  const [isUnderField, exceptions] = [createPathMatcher(field), except.map(createPathMatcher)];
   const isSelected = ({ tag, path }: { tag: string; path: readonly Step[] }) =>
-    tag === '!sealed' && isNamed(path) && !exceptions.some((isExcepted) => isExcepted(path));
+    tag === '!sealed' && isUnderField(path) && !exceptions.some((isExcepted) => isExcepted(path));
   const selected = markersIn(outline).filter(isSelected);
   if (selected.length === 0) throw new ColonnadeError('conflict', 'there is no secret field to unseal');
   const ids = new Set(selected.map(({ marker }) => String(contentOf(marker))));
-  const opened = await kms.openFields(principal, pillar, [...ids], call);
+  const plaintexts = await kms.openFields(principal, pillar, [...ids], call);
   return withoutState(
-    mapMarkers(outline, (one) =>
-      isSelected(one) ? (opened[String(contentOf(one.marker))] ?? null) : one.marker,
+    mapMarkers(outline, (foundMarker) =>
+      isSelected(foundMarker)
+        ? (plaintexts[String(contentOf(foundMarker.marker))] ?? null)
+        : foundMarker.marker,
     ),
   );
 }
 
 function requireField(outline: Value, path: string) {
   const keys = readFieldPath(path);
-  const found = findField(outline, keys);
-  if (found === undefined) throw refuse('field', `the pillar has no field ${showPath(keys)}`);
-  return found;
+  const match = findField(outline, keys);
+  if (match === undefined) throw refuse('field', `the pillar has no field ${showPath(keys)}`);
+  return match;
 }

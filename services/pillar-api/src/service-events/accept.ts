@@ -64,12 +64,12 @@ export async function acceptEvent(
     };
     await checkServiceEvent(eventSchemas, rateKey, service, incoming);
     return incoming;
-  } catch (thrown) {
-    const reason = refusalReason(thrown);
-    if (reason === undefined) throw thrown;
-    await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(thrown) }, call);
+  } catch (error) {
+    const reason = refusalReason(error);
+    if (reason === undefined) throw error;
+    await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error) }, call);
     events.serviceEvent(reason);
-    throw thrown;
+    throw error;
   }
 }
 
@@ -77,10 +77,10 @@ export async function acceptEvent(
 function decodeEvent(body: Value): SentEvent {
   if (!isMapping(body) || !('specversion' in body)) return decodeInput(zEventPublish, body);
   const hasBytes = typeof body.data_base64 === 'string';
-  const set = Object.entries(body).filter(
+  const definedEntries = Object.entries(body).filter(
     ([name, value]) => value !== null || (name === 'data' && !hasBytes),
   );
-  return decodeInput(zCloudEventPublish, Object.fromEntries(set));
+  return decodeInput(zCloudEventPublish, Object.fromEntries(definedEntries));
 }
 
 /**
@@ -88,25 +88,25 @@ function decodeEvent(body: Value): SentEvent {
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function storeEvent(
-  parts: AcceptParts,
+  deps: AcceptParts,
   { service, enrolment }: Sender,
   incoming: Incoming,
   call: Call,
 ) {
-  await parts.pace(service.id);
-  const stored = await publishServiceEvent(parts, { service: service.id, enrolment }, incoming, call).catch(
-    (thrown) => {
-      if (thrown instanceof NoRoom) parts.events.serviceEvent('stream_full');
-      throw thrown;
+  await deps.pace(service.id);
+  const stored = await publishServiceEvent(deps, { service: service.id, enrolment }, incoming, call).catch(
+    (error) => {
+      if (error instanceof NoRoom) deps.events.serviceEvent('stream_full');
+      throw error;
     },
   );
-  parts.events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
-  if (!stored.duplicate) parts.events.eventPublished(service.id);
-  const warnings = warningsOf(incoming.event);
+  deps.events.serviceEvent(stored.duplicate ? 'duplicate' : 'stored');
+  if (!stored.duplicate) deps.events.eventPublished(service.id);
+  const warnings = listEventWarnings(incoming.event);
   return { ...stored, ...(warnings.length > 0 && { warnings }) };
 }
 
-function warningsOf({ data: _, ...attributes }: SentEvent): string[] {
+function listEventWarnings({ data: _, ...attributes }: SentEvent): string[] {
   return Object.entries<unknown>(attributes)
     .filter(([, value]) => typeof value === 'bigint' && BigInt.asIntN(32, value) !== value)
     .map(

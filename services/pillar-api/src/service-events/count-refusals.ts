@@ -7,7 +7,7 @@ import type { Events } from '../telemetry.ts';
  * Counts the events that `POST /events` refuses. This is a hook, because the rate limit and the parser refuse requests
  * before the route sees them. A batch that was never parsed counts as one event.
  */
-export function countRefusals(app: FastifyInstance, events: Pick<Events, 'eventsRefused'>): void {
+export function countRefusals(app: FastifyInstance, telemetry: Pick<Events, 'eventsRefused'>): void {
   app.addHook('onResponse', async (request, { statusCode }) => {
     if (statusCode < 400 || request.method !== 'POST' || request.routeOptions.url !== '/events') return;
     const service = serviceOf(request);
@@ -15,6 +15,6 @@ export function countRefusals(app: FastifyInstance, events: Pick<Events, 'events
     const body = (request.body as ParsedBody | undefined)?.tree;
     // Only a response that was withheld for lack of its audit record has no code.
     const { problemCode: code = 'audit_unavailable', problemReason: reason } = request;
-    events.eventsRefused(service, Array.isArray(body) ? body.length : 1, { code, reason });
+    telemetry.eventsRefused(service, Array.isArray(body) ? body.length : 1, { code, reason });
   });
 }

@@ -17,10 +17,10 @@ import { canonicalText, type Value } from '@colonnade/value';
 import { marksSecrets } from './own-types.ts';
 
 /** The fields that are kept even when an event's data is dropped. */
-const PLAIN = ['id', 'type', 'subject', 'time'] as const;
-const DETAIL_CHARS = 512;
+const ENVELOPE_FIELDS = ['id', 'type', 'subject', 'time'] as const;
+const MAX_DETAIL_CHARS = 512;
 /** An oversized event is shortened by this many characters at a time until it fits. */
-const CUT_CHARS = 256;
+const TRUNCATION_STEP_CHARS = 256;
 
 /**
  * Stores a rejected event for the service's developers (`colonnade events dead`). An immediate retry of the same event
@@ -35,13 +35,13 @@ export async function deadLetterServiceEvent(
   { reason, error }: { reason: DeadLetterReason; error: ColonnadeError },
   call: Call,
 ): Promise<void> {
-  const kept = marksSecrets(service) ? canonicalText(withoutData(body)) : shortened(body);
-  const letter = {
+  const payloadText = marksSecrets(service) ? canonicalText(withoutData(body)) : serializeTruncated(body);
+  const deadLetter = {
     reason,
-    detail: clipText(error.message, DETAIL_CHARS),
+    detail: clipText(error.message, MAX_DETAIL_CHARS),
     seq: 0,
-    subject: serviceEventSubject(service.id, typeIn(body)),
-    payload_b64: Buffer.from(kept).subarray(0, LIMITS.serviceEventDeadBytes).toString('base64'),
+    subject: serviceEventSubject(service.id, getEventType(body)),
+    payload_b64: Buffer.from(payloadText).subarray(0, LIMITS.serviceEventDeadBytes).toString('base64'),
     ...(call.auditID === undefined ? {} : { audit_id: call.auditID }),
   };
   const digest = createHash('sha256').update(`${service.id}\n${reason}\n`).update(canonicalText(body));
@@ -49,7 +49,7 @@ export async function deadLetterServiceEvent(
     {
       subject: eventsDeadSubject(service.id),
       msgId: `dead:${digest.digest('hex')}`,
-      payload: encode(zDeadLetter, letter),
+      payload: encode(zDeadLetter, deadLetter),
       allowDuplicate: true,
     },
     call,
@@ -60,31 +60,31 @@ export async function deadLetterServiceEvent(
  * Serializes the event as JSON. If it is too long, keeps the envelope, which has the ID, and the `beginning` of the
  * JSON.
  */
-function shortened(body: Value): string {
-  const whole = canonicalText(body);
+function serializeTruncated(body: Value): string {
+  const fullText = canonicalText(body);
   const fits = (text: string) => Buffer.byteLength(text) <= LIMITS.serviceEventDeadBytes;
-  let text = whole;
-  for (let chars = LIMITS.serviceEventDeadBytes; !fits(text) && chars > 0; chars -= CUT_CHARS)
-    text = canonicalText({ ...withoutData(body), beginning: clipText(whole, chars) });
+  let text = fullText;
+  for (let chars = LIMITS.serviceEventDeadBytes; !fits(text) && chars > 0; chars -= TRUNCATION_STEP_CHARS)
+    text = canonicalText({ ...withoutData(body), beginning: clipText(fullText, chars) });
   return text;
 }
 
-function fieldsOf(body: Value): Readonly<Record<string, Value>> {
+function getFields(body: Value): Readonly<Record<string, Value>> {
   return typeof body === 'object' && body !== null && !Array.isArray(body) ? body : {};
 }
 
 /** Keeps only the envelope's string fields, because the data may hold a secret under any name. */
 export function withoutData(body: Value): Record<string, string> {
-  const fields = fieldsOf(body);
+  const fields = getFields(body);
   return Object.fromEntries(
-    PLAIN.flatMap((name) => {
+    ENVELOPE_FIELDS.flatMap((name) => {
       const value = fields[name];
       return typeof value === 'string' ? [[name, clipText(value, LIMITS.nameBytes)]] : [];
     }),
   );
 }
 
-function typeIn(body: Value): string {
-  const { type } = fieldsOf(body);
+function getEventType(body: Value): string {
+  const { type } = getFields(body);
   return zServiceEventType.safeParse(type).data ?? '-';
 }

@@ -26,7 +26,7 @@ export function readEventRequest(headers: IncomingHttpHeaders, body: Buffer): Va
   if (isBinaryMode(headers) && (encoding ?? 'identity') === 'identity')
     return readBinaryEvent(headers, body, fromLatin1);
   if (body.length === 0) return undefined;
-  const isJson = [STRUCTURED, BATCHED, 'application/json'].includes(mediaTypeOf(contentType));
+  const isJson = [STRUCTURED, BATCHED, 'application/json'].includes(parseMediaType(contentType));
   if (isJson && isJsonBody(contentType, encoding)) return keepNumbers(parseBody(body)?.tree ?? null, body);
   throw new ColonnadeError(
     'unsupported_media_type',
@@ -41,37 +41,39 @@ export function keepNumbers(tree: Value, json: Buffer): Value {
   if (isMapping(tree)) return keepJson(tree, jsonOfParts(partsOfJson(json.toString())));
   if (!Array.isArray(tree)) return tree;
   const items = partsOfJson(json.toString());
-  return tree.map((one, at) => (isMapping(one) ? keepJson(one, items.get(String(at)) ?? '') : one));
+  return tree.map((event, index) =>
+    isMapping(event) ? keepJson(event, items.get(String(index)) ?? '') : event,
+  );
 }
 
 /** Whether the attributes of an event are in the headers, and the body is only its data. */
 export function isBinaryMode(headers: IncomingHttpHeaders): boolean {
-  const isStructured = mediaTypeOf(headers['content-type']).startsWith('application/cloudevents');
+  const isStructured = parseMediaType(headers['content-type']).startsWith('application/cloudevents');
   return headers['ce-specversion'] !== undefined && !isStructured;
 }
 
 /**
  * Parses an event in binary mode, which HTTP and NATS share.
- * @param textOf reverses the transport's encoding of a header value
+ * @param decodeHeader reverses the transport's encoding of a header value
  * @throws ColonnadeError `bad_request`, `value_invalid`
  */
 export function readBinaryEvent(
   headers: IncomingHttpHeaders,
   body: Buffer,
-  textOf = (value: string) => value,
+  decodeHeader = (value: string) => value,
 ): ValueObject {
-  const attributes = Object.entries(headers)
+  const attributeEntries = Object.entries(headers)
     .filter(([name]) => name.startsWith('ce-'))
-    .map(([name, value]) => [name.slice('ce-'.length), percentDecode(unquote(textOf(String(value))))]);
-  const given: Record<string, string> = Object.fromEntries(attributes);
-  const { json, ...data } = dataIn(headers['content-type'] ?? given.datacontenttype, body);
-  const event = { ...given, ...data };
+    .map(([name, value]) => [name.slice('ce-'.length), percentDecode(unquote(decodeHeader(String(value))))]);
+  const attributes: Record<string, string> = Object.fromEntries(attributeEntries);
+  const { json, ...data } = toDataFields(headers['content-type'] ?? attributes.datacontenttype, body);
+  const event = { ...attributes, ...data };
   if (json === undefined) return event;
-  const parts = [...partsOfJson(orderedText(event)), ...partsOfJson(`{"data":${body}}`)];
-  return keepJson({ ...event, data: json }, jsonOfParts(new Map(parts)));
+  const members = [...partsOfJson(orderedText(event)), ...partsOfJson(`{"data":${body}}`)];
+  return keepJson({ ...event, data: json }, jsonOfParts(new Map(members)));
 }
 
-function mediaTypeOf(contentType: string | undefined): string {
+function parseMediaType(contentType: string | undefined): string {
   return contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 }
 
@@ -87,9 +89,9 @@ function unquote(value: string): string {
 }
 
 /** Returns the event fields that carry the body. A JSON body is returned as `json`. */
-function dataIn(contentType: string | undefined, body: Buffer): ValueObject {
+function toDataFields(contentType: string | undefined, body: Buffer): ValueObject {
   if (body.length === 0) return {};
-  const bytes = {
+  const binaryFields = {
     datacontenttype: contentType ?? 'application/octet-stream',
     data_base64: body.toString('base64'),
   };
@@ -98,15 +100,15 @@ function dataIn(contentType: string | undefined, body: Buffer): ValueObject {
     try {
       return { json: parseBody(body)?.tree ?? null };
     } catch {
-      return bytes;
+      return binaryFields;
     }
   }
-  const mediaType = mediaTypeOf(contentType);
-  if (!isJsonBody(contentType, undefined)) return bytes;
+  const mediaType = parseMediaType(contentType);
+  if (!isJsonBody(contentType, undefined)) return binaryFields;
   if (mediaType === 'application/json') return { json: parseBody(body)?.tree ?? null };
   if (/[/+]json$/u.test(mediaType))
     return { datacontenttype: contentType, json: parseBody(body)?.tree ?? null };
   return mediaType.startsWith('text/') && isUtf8(body)
     ? { datacontenttype: contentType, data: body.toString() }
-    : bytes;
+    : binaryFields;
 }

@@ -5,8 +5,8 @@ import { waitFor } from '../../../../test/support/wait-for.ts';
 import { createIntake } from './intake.ts';
 
 /** An intake whose storage the test controls. */
-function intakeOver(store: (id: string) => unknown) {
-  const seen = { stored: [] as string[], dropped: [] as string[], refused: [] as number[], clockMs: 0 };
+function createTestIntake(store: (id: string) => unknown) {
+  const state = { stored: [] as string[], dropped: [] as string[], refused: [] as number[], clockMs: 0 };
   const intake = createIntake(
     {
       admit() {},
@@ -16,26 +16,26 @@ function intakeOver(store: (id: string) => unknown) {
         async ({ headers: { id = '' } }) =>
         async () => {
           await store(id);
-          return { seq: seen.stored.push(id), duplicate: false };
+          return { seq: state.stored.push(id), duplicate: false };
         },
-      dropped: (service, count, { code }) => seen.dropped.push(...Array(count).fill(`${service} ${code}`)),
+      dropped: (service, count, { code }) => state.dropped.push(...Array(count).fill(`${service} ${code}`)),
     },
-    () => seen.clockMs,
+    () => state.clockMs,
   );
   const send = (count: number, { service = 'shop', isPlain = true, payload = new Uint8Array(100) } = {}) => {
-    const ids = Array.from({ length: count }, (_, n) => `${service}-${n}`);
-    const answers = { accept() {}, refuse: (status: number) => void seen.refused.push(status) };
+    const ids = Array.from({ length: count }, (_, i) => `${service}-${i}`);
+    const replyHandlers = { accept() {}, refuse: (status: number) => void state.refused.push(status) };
     for (const id of ids)
-      intake.take({ from: { service, enrolment: 'e' }, headers: { id }, payload, isPlain, ...answers });
+      intake.take({ from: { service, enrolment: 'e' }, headers: { id }, payload, isPlain, ...replyHandlers });
     return ids;
   };
-  return { intake, seen, send };
+  return { intake, seen: state, send };
 }
 
 const OUTAGE = new ColonnadeError('bus_unavailable', 'not connected to NATS');
 
 test('a large burst is stored in order, and stopping waits for it', async () => {
-  const { intake, seen, send } = intakeOver(() => {});
+  const { intake, seen, send } = createTestIntake(() => {});
   const ids = send(2000);
   await intake[Symbol.asyncDispose]();
   assert.deepEqual([seen.stored, seen.dropped], [ids, []]);
@@ -43,11 +43,14 @@ test('a large burst is stored in order, and stopping waits for it', async () => 
 
 test('a burst that is too large for memory is counted, and leaves room for other services', async () => {
   const disk = Promise.withResolvers<void>();
-  const { seen, send } = intakeOver(() => disk.promise);
+  const { seen, send } = createTestIntake(() => disk.promise);
   const payload = new Uint8Array(LIMITS.serviceEventBytes);
   send(5000, { payload });
-  const kept = 5000 - seen.dropped.length;
-  assert.ok(kept >= 600 && kept * payload.length <= LIMITS.plainPublishBytes / 2, `${kept} were kept`);
+  const queuedCount = 5000 - seen.dropped.length;
+  assert.ok(
+    queuedCount >= 600 && queuedCount * payload.length <= LIMITS.plainPublishBytes / 2,
+    `${queuedCount} were kept`,
+  );
   send(100, { service: 'billing', payload });
   disk.resolve();
   await waitFor('every event', () => seen.stored.length + seen.dropped.length === 5100);
@@ -55,7 +58,7 @@ test('a burst that is too large for memory is counted, and leaves room for other
 });
 
 test('senders that wait for answers are still told to slow down', async () => {
-  const { seen, send } = intakeOver(() => {});
+  const { seen, send } = createTestIntake(() => {});
   send(LIMITS.unansweredEvents + 2, { isPlain: false });
   await waitFor('the events', () => seen.stored.length === LIMITS.unansweredEvents);
   assert.deepEqual([seen.refused, seen.dropped], [[503, 503], []]);
@@ -64,7 +67,7 @@ test('senders that wait for answers are still told to slow down', async () => {
 test('plain publishes survive a short outage, in order', async () => {
   let failures = 0;
   let isDown = true;
-  const { seen, send } = intakeOver(() => {
+  const { seen, send } = createTestIntake(() => {
     if (!isDown) return;
     failures += 1;
     throw OUTAGE;
@@ -77,7 +80,7 @@ test('plain publishes survive a short outage, in order', async () => {
 });
 
 test('plain publishes are counted when an outage lasts, or when the process stops during one', async () => {
-  const { intake, seen, send } = intakeOver(() => Promise.reject(OUTAGE));
+  const { intake, seen, send } = createTestIntake(() => Promise.reject(OUTAGE));
   send(300);
   seen.clockMs += LIMITS.plainPublishMs;
   await waitFor('the drops', () => seen.dropped.length === 300);
@@ -87,7 +90,7 @@ test('plain publishes are counted when an outage lasts, or when the process stop
 });
 
 test('events that arrive after the stop are counted or refused', async () => {
-  const { intake, seen, send } = intakeOver(() => {});
+  const { intake, seen, send } = createTestIntake(() => {});
   await intake[Symbol.asyncDispose]();
   send(2);
   send(1, { isPlain: false });

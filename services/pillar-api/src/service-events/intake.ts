@@ -4,13 +4,13 @@ import { pause } from '@colonnade/service-kit';
 import { PROBLEMS } from '../http/problem.ts';
 import { NoRoom } from './room.ts';
 
-type Stored = Parameters<Publication['accept']>[0];
+type StoreResult = Parameters<Publication['accept']>[0];
 
 export type IntakeSteps = {
   /** @throws ColonnadeError `rate_limited` */
   admit(service: string): void;
   /** Prepares for a batch of one service's events. Checking an event yields the step that stores it. */
-  begin(service: string): (publication: Publication) => Promise<() => Promise<Stored>>;
+  begin(service: string): (publication: Publication) => Promise<() => Promise<StoreResult>>;
   /** Reports events whose sender was told of the refusal. */
   refused(service: string, count: number, error: ColonnadeError): void;
   /** Reports events that were refused although their sender is not listening for the answer. */
@@ -20,38 +20,43 @@ export type IntakeSteps = {
 /** Disposing of the intake stores the events that are waiting, and reports any that it has no time for. */
 type Intake = AsyncDisposable & { take(publication: Publication): void };
 
-type Entry = { publication: Publication; bytes: number; cameMs: number };
+type QueueEntry = { publication: Publication; bytes: number; cameMs: number };
 /** One service's queue. `count` and `bytes` include the events that are being stored. */
-type Line = { waiting: Entry[]; count: number; bytes: number; moving: Promise<void> | undefined };
+type ServiceQueue = {
+  waiting: QueueEntry[];
+  count: number;
+  bytes: number;
+  moving: Promise<void> | undefined;
+};
 
 /** An allowance for the objects that hold an event. */
 const OVERHEAD_BYTES = 512;
 /** This is small enough for a slow disk to store a batch within the request budget. */
-const BATCH = 128;
+const BATCH_SIZE = 128;
 const RETRY_PAUSE_MS = 1000;
-const LAST_EVENTS_MS = 4000;
+const DRAIN_TIMEOUT_MS = 4000;
 
 /**
  * Queues the events that services publish over NATS, in order for each service. The sender of a plain publish can
  * neither slow down nor try again, so its events wait in memory, and are retried here during a short outage.
  */
 export function createIntake(steps: IntakeSteps, nowMs: () => number = () => performance.now()): Intake {
-  const lines = new Map<string, Line>();
+  const queues = new Map<string, ServiceQueue>();
   const stopping = new AbortController();
   let totalBytes = 0;
   /** Set once nothing will be stored anymore. Events still arrive then if the exchange was slow to stop sending. */
-  let stopped: ColonnadeError | undefined;
+  let stopError: ColonnadeError | undefined;
 
-  const refuse = ({ from, isPlain, refuse: answer }: Publication, error: ColonnadeError): void => {
+  const refuse = ({ from, isPlain, refuse: sendRefusal }: Publication, error: ColonnadeError): void => {
     steps[isPlain ? 'dropped' : 'refused'](from.service, 1, error);
-    if (!isPlain) answer(PROBLEMS[error.code].status, error.message);
+    if (!isPlain) sendRefusal(PROBLEMS[error.code].status, error.message);
   };
-  const weigh = (line: Line, { bytes }: Entry, sign: 1 | -1): void => {
-    line.count += sign;
-    line.bytes += sign * bytes;
+  const adjustUsage = (queue: ServiceQueue, { bytes }: QueueEntry, sign: 1 | -1): void => {
+    queue.count += sign;
+    queue.bytes += sign * bytes;
     totalBytes += sign * bytes;
   };
-  const mayRetry = ({ publication, cameMs }: Entry, error: ColonnadeError): boolean =>
+  const canRetry = ({ publication, cameMs }: QueueEntry, error: ColonnadeError): boolean =>
     publication.isPlain &&
     error.retryable &&
     // The event has already waited for room.
@@ -60,73 +65,78 @@ export function createIntake(steps: IntakeSteps, nowMs: () => number = () => per
     nowMs() - cameMs < LIMITS.plainPublishMs;
 
   /** @returns the entry, if it should be tried again */
-  const settle = async (line: Line, entry: Entry, storing: Promise<Stored>): Promise<Entry[]> => {
+  const settle = async (
+    queue: ServiceQueue,
+    entry: QueueEntry,
+    storing: Promise<StoreResult>,
+  ): Promise<QueueEntry[]> => {
     try {
       entry.publication.accept(await storing);
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
-      if (mayRetry(entry, error)) return [entry];
+    } catch (cause) {
+      const error = toColonnadeError(cause);
+      if (canRetry(entry, error)) return [entry];
       refuse(entry.publication, error);
     }
-    weigh(line, entry, -1);
+    adjustUsage(queue, entry, -1);
     return [];
   };
-  const move = async (service: string, line: Line): Promise<void> => {
-    while (line.waiting.length > 0) {
-      const batch = line.waiting.splice(0, BATCH);
+  const drainQueue = async (service: string, queue: ServiceQueue): Promise<void> => {
+    while (queue.waiting.length > 0) {
+      const batch = queue.waiting.splice(0, BATCH_SIZE);
       const check = steps.begin(service);
-      const settling: Promise<Entry[]>[] = [];
+      const settling: Promise<QueueEntry[]>[] = [];
       for (const entry of batch) {
         const checked = check(entry.publication);
         const storing = checked.then((store) => store());
-        settling.push(settle(line, entry, storing));
+        settling.push(settle(queue, entry, storing));
         await checked.catch(() => undefined);
       }
       // Senders that wait for answers limit themselves.
       if (!batch.some(({ publication }) => publication.isPlain)) continue;
-      const again = (await Promise.all(settling)).flat();
-      line.waiting.unshift(...again);
-      if (again.length > 0) await pause(RETRY_PAUSE_MS, stopping.signal);
+      const retries = (await Promise.all(settling)).flat();
+      queue.waiting.unshift(...retries);
+      if (retries.length > 0) await pause(RETRY_PAUSE_MS, stopping.signal);
     }
-    line.moving = undefined;
+    queue.moving = undefined;
   };
 
   return {
     take(publication) {
-      if (stopped !== undefined) return refuse(publication, stopped);
+      if (stopError !== undefined) return refuse(publication, stopError);
       const { service } = publication.from;
-      const line = lines.get(service) ?? { waiting: [], count: 0, bytes: 0, moving: undefined };
-      lines.set(service, line);
-      const entry = { publication, bytes: bytesOf(publication), cameMs: nowMs() };
+      const queue = queues.get(service) ?? { waiting: [], count: 0, bytes: 0, moving: undefined };
+      queues.set(service, queue);
+      const entry = { publication, bytes: estimateBytes(publication), cameMs: nowMs() };
       try {
-        requireSpace(line, entry, totalBytes);
+        requireSpace(queue, entry, totalBytes);
         steps.admit(service);
-      } catch (thrown) {
-        return refuse(publication, toColonnadeError(thrown));
+      } catch (error) {
+        return refuse(publication, toColonnadeError(error));
       }
-      weigh(line, entry, 1);
-      line.waiting.push(entry);
-      line.moving ??= move(service, line);
+      adjustUsage(queue, entry, 1);
+      queue.waiting.push(entry);
+      queue.moving ??= drainQueue(service, queue);
     },
     async [Symbol.asyncDispose]() {
       stopping.abort();
-      const moved = new AbortController();
-      void Promise.all(Array.from(lines.values(), ({ moving }) => moving)).then(() => moved.abort());
-      await pause(LAST_EVENTS_MS, moved.signal);
+      const drained = new AbortController();
+      void Promise.all(Array.from(queues.values(), ({ moving }) => moving)).then(() => drained.abort());
+      await pause(DRAIN_TIMEOUT_MS, drained.signal);
       const error = new ColonnadeError('unavailable', 'pillar-api is stopping');
-      stopped = error;
-      for (const [service, line] of lines) {
-        const { plain = [], asked = [] } = Object.groupBy(line.waiting.splice(0), ({ publication }) =>
-          publication.isPlain ? 'plain' : 'asked',
+      stopError = error;
+      for (const [service, queue] of queues) {
+        const { plain = [], asked: requests = [] } = Object.groupBy(
+          queue.waiting.splice(0),
+          ({ publication }) => (publication.isPlain ? 'plain' : 'asked'),
         );
-        for (const { publication } of asked) refuse(publication, error);
+        for (const { publication } of requests) refuse(publication, error);
         if (plain.length > 0) steps.dropped(service, plain.length, error);
       }
     },
   };
 }
 
-function bytesOf({ headers, payload }: Publication): number {
+function estimateBytes({ headers, payload }: Publication): number {
   return payload.length + Object.entries(headers).join().length + OVERHEAD_BYTES;
 }
 
@@ -134,12 +144,12 @@ function bytesOf({ headers, payload }: Publication): number {
  * Services share the memory for plain publishes, but each can take only half of what the others leave free.
  * @throws ColonnadeError `overloaded`
  */
-function requireSpace(line: Line, { publication, bytes }: Entry, totalBytes: number): void {
-  if (!publication.isPlain && line.count >= LIMITS.unansweredEvents)
+function requireSpace(queue: ServiceQueue, { publication, bytes }: QueueEntry, totalBytes: number): void {
+  if (!publication.isPlain && queue.count >= LIMITS.unansweredEvents)
     throw new ColonnadeError(
       'overloaded',
-      `${line.count} events are still waiting for a reply: send fewer at once`,
+      `${queue.count} events are still waiting for a reply: send fewer at once`,
     );
-  if (publication.isPlain && line.bytes + bytes > LIMITS.plainPublishBytes - totalBytes)
+  if (publication.isPlain && queue.bytes + bytes > LIMITS.plainPublishBytes - totalBytes)
     throw new ColonnadeError('overloaded', 'too many events are waiting to be stored: send fewer at once');
 }

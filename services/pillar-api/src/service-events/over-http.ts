@@ -17,35 +17,35 @@ export type PublishParts = AcceptParts & {
 };
 
 /** `POST /events` accepts one event or a batch, and responds once all of them are in the stream. */
-export function publishRoute(parts: PublishParts): Route {
+export function publishRoute(deps: PublishParts): Route {
   const operation = operationOf('POST /events');
   const { body: request, answer, floor, query } = operation;
   return {
     operation,
     audit: { request, response: answer, floor, isPublish: true },
-    rates: parts.eventRates,
+    rates: deps.eventRates,
     sizeHint: `an event's data is limited to ${LIMITS.serviceEventBytes} bytes`,
     parse: readEventRequest,
-    async run({ body: parsed, headers, query: asked }, reply, principal, call) {
-      decodeInput(query, asked);
+    async run({ body: parsed, headers, query: rawQuery }, reply, principal, call) {
+      decodeInput(query, rawQuery);
       const body = (parsed as ParsedBody | undefined)?.tree ?? readEventRequest(headers, Buffer.alloc(0));
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
-      const sender = await callingService(parts.estate, principal);
+      const sender = await callingService(deps.estate, principal);
       const store = (incoming: Incoming) =>
-        inPublishSpan(sender.service.id, incoming, headers, async (traced) => {
-          const { seq: _, ...stored } = await storeEvent(parts, sender, traced, call);
-          return { id: traced.event.id, ...stored };
+        inPublishSpan(sender.service.id, incoming, headers, async (tracedEvent) => {
+          const { seq: _, ...stored } = await storeEvent(deps, sender, tracedEvent, call);
+          return { id: tracedEvent.event.id, ...stored };
         });
       if (!Array.isArray(body)) {
-        const stored = await store(await acceptEvent(parts, sender, body, call));
+        const stored = await store(await acceptEvent(deps, sender, body, call));
         return writeAnswer(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
       }
-      const most = Math.min(LIMITS.eventsPerRequest, parts.config.eventsPerMinute);
-      if (body.length > most)
-        throw new ColonnadeError('too_large', `a batch may have at most ${most} events`);
+      const maxEvents = Math.min(LIMITS.eventsPerRequest, deps.config.eventsPerMinute);
+      if (body.length > maxEvents)
+        throw new ColonnadeError('too_large', `a batch may have at most ${maxEvents} events`);
       // The request itself already counted as one event.
-      if (body.length > 1) limitRate(parts.eventRates, sender.rateKey, reply, body.length - 1);
-      const items = await Promise.all((await acceptBatch(parts, sender, body, call)).map(store));
+      if (body.length > 1) limitRate(deps.eventRates, sender.rateKey, reply, body.length - 1);
+      const items = await Promise.all((await acceptBatch(deps, sender, body, call)).map(store));
       return writeAnswer(reply, answer, {
         status: items.every(({ duplicate }) => duplicate) ? 200 : 201,
         body: { items },
@@ -55,21 +55,25 @@ export function publishRoute(parts: PublishParts): Route {
 }
 
 async function acceptBatch(
-  parts: PublishParts,
+  deps: PublishParts,
   sender: Sender,
   batch: readonly Value[],
   call: Call,
 ): Promise<Incoming[]> {
   const events: Incoming[] = [];
   try {
-    for (const one of batch) events.push(await acceptEvent(parts, sender, one, call));
+    for (const body of batch) events.push(await acceptEvent(deps, sender, body, call));
     return events;
   } catch (cause) {
     const { code, message, field } = toColonnadeError(cause);
-    const at = events.length;
-    throw new ColonnadeError(code, `event ${at + 1} of the batch is refused, so none is stored: ${message}`, {
-      cause,
-      field: field === undefined ? `${at}` : `${at}.${field}`,
-    });
+    const index = events.length;
+    throw new ColonnadeError(
+      code,
+      `event ${index + 1} of the batch is refused, so none is stored: ${message}`,
+      {
+        cause,
+        field: field === undefined ? `${index}` : `${index}.${field}`,
+      },
+    );
   }
 }

@@ -19,41 +19,41 @@ export type IntakeParts = AcceptParts & {
  * Accepts events that services publish to the exchange, with the same checks and rate limit as `POST /events`. Events
  * that arrive together share one store lookup.
  */
-export function intakeSteps(parts: IntakeParts, budgetMs: number): IntakeSteps {
+export function intakeSteps(deps: IntakeParts, budgetMs: number): IntakeSteps {
   return {
     admit(service) {
-      if (!parts.eventRates.take(rateKeyOf(service)).allowed)
+      if (!deps.eventRates.take(getRateKey(service)).allowed)
         throw new ColonnadeError(
           'rate_limited',
           'too many events in a minute: wait, or raise EVENTS_PER_MINUTE',
         );
     },
     begin(name) {
-      const service = parts.store.getService(name);
-      return (publication) => check(parts, service, publication, budgetMs);
+      const service = deps.store.getService(name);
+      return (publication) => checkPublication(deps, service, publication, budgetMs);
     },
-    refused: parts.events.eventsRefused,
-    dropped: parts.events.publishesDropped,
+    refused: deps.events.eventsRefused,
+    dropped: deps.events.publishesDropped,
   };
 }
 
 /** @returns the step that stores the event */
-async function check(
-  parts: AcceptParts,
-  reading: Promise<ServiceRecord | undefined>,
+async function checkPublication(
+  deps: AcceptParts,
+  servicePromise: Promise<ServiceRecord | undefined>,
   publication: Publication,
   budgetMs: number,
 ) {
   const { from } = publication;
-  const service = await reading;
+  const service = await servicePromise;
   if (!service?.enrolmentIds.includes(from.enrolment))
     throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
-  const sender = { service, enrolment: from.enrolment, rateKey: rateKeyOf(service.id) };
+  const sender = { service, enrolment: from.enrolment, rateKey: getRateKey(service.id) };
   const call = startCall(budgetMs);
-  const event = await acceptEvent(parts, sender, readPublication(publication), call);
+  const event = await acceptEvent(deps, sender, parsePublication(publication), call);
   return () =>
-    inPublishSpan(service.id, event, publication.headers, (traced) =>
-      storeEvent(parts, sender, traced, call),
+    inPublishSpan(service.id, event, publication.headers, (tracedEvent) =>
+      storeEvent(deps, sender, tracedEvent, call),
     );
 }
 
@@ -61,7 +61,7 @@ async function check(
  * Parses one event, in binary mode or as JSON.
  * @throws ColonnadeError `bad_request`, `unprocessable`, `value_invalid`
  */
-function readPublication({ headers, payload }: Publication): Value {
+function parsePublication({ headers, payload }: Publication): Value {
   const body = Buffer.from(payload);
   if (isBinaryMode(headers)) return readBinaryEvent(headers, body);
   const tree = parseMessage(body, { maxBytes: LIMITS.httpBodyBytes });
@@ -72,6 +72,6 @@ function readPublication({ headers, payload }: Publication): Value {
   );
 }
 
-function rateKeyOf(service: string): string {
+function getRateKey(service: string): string {
   return `workload:${workloadSubject({ kind: 'service', service })}`;
 }

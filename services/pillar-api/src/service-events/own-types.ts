@@ -22,14 +22,14 @@ export async function checkTypes(
   caller: string,
   types: readonly ServiceType[],
 ): Promise<void> {
-  for (const [at, { schema }] of types.entries()) {
+  for (const [index, { schema }] of types.entries()) {
     if (schema === undefined) continue;
-    const field = `types.${at}.schema`;
+    const field = `types.${index}.schema`;
     if (Buffer.byteLength(canonicalText(schema)) > LIMITS.schemaBytes)
       throw new ColonnadeError('too_large', `${field}: is over ${LIMITS.schemaBytes} bytes`, { field });
-    await schemas.check(caller, schema).catch((thrown) => {
-      if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unprocessable') throw thrown;
-      throw new ColonnadeError('unprocessable', `types.${at}.${thrown.message}`, { field, cause: thrown });
+    await schemas.check(caller, schema).catch((error) => {
+      if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
+      throw new ColonnadeError('unprocessable', `types.${index}.${error.message}`, { field, cause: error });
     });
   }
 }
@@ -39,11 +39,11 @@ export async function checkTypes(
  * secret anywhere, so none of its data is kept.
  */
 export function marksSecrets(service: Pick<ServiceRecord, 'types'>): boolean {
-  return typesOf(service).some(({ schema }) => schema !== undefined && isMarked(schema));
+  return typesOf(service).some(({ schema }) => schema !== undefined && hasWriteOnly(schema));
 }
 
-function isMarked(schema: Value): boolean {
+function hasWriteOnly(schema: Value): boolean {
   if (typeof schema !== 'object' || schema === null) return false;
   if (!Array.isArray(schema) && (schema as { writeOnly?: Value }).writeOnly === true) return true;
-  return Object.values(schema).some(isMarked);
+  return Object.values(schema).some(hasWriteOnly);
 }

@@ -6,7 +6,7 @@ import { createPace } from './pace.ts';
 test('a burst stays in order, and lets other work and other services in', async () => {
   const pace = createPace();
   const done: number[] = [];
-  const burst = Array.from({ length: 1000 }, (_, n) => pace('shop').then(() => done.push(n)));
+  const burst = Array.from({ length: 1000 }, (_, i) => pace('shop').then(() => done.push(i)));
   await Promise.all([nextTurn(), pace('mill')]);
   assert.ok(done.length < 200, `${done.length}`);
   await Promise.all(burst);

@@ -11,16 +11,16 @@ const STEPS_PER_TURN = 64;
  */
 export function createPace(): Pace {
   const waiting = createFairQueue<() => void>();
-  let used = 0;
+  let usedSteps = 0;
   const release = (): void => {
-    while (used < STEPS_PER_TURN && waiting.length > 0) {
-      if (used === 0) setImmediate(beginTurn);
-      used += 1;
+    while (usedSteps < STEPS_PER_TURN && waiting.length > 0) {
+      if (usedSteps === 0) setImmediate(beginTurn);
+      usedSteps += 1;
       waiting.take()?.();
     }
   };
   const beginTurn = (): void => {
-    used = 0;
+    usedSteps = 0;
     release();
   };
   return (service) =>

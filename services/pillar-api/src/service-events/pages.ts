@@ -4,7 +4,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import { marksSecrets } from './own-types.ts';
 
-type Failure = { attempts?: number | undefined; reason?: string | undefined };
+type DeliveryFailure = { attempts?: number | undefined; reason?: string | undefined };
 
 /**
  * Converts a cursor to the sequence number after which the page begins.
@@ -21,20 +21,20 @@ export function seqOfCursor(cursor = '0'): number {
  */
 export async function viewEvents(
   store: Pick<EstateStore, 'getService'>,
-  messages: readonly (StoredMessage & Failure)[],
+  messages: readonly (StoredMessage & DeliveryFailure)[],
 ) {
-  const hidden = new Map<string | undefined, boolean>();
+  const isHiddenByService = new Map<string | undefined, boolean>();
   const items = [];
   for (const { seq, storedAtMs, payload, attempts, reason } of messages) {
-    const whole = readStoredEvent(payload);
-    if (whole === undefined) continue;
-    const name = serviceOfSource(String(whole.source));
-    if (name !== undefined && !hidden.has(name)) {
+    const fullEvent = readStoredEvent(payload);
+    if (fullEvent === undefined) continue;
+    const name = serviceOfSource(String(fullEvent.source));
+    if (name !== undefined && !isHiddenByService.has(name)) {
       const service = await store.getService(name);
-      hidden.set(name, service === undefined || marksSecrets(service));
+      isHiddenByService.set(name, service === undefined || marksSecrets(service));
     }
-    const { data: _data, data_base64: _bytes, ...envelope } = whole;
-    const event = hidden.get(name) ? envelope : whole;
+    const { data: _data, data_base64: _bytes, ...envelope } = fullEvent;
+    const event = isHiddenByService.get(name) ? envelope : fullEvent;
     items.push({ number: seq, stored_at: viewTime(storedAtMs), event, ...(reason && { attempts, reason }) });
   }
   return items;

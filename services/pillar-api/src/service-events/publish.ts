@@ -18,7 +18,7 @@ import type { Schemas } from '../schemas/schemas.ts';
 import { typesOf } from './own-types.ts';
 import type { Room } from './room.ts';
 
-const NAMED_TYPES = 10;
+const MAX_LISTED_TYPES = 10;
 
 /** A parsed event, and its data as JSON with the numbers exactly as sent. */
 export type Incoming = { event: SentEvent; dataJson: string; trace?: TraceContext | undefined };
@@ -35,25 +35,25 @@ export async function checkServiceEvent(
   service: ServiceRecord,
   { event: { data = null, data_base64: bytes, ...attributes }, dataJson }: Incoming,
 ): Promise<void> {
-  const own = typesOf(service).find((one) => one.type === attributes.type);
-  if (own === undefined) {
-    const how = `An admin can change the list with "colonnade service set ${service.id} --type TYPE"`;
+  const declaredType = typesOf(service).find((candidate) => candidate.type === attributes.type);
+  if (declaredType === undefined) {
+    const advice = `An admin can change the list with "colonnade service set ${service.id} --type TYPE"`;
     throw new EventRefusal(
       'type_refused',
       'forbidden',
-      `type: "${attributes.type}" is not declared, so the service may not publish it. ${nameTypes(service)}. ${how}`,
+      `type: "${attributes.type}" is not declared, so the service may not publish it. ${describeDeclaredTypes(service)}. ${advice}`,
       'type',
     );
   }
   if (Buffer.byteLength(bytes ?? dataJson) > LIMITS.serviceEventBytes) {
-    const what = `data: is over ${LIMITS.serviceEventBytes} bytes`;
-    throw new EventRefusal('too_large', 'too_large', what, 'data');
+    const message = `data: is over ${LIMITS.serviceEventBytes} bytes`;
+    throw new EventRefusal('too_large', 'too_large', message, 'data');
   }
   if (Buffer.byteLength(canonicalText(attributes as Value)) > LIMITS.eventAttributesBytes) {
-    const what = `the attributes total more than ${LIMITS.eventAttributesBytes} bytes`;
-    throw new EventRefusal('too_large', 'too_large', what, 'attributes');
+    const message = `the attributes total more than ${LIMITS.eventAttributesBytes} bytes`;
+    throw new EventRefusal('too_large', 'too_large', message, 'attributes');
   }
-  if (own.schema === undefined) return;
+  if (declaredType.schema === undefined) return;
   if (bytes !== undefined)
     throw new EventRefusal(
       'schema_refused',
@@ -61,27 +61,32 @@ export async function checkServiceEvent(
       'data: must be JSON, because this event type has a schema',
       'data',
     );
-  const [fault] = await faultsOf(schemas, caller, own.schema, data);
-  if (fault === undefined) return;
-  const field = `data${fault.path.replaceAll('/', '.')}`;
-  throw new EventRefusal('schema_refused', 'unprocessable', `${field}: ${fault.message}`, field);
+  const [violation] = await findViolations(schemas, caller, declaredType.schema, data);
+  if (violation === undefined) return;
+  const field = `data${violation.path.replaceAll('/', '.')}`;
+  throw new EventRefusal('schema_refused', 'unprocessable', `${field}: ${violation.message}`, field);
 }
 
-function nameTypes(service: ServiceRecord): string {
+function describeDeclaredTypes(service: ServiceRecord): string {
   const types = typesOf(service).map(({ type }) => type);
-  const more = types.length > NAMED_TYPES ? ` and ${types.length - NAMED_TYPES} more` : '';
-  return `Its types: ${types.slice(0, NAMED_TYPES).join(', ') || 'none'}${more}`;
+  const suffix = types.length > MAX_LISTED_TYPES ? ` and ${types.length - MAX_LISTED_TYPES} more` : '';
+  return `Its types: ${types.slice(0, MAX_LISTED_TYPES).join(', ') || 'none'}${suffix}`;
 }
 
 /**
  * Validates an event's data. An event that takes too long is rejected permanently, because a retry would time out too.
  */
-async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, schema: Value, data: Value) {
+async function findViolations(
+  schemas: Pick<Schemas, 'faultsOf'>,
+  caller: string,
+  schema: Value,
+  data: Value,
+) {
   try {
     return await schemas.faultsOf(caller, schema, data);
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || thrown.code !== 'unprocessable') throw thrown;
-    throw new EventRefusal('schema_refused', 'unprocessable', `data: ${thrown.message}`, 'data');
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') throw error;
+    throw new EventRefusal('schema_refused', 'unprocessable', `data: ${error.message}`, 'data');
   }
 }
 
@@ -92,14 +97,20 @@ async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, sche
  */
 export async function publishServiceEvent(
   { bus, room }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; room: Pick<Room, 'store'> },
-  from: { service: string; enrolment: string },
-  { event: given, dataJson, trace }: Incoming,
+  sender: { service: string; enrolment: string },
+  { event: sentEvent, dataJson, trace }: Incoming,
   call: Call,
 ): Promise<{ seq: number; duplicate: boolean }> {
-  const { subject = '', time = new Date().toISOString(), ...sent } = given;
-  const event = buildServiceEvent(from, { ...sent, ...unsetIn(given), subject, time, data: null });
+  const { subject = '', time = new Date().toISOString(), ...attributes } = sentEvent;
+  const event = buildServiceEvent(sender, {
+    ...attributes,
+    ...buildUnsetAttribute(sentEvent),
+    subject,
+    time,
+    data: null,
+  });
   const message = {
-    subject: serviceEventSubject(from.service, sent.type),
+    subject: serviceEventSubject(sender.service, attributes.type),
     msgId: eventMsgId(event),
     payload: Buffer.from(jsonOfParts(partsOfJson(orderedText(event)).set('data', dataJson))),
     headers: { ...trace },
@@ -117,7 +128,7 @@ export async function publishServiceEvent(
  * Records whether a CloudEvent omitted `data` and `datacontenttype`, so that they are not added later. An event with
  * JSON data always gets a content type.
  */
-function unsetIn(event: SentEvent): Record<string, string> {
+function buildUnsetAttribute(event: SentEvent): Record<string, string> {
   if (!('specversion' in event) || event.data !== undefined) return {};
   return { [UNSET_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };
 }
@@ -133,9 +144,9 @@ class EventRefusal extends ColonnadeError {
 }
 
 /** Returns the reason for a dead letter, or undefined if the failure is temporary or not caused by the event. */
-export function refusalReason(thrown: unknown): DeadLetterReason | undefined {
-  if (thrown instanceof EventRefusal) return thrown.deadLetter;
+export function refusalReason(error: unknown): DeadLetterReason | undefined {
+  if (error instanceof EventRefusal) return error.deadLetter;
   // An invalid envelope means that the body is not an event at all.
-  const isEnvelope = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
-  return isEnvelope ? 'not_an_event' : undefined;
+  const isInvalidEnvelope = error instanceof ColonnadeError && error.code === 'unprocessable';
+  return isInvalidEnvelope ? 'not_an_event' : undefined;
 }

@@ -21,32 +21,32 @@ import { marksSecrets } from './own-types.ts';
  */
 export async function listRefusals(bus: Pick<Bus, 'readStream'>, service: ServiceRecord) {
   const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: eventsDeadSubject(service.id) };
-  const stored = await bus.readStream(EVENTS_DEAD_STREAM, range).catch(explainDenial);
-  const succeeded = new Set<number>();
+  const deadLetters = await bus.readStream(EVENTS_DEAD_STREAM, range).catch(rethrowWithAdvice);
+  const succeededSeqs = new Set<number>();
   // The schema may have marked a secret only after the event was refused.
   const hidesData = marksSecrets(service);
-  return stored.reverse().flatMap(({ payload, headers, storedAtMs }) => {
+  return deadLetters.reverse().flatMap(({ payload, headers, storedAtMs }) => {
     const { reason, detail, seq, payload_b64, audit_id } = decode(zDeadLetter, payload);
-    if (headers?.get(HEADER_HOOKS_SUCCEEDED)) succeeded.add(seq);
-    if (succeeded.has(seq)) return [];
-    const body = readBody(payload_b64);
+    if (headers?.get(HEADER_HOOKS_SUCCEEDED)) succeededSeqs.add(seq);
+    if (succeededSeqs.has(seq)) return [];
+    const body = decodeBody(payload_b64);
     const event = hidesData ? withoutData(body) : body;
     return { at: viewTime(storedAtMs), reason, detail, event, number: seq || undefined, audit_id };
   });
 }
 
 /** Returns null for a body that was cut in the middle of its JSON. */
-function readBody(base64: string): Value {
+function decodeBody(base64: string): Value {
   try {
     return parseMessage(Buffer.from(base64, 'base64'));
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return null;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return null;
+    throw error;
   }
 }
 
-function explainDenial(cause: unknown): never {
+function rethrowWithAdvice(cause: unknown): never {
   if (!isNotPermitted(cause)) throw cause;
-  const how = `load this release's colonnade.conf into NATS, or run "colonnade events dead"`;
-  throw new ColonnadeError('conflict', `pillar-api may not read refused events: ${how}`, { cause });
+  const advice = `load this release's colonnade.conf into NATS, or run "colonnade events dead"`;
+  throw new ColonnadeError('conflict', `pillar-api may not read refused events: ${advice}`, { cause });
 }

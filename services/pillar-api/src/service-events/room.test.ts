@@ -5,23 +5,23 @@ import { waitFor } from '../../../../test/support/wait-for.ts';
 import { createRoom, type RoomParts } from './room.ts';
 import { bytesOf } from './usage.ts';
 
-const eventOf = (service: string) => ({
+const buildMessage = (service: string) => ({
   subject: serviceEventSubject(service, 'note'),
   msgId: 'm',
   payload: new Uint8Array(1000),
 });
 
 /** A full stream of ten events. An event's sequence number is its position in `services`, starting at 1. */
-function startRoom(services: readonly string[], inboxUntil: (service: string) => number) {
+function setUpCapacity(services: readonly string[], inboxUntil: (service: string) => number) {
   const world = {
-    stored: services.map((service, at) => ({ ...eventOf(service), seq: at + 1 })),
+    stored: services.map((service, index) => ({ ...buildMessage(service), seq: index + 1 })),
     hooksUntil: 10,
     wakes: 0,
     pageRows: 10,
     reads: 0,
     beforeTrim: async () => {},
   };
-  const size = bytesOf(eventOf('shop'));
+  const size = bytesOf(buildMessage('shop'));
   const isUnder = (filter: string, subject: string) => subject.startsWith(filter.slice(0, -1));
   const bus = {
     async readStreamSpace() {
@@ -31,27 +31,31 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
     },
     async readStream(_: string, { from, limit, subject = '>' }: Range) {
       world.reads += 1;
-      const found = world.stored.filter((one) => one.seq > from.afterSeq && isUnder(subject, one.subject));
-      return found.slice(0, Math.min(limit, world.pageRows));
+      const messages = world.stored.filter(
+        (message) => message.seq > from.afterSeq && isUnder(subject, message.subject),
+      );
+      return messages.slice(0, Math.min(limit, world.pageRows));
     },
     consumerState: async () => ({ ackedSeq: world.hooksUntil }),
     async trimStream(_: string, untilSeq: number, subject = '>') {
       await world.beforeTrim();
-      world.stored = world.stored.filter((one) => one.seq > untilSeq || !isUnder(subject, one.subject));
+      world.stored = world.stored.filter(
+        (message) => message.seq > untilSeq || !isUnder(subject, message.subject),
+      );
     },
   };
-  const room = createRoom({
+  const capacity = createRoom({
     bus: bus as unknown as RoomParts['bus'],
     readInboxes: async () => [{ why: 'billing is behind', handledUntil: inboxUntil }],
     wake: () => void world.wakes++,
     requestBudgetMs: 5000,
   });
   return Object.assign(world, {
-    make: room.make,
+    make: capacity.make,
     store: (service: string, budgetMs = 600_000) =>
-      room.store(eventOf(service), startCall(budgetMs), async () => 'stored'),
+      capacity.store(buildMessage(service), startCall(budgetMs), async () => 'stored'),
     async makeRoom() {
-      while ((await room.make()) === 'more');
+      while ((await capacity.make()) === 'more');
       return world.stored.map(({ seq }) => seq);
     },
   });
@@ -59,8 +63,8 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
 type Range = { from: { afterSeq: number }; limit: number; subject?: string };
 
 test('an event is removed only once the hooks and every inbox have it, and only while space is short', async () => {
-  const services = Array.from({ length: 10 }, (_, at) => (at % 2 === 0 ? 'shop' : 'mill'));
-  const world = startRoom(services, (service) => (service === 'shop' ? 1 : 10));
+  const services = Array.from({ length: 10 }, (_, index) => (index % 2 === 0 ? 'shop' : 'mill'));
+  const world = setUpCapacity(services, (service) => (service === 'shop' ? 1 : 10));
   world.hooksUntil = 3;
   assert.deepEqual(await world.makeRoom(), [3, 4, 5, 6, 7, 8, 9, 10]);
   world.hooksUntil = 10;
@@ -70,31 +74,31 @@ test('an event is removed only once the hooks and every inbox have it, and only 
 test('a service that has long been rejected is not rejected while space is being freed', async (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => ++nowMs);
-  const world = startRoom(Array(10).fill('shop'), () => 10);
-  const untilPolled = (wakes = world.wakes) =>
+  const world = setUpCapacity(Array(10).fill('shop'), () => 10);
+  const waitUntilPolled = (wakes = world.wakes) =>
     waitFor('the publisher to wait', () => world.wakes > wakes + 1);
   world.hooksUntil = 0;
   await world.makeRoom();
-  const refused = assert.rejects(world.store('shop'), /is full for shop: hook-runner has not taken/u);
-  await untilPolled();
+  const rejection = assert.rejects(world.store('shop'), /is full for shop: hook-runner has not taken/u);
+  await waitUntilPolled();
   nowMs += 5000;
   await world.makeRoom();
-  await refused;
+  await rejection;
 
   world.hooksUntil = 10;
   const storing = world.store('shop');
   world.beforeTrim = async () => {
     // Only the first trim runs while a publisher is waiting.
     world.beforeTrim = async () => {};
-    await Promise.race([untilPolled(), storing]);
+    await Promise.race([waitUntilPolled(), storing]);
   };
-  await untilPolled();
+  await waitUntilPolled();
   await world.makeRoom();
   assert.equal(await storing, 'stored');
 });
 
 test('a new process refuses only the service that fills the stream, before it has read all of it', async (t) => {
-  const world = startRoom([...Array(7).fill('shop'), 'mill'], () => 0);
+  const world = setUpCapacity([...Array(7).fill('shop'), 'mill'], () => 0);
   world.pageRows = 1;
   t.mock.method(performance, 'now', () => world.reads * 1000);
   assert.equal(await world.make(), 'more');

@@ -39,25 +39,25 @@ export type Room = {
 };
 
 /** Below the 70% at which `health` warns, so that a warning always refers to events that are still needed. */
-const TRIM_FROM = 0.65;
-const MEASURE_FROM = 0.7;
+const TRIM_THRESHOLD = 0.65;
+const MEASURE_THRESHOLD = 0.7;
 /**
  * A service may use up to this multiple of the free space. On its own it can fill 80% of the stream, and it can never
  * take all the remaining space.
  */
-const SHARE_OF_FREE = 4;
+const FREE_SPACE_MULTIPLE = 4;
 /** The job checks again after this process has filled this fraction of the stream. */
-const LOOK_AFTER = 0.02;
+const RECHECK_FRACTION = 0.02;
 const POLL_MS = 50;
 /** Once a service has had no room for this fraction of the request budget, it is rejected without waiting. */
-const PATIENCE = 0.8;
+const MAX_WAIT_FRACTION = 0.8;
 /** The time reserved for publishing and responding. */
 const RESERVE_MS = 750;
 /** Back off after a permission error, because the server logs every forbidden request. */
 const FORBIDDEN_PAUSE_MS = 60_000;
 
 /** A snapshot of the stream's usage. */
-type Look = {
+type UsageSnapshot = {
   atMs: number;
   bytes: number;
   maxBytes: number;
@@ -68,68 +68,85 @@ type Look = {
 };
 
 /** The key for the total across all services in the byte counts. */
-const ALL = '*';
+const ALL_SERVICES = '*';
 
 export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomParts): Room {
   const measure = createUsageMeter(bus);
-  const [begun, finished] = [new Map<string, number>(), new Map<string, number>()];
-  const lines = new Map<string, Promise<unknown>>();
+  const [startedBytes, finishedBytes] = [new Map<string, number>(), new Map<string, number>()];
+  const queues = new Map<string, Promise<unknown>>();
   const waitingSince = new Map<string, number>();
-  let look: Look | undefined;
+  let snapshot: UsageSnapshot | undefined;
   /** The start time of the last round that removed nothing. */
-  let fruitlessMs = Number.NEGATIVE_INFINITY;
+  let lastEmptyRoundMs = Number.NEGATIVE_INFINITY;
   let readers: readonly Reader[] = [];
   let forbidden: { error: ColonnadeError; untilMs: number } | undefined;
 
-  const addedSince = (since: Look, service: string) =>
-    (begun.get(service) ?? 0) - (since.finished.get(service) ?? 0);
+  const countBytesSince = (baseline: UsageSnapshot, service: string) =>
+    (startedBytes.get(service) ?? 0) - (baseline.finished.get(service) ?? 0);
 
   // Without a snapshot, or without permission to trim, only the server's own limit applies.
-  const fits = (service: string, bytes: number): boolean => {
-    if (look === undefined || forbidden !== undefined || look.maxBytes <= 0) return true;
-    const held = (look.usage ? (look.usage.get(service) ?? 0) : look.bytes) + addedSince(look, service);
-    return held + bytes <= SHARE_OF_FREE * (look.maxBytes - look.bytes - addedSince(look, ALL) - bytes);
+  const hasCapacity = (service: string, bytes: number): boolean => {
+    if (snapshot === undefined || forbidden !== undefined || snapshot.maxBytes <= 0) return true;
+    const usedBytes =
+      (snapshot.usage ? (snapshot.usage.get(service) ?? 0) : snapshot.bytes) +
+      countBytesSince(snapshot, service);
+    return (
+      usedBytes + bytes <=
+      FREE_SPACE_MULTIPLE *
+        (snapshot.maxBytes - snapshot.bytes - countBytesSince(snapshot, ALL_SERVICES) - bytes)
+    );
   };
 
-  const refusal = (service: string) =>
-    new NoRoom(service, forbidden?.error.message ?? whoIsBehind(slowestReader(readers, service)));
+  const streamFullError = (service: string) =>
+    new NoRoom(service, forbidden?.error.message ?? describeSlowReader(slowestReader(readers, service)));
 
   /**
    * Waits until the stream has room for a service's event.
    * @param afterMs give up early only if a round that began after this time freed no space
    */
-  const admit = async (service: string, bytes: number, call: Call, afterMs: number, mustLook: boolean) => {
-    const hasLooked = () => look === undefined || look.atMs > afterMs;
-    while (!fits(service, bytes) || (mustLook && !hasLooked())) {
+  const waitForCapacity = async (
+    service: string,
+    bytes: number,
+    call: Call,
+    afterMs: number,
+    needsFreshSnapshot: boolean,
+  ) => {
+    const hasFreshSnapshot = () => snapshot === undefined || snapshot.atMs > afterMs;
+    while (!hasCapacity(service, bytes) || (needsFreshSnapshot && !hasFreshSnapshot())) {
       const sinceMs = waitingSince.get(service) ?? performance.now();
       waitingSince.set(service, sinceMs);
-      const isHopeless = fruitlessMs > afterMs && performance.now() - sinceMs > requestBudgetMs * PATIENCE;
-      if (isHopeless || remainingMs(call) < RESERVE_MS) throw refusal(service);
+      const shouldGiveUp =
+        lastEmptyRoundMs > afterMs && performance.now() - sinceMs > requestBudgetMs * MAX_WAIT_FRACTION;
+      if (shouldGiveUp || remainingMs(call) < RESERVE_MS) throw streamFullError(service);
       wake();
       await sleep(POLL_MS);
     }
     waitingSince.delete(service);
-    count(begun, service, bytes);
-    if (look === undefined || addedSince(look, ALL) > look.maxBytes * LOOK_AFTER) wake();
+    addBytes(startedBytes, service, bytes);
+    if (
+      snapshot === undefined ||
+      countBytesSince(snapshot, ALL_SERVICES) > snapshot.maxBytes * RECHECK_FRACTION
+    )
+      wake();
   };
 
-  const attempt = async <T>(
+  const tryPublish = async <T>(
     message: DurableMessage,
     call: Call,
     publish: () => Promise<T>,
-    mustLook: boolean,
+    needsFreshSnapshot: boolean,
   ) => {
     const { service = '' } = eventNameOf(message.subject);
-    const [bytes, cameMs] = [bytesOf(message), performance.now()];
-    const turn = Promise.resolve(lines.get(service)).then(() =>
-      admit(service, bytes, call, cameMs, mustLook),
+    const [bytes, receivedAtMs] = [bytesOf(message), performance.now()];
+    const admission = Promise.resolve(queues.get(service)).then(() =>
+      waitForCapacity(service, bytes, call, receivedAtMs, needsFreshSnapshot),
     );
-    lines.set(
+    queues.set(
       service,
-      turn.catch(() => {}),
+      admission.catch(() => {}),
     );
-    await turn;
-    return await publish().finally(() => count(finished, service, bytes));
+    await admission;
+    return await publish().finally(() => addBytes(finishedBytes, service, bytes));
   };
 
   const trim = async (space: StreamSpace): Promise<boolean> => {
@@ -143,8 +160,8 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
       const hasTrimmed = await trimHandled(bus, space, readers);
       if (hasTrimmed) forbidden = undefined;
       return hasTrimmed;
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
+    } catch (cause) {
+      const error = toColonnadeError(cause);
       if (error.code === 'forbidden') forbidden = { error, untilMs: performance.now() + FORBIDDEN_PAUSE_MS };
       throw error;
     }
@@ -152,48 +169,48 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
 
   return {
     async make() {
-      const before = { atMs: performance.now(), finished: new Map(finished) };
-      const space = await bus.readStreamSpace(SERVICE_EVENTS_STREAM).catch((thrown) => {
-        look = undefined;
-        throw thrown;
+      const before = { atMs: performance.now(), finished: new Map(finishedBytes) };
+      const space = await bus.readStreamSpace(SERVICE_EVENTS_STREAM).catch((error) => {
+        snapshot = undefined;
+        throw error;
       });
       const { bytes, maxBytes } = space;
-      const isOver = (part: number) => maxBytes > 0 && bytes >= maxBytes * part;
+      const isOver = (fraction: number) => maxBytes > 0 && bytes >= maxBytes * fraction;
       // A new process has no earlier snapshot to apply while it measures.
-      look ??= { ...before, bytes, maxBytes, usage: undefined };
-      const usage = isOver(MEASURE_FROM) && forbidden === undefined ? await measure(space) : undefined;
-      look = { ...before, bytes, maxBytes, usage: usage?.byService };
-      if (isOver(TRIM_FROM) && (await trim(space))) return 'more';
-      fruitlessMs = before.atMs;
+      snapshot ??= { ...before, bytes, maxBytes, usage: undefined };
+      const usage = isOver(MEASURE_THRESHOLD) && forbidden === undefined ? await measure(space) : undefined;
+      snapshot = { ...before, bytes, maxBytes, usage: usage?.byService };
+      if (isOver(TRIM_THRESHOLD) && (await trim(space))) return 'more';
+      lastEmptyRoundMs = before.atMs;
       return usage?.isComplete === false ? 'more' : undefined;
     },
     async store(message, call, publish) {
       // Other processes may have filled the stream since the last snapshot.
-      for (const mustLook of [false, true]) {
+      for (const needsFreshSnapshot of [false, true]) {
         try {
-          return await attempt(message, call, publish, mustLook);
-        } catch (thrown) {
-          if (!isStreamFull(thrown)) throw thrown;
+          return await tryPublish(message, call, publish, needsFreshSnapshot);
+        } catch (error) {
+          if (!isStreamFull(error)) throw error;
         }
       }
-      throw refusal(eventNameOf(message.subject).service ?? '');
+      throw streamFullError(eventNameOf(message.subject).service ?? '');
     },
   };
 }
 
-function count(sums: Map<string, number>, service: string, bytes: number): void {
-  for (const key of [service, ALL]) sums.set(key, (sums.get(key) ?? 0) + bytes);
+function addBytes(totals: Map<string, number>, service: string, bytes: number): void {
+  for (const key of [service, ALL_SERVICES]) totals.set(key, (totals.get(key) ?? 0) + bytes);
 }
 
-function whoIsBehind(reader: Reader | undefined): string {
+function describeSlowReader(reader: Reader | undefined): string {
   return `${reader?.why ?? 'a reader has not taken its events yet'}; "colonnade health" shows why`;
 }
 
 export class NoRoom extends ColonnadeError {
-  constructor(service: string, why: string) {
+  constructor(service: string, reason: string) {
     super(
       'bus_unavailable',
-      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${why}. ${adviseMoreSpace('service_events')}`,
+      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${reason}. ${adviseMoreSpace('service_events')}`,
       { reason: 'event_stream_full' },
     );
   }

@@ -15,7 +15,7 @@ export function inPublishSpan<T>(
   store: (traced: Incoming) => Promise<T>,
 ): Promise<T> {
   const { event } = incoming;
-  const parent = parentOf(event) ?? readTraceContext(headers);
+  const parent = findParentTrace(event) ?? readTraceContext(headers);
   const attributes = { ...eventAttributes(event), 'colonnade.service': service };
   return inSpan(
     `publish ${event.type}`,
@@ -23,14 +23,16 @@ export function inPublishSpan<T>(
     () => {
       const trace = currentTrace() ?? parent;
       // The short form gets its attributes only on delivery, because the hook-runner of 0.1.0 would reject them.
-      const isStamped = 'specversion' in event && !('traceparent' in event);
-      return store({ ...incoming, trace, event: isStamped ? { ...trace, ...event } : event });
+      const shouldAddTrace = 'specversion' in event && !('traceparent' in event);
+      return store({ ...incoming, trace, event: shouldAddTrace ? { ...trace, ...event } : event });
     },
   );
 }
 
 /** An event's own trace wins over its request's, because a batch or a relay carries events from many traces. */
-function parentOf(event: SentEvent): TraceContext | undefined {
-  const own = readTraceContext(event);
-  return own === undefined || own.traceparent.split('-')[1] === currentTraceId() ? currentTrace() : own;
+function findParentTrace(event: SentEvent): TraceContext | undefined {
+  const eventTrace = readTraceContext(event);
+  return eventTrace === undefined || eventTrace.traceparent.split('-')[1] === currentTraceId()
+    ? currentTrace()
+    : eventTrace;
 }

@@ -10,7 +10,7 @@ export type Reader = {
 };
 
 /** Each step removes at most this fraction of the sequence range, so that newer events can still be listed. */
-const STEP = 1 / 8;
+const MAX_TRIM_FRACTION = 1 / 8;
 
 /** The number of events that each service has in the stream. */
 export function countByService({ subjects }: Pick<StreamSpace, 'subjects'>): Map<string, number> {
@@ -56,12 +56,14 @@ export async function trimHandled(
   );
   const removable = services.filter(({ oldest, handled }) => oldest <= handled);
   if (removable.length === 0) return false;
-  const from = Math.min(...removable.map(({ oldest }) => oldest));
-  const until = from + Math.floor((space.lastSeq - from) * STEP);
+  const fromSeq = Math.min(...removable.map(({ oldest }) => oldest));
+  const untilSeq = fromSeq + Math.floor((space.lastSeq - fromSeq) * MAX_TRIM_FRACTION);
   // Without a subject filter, the server can drop whole files.
-  if (services.every(({ handled }) => handled >= until)) await bus.trimStream(SERVICE_EVENTS_STREAM, until);
+  if (services.every(({ handled }) => handled >= untilSeq))
+    await bus.trimStream(SERVICE_EVENTS_STREAM, untilSeq);
   else
     for (const { subject, handled, oldest } of removable)
-      if (oldest <= until) await bus.trimStream(SERVICE_EVENTS_STREAM, Math.min(until, handled), subject);
+      if (oldest <= untilSeq)
+        await bus.trimStream(SERVICE_EVENTS_STREAM, Math.min(untilSeq, handled), subject);
   return true;
 }

@@ -5,7 +5,7 @@ import { countByService } from './trim.ts';
 /** An allowance for an event's headers and the server's own record. */
 const OVERHEAD_BYTES = 128;
 /** Reading a large stream takes minutes, so one measurement reads for only this long and estimates the rest. */
-const READ_MS = 250;
+const READ_BUDGET_MS = 250;
 
 export type Usage = { byService: Map<string, number>; isComplete: boolean };
 
@@ -22,34 +22,38 @@ export function bytesOf(message: StoredMessage | DurableMessage): number {
  */
 export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
   const sizes = new Map<string, number[]>();
-  let read = { seq: 0, createdMs: 0 };
+  let cursor = { seq: 0, createdMs: 0 };
   /** @throws ColonnadeError `unavailable`, `bus_unavailable` */
   return async (space: StreamSpace): Promise<Usage> => {
-    if (space.createdMs !== read.createdMs || space.lastSeq < read.seq) {
+    if (space.createdMs !== cursor.createdMs || space.lastSeq < cursor.seq) {
       sizes.clear();
-      read = { seq: 0, createdMs: space.createdMs };
+      cursor = { seq: 0, createdMs: space.createdMs };
     }
-    const endMs = performance.now() + READ_MS;
-    while (read.seq < space.lastSeq && performance.now() < endMs) {
-      const range = { from: { afterSeq: read.seq }, limit: LIMITS.pageRows };
+    const deadlineMs = performance.now() + READ_BUDGET_MS;
+    while (cursor.seq < space.lastSeq && performance.now() < deadlineMs) {
+      const range = { from: { afterSeq: cursor.seq }, limit: LIMITS.pageRows };
       const page = await bus.readStream(SERVICE_EVENTS_STREAM, range);
       for (const message of page.filter(({ seq }) => seq <= space.lastSeq)) {
         const { service = '' } = eventNameOf(message.subject);
         if (!sizes.has(service)) sizes.set(service, []);
         sizes.get(service)?.push(bytesOf(message));
       }
-      read.seq = Math.min(page.at(-1)?.seq ?? space.lastSeq, space.lastSeq);
+      cursor.seq = Math.min(page.at(-1)?.seq ?? space.lastSeq, space.lastSeq);
     }
     const counts = countByService(space);
-    for (const [service, own] of sizes) own.splice(0, own.length - (counts.get(service) ?? 0));
+    for (const [service, eventSizes] of sizes)
+      eventSizes.splice(0, eventSizes.length - (counts.get(service) ?? 0));
     const streamMean = space.bytes / sum([...counts.values()]);
     const byService = new Map<string, number>();
     for (const [service, count] of counts) {
-      const own = sizes.get(service) ?? [];
-      byService.set(service, count * (own.length > 0 ? sum(own) / own.length : streamMean));
+      const eventSizes = sizes.get(service) ?? [];
+      byService.set(
+        service,
+        count * (eventSizes.length > 0 ? sum(eventSizes) / eventSizes.length : streamMean),
+      );
     }
-    return { byService, isComplete: read.seq >= space.lastSeq };
+    return { byService, isComplete: cursor.seq >= space.lastSeq };
   };
 }
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0);
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, value) => total + value, 0);

@@ -13,7 +13,7 @@ import { z } from 'zod';
 type Stream = Bus['sharedFiles'];
 export type Minion = { master: string; id: string };
 
-const zFile = z.object({
+const zSharedFile = z.object({
   id: z.string(),
   target: z.object({ master: z.string(), id: z.string() }),
   name: z.string(),
@@ -26,10 +26,10 @@ const zFile = z.object({
   /** Absent until the upload is finished. */
   mac: z.string().optional(),
 });
-const zFiles = z.array(zFile);
-export type SharedFile = z.infer<typeof zFile>;
+const zSharedFiles = z.array(zSharedFile);
+export type SharedFile = z.infer<typeof zSharedFile>;
 
-const TRIES = 10;
+const MAX_ATTEMPTS = 10;
 const BACKOFF: Backoff = { firstMs: 10, maxMs: 160, jitter: [0, 1] };
 
 /** Returns a source's unexpired files. */
@@ -47,30 +47,37 @@ export async function changeFiles(
   source: Minion,
   change: (files: SharedFile[]) => SharedFile[],
 ): Promise<void> {
-  for (let tries = 0; tries < TRIES; tries++) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const { files, seq } = await readList(stream, source);
-    const next = change(files);
-    if (await stream.put(listKey(source), encode(zFiles, next), Math.max(...next.map(keepUntilMs)), seq)) {
-      const gone = files.filter(({ id }) => !next.some((file) => file.id === id));
+    const updatedFiles = change(files);
+    if (
+      await stream.put(
+        getListKey(source),
+        encode(zSharedFiles, updatedFiles),
+        Math.max(...updatedFiles.map(getRetentionEndMs)),
+        seq,
+      )
+    ) {
+      const removedFiles = files.filter(({ id }) => !updatedFiles.some((file) => file.id === id));
       // Ignore failures, because leftover pieces expire by themselves.
-      await Promise.allSettled(gone.map((file) => freePieces(stream, file)));
+      await Promise.allSettled(removedFiles.map((file) => freePieces(stream, file)));
       return;
     }
-    await sleep(backoffMs(tries + 1, BACKOFF));
+    await sleep(backoffMs(attempt + 1, BACKOFF));
   }
   throw new ColonnadeError('overloaded', 'this minion is sharing too many files at once: try again');
 }
 
 async function readList(stream: Stream, source: Minion) {
-  const found = await stream.get(listKey(source));
-  const files = found === undefined ? [] : decode(zFiles, found.data);
-  return { seq: found?.seq ?? 0, files: files.filter((file) => keepUntilMs(file) > Date.now()) };
+  const entry = await stream.get(getListKey(source));
+  const files = entry === undefined ? [] : decode(zSharedFiles, entry.data);
+  return { seq: entry?.seq ?? 0, files: files.filter((file) => getRetentionEndMs(file) > Date.now()) };
 }
 
 /** Deleting from the stream is not allowed, so overwrite each piece with an empty message. */
 async function freePieces(stream: Stream, { id }: SharedFile): Promise<void> {
-  const stored = await stream.list(`piece.${id}`);
-  await Promise.all(stored.map((index) => stream.put(`piece.${id}.${index}`, new Uint8Array(), 0)));
+  const pieceIndexes = await stream.list(`piece.${id}`);
+  await Promise.all(pieceIndexes.map((index) => stream.put(`piece.${id}.${index}`, new Uint8Array(), 0)));
 }
 
 export function isLive({ expiresAtMs }: SharedFile): boolean {
@@ -82,10 +89,10 @@ export function isSameFile(a: SharedFile, b: Pick<SharedFile, 'target' | 'name'>
   return a.name === b.name && a.target.id === b.target.id && a.target.master === b.target.master;
 }
 
-function keepUntilMs({ expiresAtMs, signedAtMs }: SharedFile): number {
+function getRetentionEndMs({ expiresAtMs, signedAtMs }: SharedFile): number {
   return Math.max(expiresAtMs, signedAtMs + LIMITS.sharedFileSignatureMs);
 }
 
-function listKey({ master, id }: Minion): string {
+function getListKey({ master, id }: Minion): string {
   return `list.${hash('sha256', `${master}/${id}`)}`;
 }

@@ -43,19 +43,26 @@ export async function beginUpload(
   };
   if (Math.abs(Date.now() - signedAtMs) > LIMITS.sharedFileSignatureMs || draft.expiresAtMs <= Date.now())
     throw new ColonnadeError('unprocessable', "the request has expired: check the minion's clock");
-  const there = (await readFiles(stream, minion)).find((one) => isSameFile(one, draft) && isFinished(one));
-  const isSame = there?.fingerprint === fingerprint && there.expiresAtMs - there.signedAtMs === ttlMs;
+  const existingFile = (await readFiles(stream, minion)).find(
+    (candidate) => isSameFile(candidate, draft) && isFinished(candidate),
+  );
+  const isSame =
+    existingFile?.fingerprint === fingerprint && existingFile.expiresAtMs - existingFile.signedAtMs === ttlMs;
   const key = randomBytes(32).toString('base64');
-  const file = { ...draft, key: await kms.seal(keyContext(minion, draft), key, call) };
-  const isFresh = isSame && there.expiresAtMs - Date.now() > ttlMs / 2;
-  if (isFresh && kidOf(there) === kidOf(file)) return { file: there };
+  const file = { ...draft, key: await kms.seal(buildKeyContext(minion, draft), key, call) };
+  const isFresh = isSame && existingFile.expiresAtMs - Date.now() > ttlMs / 2;
+  if (isFresh && getKid(existingFile) === getKid(file)) return { file: existingFile };
   await changeFiles(stream, minion, (files) => {
-    if (files.some((one) => isSameFile(one, file) && one.signedAtMs >= signedAtMs))
+    if (files.some((candidate) => isSameFile(candidate, file) && candidate.signedAtMs >= signedAtMs))
       throw new ColonnadeError('conflict', 'the request was replayed, or is older than the stored file');
-    const others = files.filter((one) => !isSameFile(one, file));
+    const others = files.filter((candidate) => !isSameFile(candidate, file));
     checkQuota([...others, file]);
     // The previous version stays readable until this upload is complete.
-    return [...others, ...files.filter((one) => isSameFile(one, file) && isFinished(one)), file];
+    return [
+      ...others,
+      ...files.filter((candidate) => isSameFile(candidate, file) && isFinished(candidate)),
+      file,
+    ];
   });
   return { file, key };
 }
@@ -63,8 +70,8 @@ export async function beginUpload(
 function checkQuota(files: readonly SharedFile[]): void {
   const bytes = files.filter(isLive).reduce((sum, { size }) => sum + size, 0);
   if (files.length <= LIMITS.sharedFilesPerMinion && bytes <= LIMITS.sharedFilesPerMinionBytes) return;
-  const most = `${LIMITS.sharedFilesPerMinion} files and ${LIMITS.sharedFilesPerMinionBytes / 2 ** 20} MiB`;
-  throw new ColonnadeError('conflict', `a minion can share at most ${most}: wait until some expire`);
+  const quota = `${LIMITS.sharedFilesPerMinion} files and ${LIMITS.sharedFilesPerMinionBytes / 2 ** 20} MiB`;
+  throw new ColonnadeError('conflict', `a minion can share at most ${quota}: wait until some expire`);
 }
 
 /** Stores a piece of the minion's own upload. @throws ColonnadeError `not_found` | `unprocessable` (wrong size) */
@@ -83,16 +90,16 @@ export async function putPiece(
 
 /** Makes an upload readable. @throws ColonnadeError `not_found` | `unprocessable` (pieces are missing) */
 export async function finishUpload({ stream, minion }: Transfer, id: string, mac: string): Promise<void> {
-  const { length: stored } = await stream.list(`piece.${id}`);
+  const { length: storedPieces } = await stream.list(`piece.${id}`);
   await changeFiles(stream, minion, (files) => {
     const file = findUpload(files, id);
     const pieces = Math.ceil(file.size / LIMITS.sharedFilePieceBytes);
-    if (stored < pieces)
+    if (storedPieces < pieces)
       throw new ColonnadeError(
         'unprocessable',
-        `the file is truncated: ${stored} of ${quantity(pieces, 'piece')} arrived`,
+        `the file is truncated: ${storedPieces} of ${quantity(pieces, 'piece')} arrived`,
       );
-    return [...files.filter((one) => !isSameFile(one, file)), { ...file, mac }];
+    return [...files.filter((candidate) => !isSameFile(candidate, file)), { ...file, mac }];
   });
 }
 
@@ -101,14 +108,15 @@ export async function finishUpload({ stream, minion }: Transfer, id: string, mac
  * the master.
  * @throws ColonnadeError `not_found`
  */
-export async function openFile(transfer: Transfer, wanted: WantedFile) {
+export async function openFile(transfer: Transfer, request: WantedFile) {
   const { kms, token, call } = transfer;
-  const { source, file } = await findShared(transfer, wanted);
-  const items = [{ context: toWire(keyContext(source, file)), enc: file.key }];
-  const [opened] = (await kms.openForWorkload({ token, items }, call)).items;
-  if (opened?.ok) return { id: file.id, size: file.size, mac: file.mac, key: String(opened.result) };
-  const why = `crypto-kms cannot decrypt the file's key (${opened?.error.code}): send it again from its source`;
-  throw new ColonnadeError('kms_refused', why);
+  const { source, file } = await findSharedFile(transfer, request);
+  const items = [{ context: toWire(buildKeyContext(source, file)), enc: file.key }];
+  const [decryptedKey] = (await kms.openForWorkload({ token, items }, call)).items;
+  if (decryptedKey?.ok)
+    return { id: file.id, size: file.size, mac: file.mac, key: String(decryptedKey.result) };
+  const reason = `crypto-kms cannot decrypt the file's key (${decryptedKey?.error.code}): send it again from its source`;
+  throw new ColonnadeError('kms_refused', reason);
 }
 
 /**
@@ -117,26 +125,26 @@ export async function openFile(transfer: Transfer, wanted: WantedFile) {
  */
 export async function readPiece(
   transfer: Transfer,
-  wanted: WantedFile,
+  request: WantedFile,
   id: string,
   index: number,
 ): Promise<Buffer> {
-  const { file } = await findShared(transfer, wanted);
+  const { file } = await findSharedFile(transfer, request);
   const piece = file.id === id ? await transfer.stream.get(`piece.${id}.${index}`) : undefined;
   if (piece?.data.length) return Buffer.from(piece.data);
   throw new ColonnadeError('not_found', 'there is no such piece; if the file was just replaced, try again');
 }
 
-async function findShared({ stream, minion: target }: Transfer, wanted: WantedFile) {
-  const source = { master: wanted.source_master ?? target.master, id: wanted.source };
+async function findSharedFile({ stream, minion: target }: Transfer, request: WantedFile) {
+  const source = { master: request.source_master ?? target.master, id: request.source };
   const files = (await readFiles(stream, source)).filter(isFinished);
-  const file = files.find((one) => isSameFile(one, { target, name: wanted.name }));
+  const file = files.find((candidate) => isSameFile(candidate, { target, name: request.name }));
   if (file !== undefined) return { source, file };
   throw new ColonnadeError('not_found', 'the source shares no such file with this minion, or it has expired');
 }
 
 function findUpload(files: readonly SharedFile[], id: string): SharedFile {
-  const file = files.find((one) => one.id === id && isLive(one) && !isFinished(one));
+  const file = files.find((candidate) => candidate.id === id && isLive(candidate) && !isFinished(candidate));
   if (file !== undefined) return file;
   throw new ColonnadeError(
     'not_found',
@@ -144,7 +152,7 @@ function findUpload(files: readonly SharedFile[], id: string): SharedFile {
   );
 }
 
-function kidOf({ key }: SharedFile) {
+function getKid({ key }: SharedFile) {
   return ((key as ValueObject).$enc as ValueObject).kid;
 }
 
@@ -156,7 +164,7 @@ function isFinished(file: SharedFile): file is SharedFile & { mac: string } {
  * Binds a file's key to its target, source, name and expiry, so that tampering with the stream cannot make the key
  * decrypt for another file.
  */
-function keyContext(source: Minion, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
-  const bound = hash('sha256', [source.master, source.id, name, expiresAtMs].join('/'));
-  return { ...minionTarget(target.id, target.master), name: `sharedfile/${bound}` };
+function buildKeyContext(source: Minion, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
+  const digest = hash('sha256', [source.master, source.id, name, expiresAtMs].join('/'));
+  return { ...minionTarget(target.id, target.master), name: `sharedfile/${digest}` };
 }

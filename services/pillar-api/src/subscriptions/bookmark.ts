@@ -2,7 +2,7 @@ import type { Inbox } from '@colonnade/bus';
 import { type Progress, parseProgress, type Stretch } from './position.ts';
 import type { Source, Subscriber } from './subscriber.ts';
 
-type Move = {
+type BookmarkMove = {
   seq: number;
   atMs: number;
   stretches?: Stretch[];
@@ -17,7 +17,7 @@ type Move = {
  */
 export type Bookmark = {
   progress: Progress;
-  move(source: Source, to: Move): void;
+  move(source: Source, to: BookmarkMove): void;
   /** Whether the stored copy is so far behind that it gets in the way of trimming. */
   isFarAhead(): boolean;
   /** Makes any unstored progress due at once. */
@@ -26,10 +26,10 @@ export type Bookmark = {
   storeIfDue(): Promise<number>;
 };
 
-const SKIPPED_MS = 60_000;
+const STORE_AFTER_SKIP_MS = 60_000;
 /** Well within the two minutes for which an inbox recognizes a repeated event. */
-const DELIVERED_MS = 5000;
-const UNSTORED_SHARE = 0.02;
+const STORE_AFTER_DELIVERY_MS = 5000;
+const MAX_UNSTORED_SHARE = 0.02;
 
 /** Storing fails if another process has stored a position since this one was read. */
 export async function openBookmark(
@@ -37,17 +37,17 @@ export async function openBookmark(
   subscriber: Subscriber,
   incarnation: string | undefined,
 ): Promise<Bookmark> {
-  const stored = await inbox.openPosition();
-  const progress = parseProgress(stored.text, subscriber, incarnation);
+  const storedPosition = await inbox.openPosition();
+  const progress = parseProgress(storedPosition.text, subscriber, incarnation);
   // Keep subscribers from all writing at the same moment.
   const jitter = 1 - Math.random() / 2;
   let unstored: { share: number; hasDelivered: boolean } | undefined;
   let storedAtMs = Number.NEGATIVE_INFINITY;
-  const isFarAhead = (): boolean => (unstored?.share ?? 0) >= UNSTORED_SHARE;
-  const dueInMs = (): number => {
-    if (unstored === undefined) return SKIPPED_MS * jitter;
-    const everyMs = unstored.hasDelivered ? DELIVERED_MS : SKIPPED_MS;
-    return isFarAhead() ? 0 : Math.max(0, storedAtMs + everyMs * jitter - performance.now());
+  const isFarAhead = (): boolean => (unstored?.share ?? 0) >= MAX_UNSTORED_SHARE;
+  const getDueInMs = (): number => {
+    if (unstored === undefined) return STORE_AFTER_SKIP_MS * jitter;
+    const intervalMs = unstored.hasDelivered ? STORE_AFTER_DELIVERY_MS : STORE_AFTER_SKIP_MS;
+    return isFarAhead() ? 0 : Math.max(0, storedAtMs + intervalMs * jitter - performance.now());
   };
   return {
     progress,
@@ -63,11 +63,11 @@ export async function openBookmark(
       if (unstored !== undefined) unstored.share = 1;
     },
     async storeIfDue() {
-      if (dueInMs() === 0) {
+      if (getDueInMs() === 0) {
         [unstored, storedAtMs] = [undefined, performance.now()];
-        await stored.write(JSON.stringify({ incarnation, ...progress }));
+        await storedPosition.write(JSON.stringify({ incarnation, ...progress }));
       }
-      return dueInMs();
+      return getDueInMs();
     },
   };
 }

@@ -12,17 +12,17 @@ const deletion = {
   timeMs: 0,
 };
 
-function withOutbox(rows: readonly OutboxRow[]) {
+function readBranchesWithOutbox(rows: readonly OutboxRow[]) {
   const store = { listCollections: async () => [], readOutbox: async () => rows };
   return readBranches({ store, bus: { readStream: async () => [] } }, 0);
 }
 
 test('a deletion counts while it is still in the outbox, and only for earlier events', async () => {
-  const branchOf = await withOutbox([deletion]);
-  assert.deepEqual([branchOf('shop', 8), branchOf('shop', 10)], [['shop', 'web'], ['shop']]);
+  const getBranch = await readBranchesWithOutbox([deletion]);
+  assert.deepEqual([getBranch('shop', 8), getBranch('shop', 10)], [['shop', 'web'], ['shop']]);
 });
 
 test('events of an unknown collection wait while a long outbox may hide its deletion', async () => {
-  const branchOf = await withOutbox(Array(LIMITS.pageRows).fill(deletion));
-  assert.throws(() => branchOf('other', 8), { code: 'unavailable' });
+  const getBranch = await readBranchesWithOutbox(Array(LIMITS.pageRows).fill(deletion));
+  assert.throws(() => getBranch('other', 8), { code: 'unavailable' });
 });

@@ -17,10 +17,10 @@ export type BranchParts = {
 };
 
 /** A collection's position in the tree, up to and including the clock `until`. */
-type Place = { id: string; parentId: string | undefined; until: number };
+type TreePosition = { id: string; parentId: string | undefined; until: number };
 
 /** The events that can move or remove a collection. */
-const ENDING = ['collection.deleted', 'collection.updated'] as const;
+const POSITION_EVENT_TYPES = ['collection.deleted', 'collection.updated'] as const;
 const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: true, from: true });
 
 /**
@@ -31,37 +31,46 @@ const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: tr
  */
 export async function readBranches({ bus, store }: BranchParts, afterSeq: number): Promise<BranchOf> {
   // Changes flow from the store through the outbox into the stream, so reading in this order misses none.
-  const present = await store.listCollections();
+  const collections = await store.listCollections();
   const outbox = await store.readOutbox(LIMITS.pageRows);
-  const published = await Promise.all(ENDING.map((type) => Array.fromAsync(readEnded(bus, type, afterSeq))));
-  const ended = [...published.flat(), ...outbox.flatMap(({ type, data, tick }) => endedBy(type, data, tick))];
-  const places = Map.groupBy(
+  const published = await Promise.all(
+    POSITION_EVENT_TYPES.map((type) => Array.fromAsync(readPastPositions(bus, type, afterSeq))),
+  );
+  const pastPositions = [
+    ...published.flat(),
+    ...outbox.flatMap(({ type, data, tick }) => toPastPositions(type, data, tick)),
+  ];
+  const positionsById = Map.groupBy(
     [
-      ...ended.sort((a, b) => a.until - b.until),
-      ...present.map(({ id, parentId }) => ({ id, parentId, until: Number.POSITIVE_INFINITY })),
+      ...pastPositions.sort((a, b) => a.until - b.until),
+      ...collections.map(({ id, parentId }) => ({ id, parentId, until: Number.POSITIVE_INFINITY })),
     ],
     ({ id }) => id,
   );
-  const branchOf = (id: string | undefined, clock: number, below: string[] = []): string[] => {
-    if (id === undefined || below.includes(id)) return below;
-    const place = places.get(id)?.find(({ until }) => until >= clock);
-    if (place === undefined && outbox.length === LIMITS.pageRows)
+  const getBranch = (id: string | undefined, clock: number, branch: string[] = []): string[] => {
+    if (id === undefined || branch.includes(id)) return branch;
+    const position = positionsById.get(id)?.find(({ until }) => until >= clock);
+    if (position === undefined && outbox.length === LIMITS.pageRows)
       throw new ColonnadeError('unavailable', 'the deletion of a collection is still waiting in the outbox');
-    return branchOf(place?.parentId, clock, [...below, id]);
+    return getBranch(position?.parentId, clock, [...branch, id]);
   };
-  return branchOf;
+  return getBranch;
 }
 
-async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number], start: number) {
+async function* readPastPositions(
+  bus: BranchParts['bus'],
+  type: (typeof POSITION_EVENT_TYPES)[number],
+  startSeq: number,
+) {
   const range = { subject: eventSubject(type), limit: LIMITS.pageRows };
-  let afterSeq: number | undefined = start;
+  let afterSeq: number | undefined = startSeq;
   while (afterSeq !== undefined) {
     const page: readonly StoredMessage[] = await bus.readStream(EVENTS_STREAM, {
       ...range,
       from: { afterSeq },
     });
     for (const event of page.map(({ payload }) => readStoredEvent(payload)))
-      if (event?.data) yield* endedBy(type, event.data, Number(event.clock));
+      if (event?.data) yield* toPastPositions(type, event.data, Number(event.clock));
     afterSeq = page.at(-1)?.seq;
   }
 }
@@ -70,8 +79,8 @@ async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number]
  * Returns the position in the tree that a collection leaves with this event, if any. A deletion happens in the old
  * position, and a move in the new one.
  */
-function endedBy(type: string, data: Value, clock: number): Place[] {
-  if (!ENDING.some((ending) => ending === type)) return [];
+function toPastPositions(type: string, data: Value, clock: number): TreePosition[] {
+  if (!POSITION_EVENT_TYPES.some((candidate) => candidate === type)) return [];
   const collection = zParents.safeParse(data).data;
   if (collection === undefined) return [];
   const { id, parent_id, from } = collection;

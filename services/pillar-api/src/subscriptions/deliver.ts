@@ -16,7 +16,7 @@ export type DeliveryParts = FeedParts &
 
 /** The longest pause between checks of an inbox. They make up for lost advisories. */
 const SWEEP_MS = 60_000;
-const SWEEP_AGAIN_MS = 1000;
+const SWEEP_REPEAT_MS = 1000;
 
 /**
  * Prepares a subscriber's inbox and runs its jobs, starting at the stored position. They share the inbox, so they fail
@@ -24,11 +24,11 @@ const SWEEP_AGAIN_MS = 1000;
  * @throws any error from the exchange
  */
 export async function serveSubscriber(
-  parts: DeliveryParts & { scan: Scan },
+  deps: DeliveryParts & { scan: Scan },
   subscriber: Subscriber,
   round: Round,
 ): Promise<NextRound> {
-  const { exchange, scan, store, telemetry } = parts;
+  const { exchange, scan, store, telemetry } = deps;
   const { service, id, wants } = subscriber;
   const inbox = exchange.inboxOf(service);
   // The roster can be a second behind, and preparing the inbox of an ended subscription would delete its successor's.
@@ -36,25 +36,25 @@ export async function serveSubscriber(
   if (record === undefined || subscriberOf(record)?.id !== id) return;
   round.checkLease();
   await inbox.prepare(id);
-  using listening = new DisposableStack();
+  using listeners = new DisposableStack();
   const reset = new AbortController();
-  listening.use(inbox.watch((news) => news === 'reset' && reset.abort()));
+  listeners.use(inbox.watch((notice) => notice === 'reset' && reset.abort()));
   const signal = AbortSignal.any([round.signal, reset.signal]);
-  const fill = await inbox.readFill();
-  if (fill.subscription !== id) return;
+  const usage = await inbox.readFill();
+  if (usage.subscription !== id) return;
   const push =
-    wants.webhook === undefined ? undefined : await openPush(parts, subscriber, wants.webhook, inbox);
-  const feed = await openFeed(parts, subscriber, { inbox, fill }, { ...round, signal });
-  const sweep = createSweep(inbox, fill, (count) => telemetry.deadLettered(service, count));
-  const table = {
+    wants.webhook === undefined ? undefined : await openPush(deps, subscriber, wants.webhook, inbox);
+  const feed = await openFeed(deps, subscriber, { inbox, fill: usage }, { ...round, signal });
+  const sweep = createSweep(inbox, usage, (count) => telemetry.deadLettered(service, count));
+  const jobs = {
     fillInbox: { run: feed.fill },
     moveDeadLetters: { run: sweep.run },
-    postToWebhook: { run: (own: Round) => push?.post(own.signal) },
+    postToWebhook: { run: (jobRound: Round) => push?.post(jobRound.signal) },
   };
   telemetry.serving(service);
-  await runTogether(table, signal, ({ fillInbox, moveDeadLetters }) => {
-    listening.use(scan.listen((source, run) => feed.notice(source, run) && fillInbox.wake()));
-    listening.use(inbox.watch(() => sweep.expect() && moveDeadLetters.wake()));
+  await runTogether(jobs, signal, ({ fillInbox, moveDeadLetters }) => {
+    listeners.use(scan.listen((source, summary) => feed.notice(source, summary) && fillInbox.wake()));
+    listeners.use(inbox.watch(() => sweep.expect() && moveDeadLetters.wake()));
   });
   // The exchange may have lost events that the position in memory has already passed.
   if (reset.signal.aborted) return { pauseMs: 100 };
@@ -66,25 +66,25 @@ export async function serveSubscriber(
 }
 
 /** Turns events that have used up their attempts into dead letters, and fails if the inbox was replaced. */
-function createSweep(inbox: Inbox, fill: Fill, report: (count: number) => void) {
+function createSweep(inbox: Inbox, usage: Fill, report: (count: number) => void) {
   // It takes two sweeps to find an event whose advisory was lost.
-  let left = 2;
+  let remainingSweeps = 2;
   return {
     /**
      * Plans several sweeps, because an advisory can arrive here before the inbox has stored it.
      * @returns whether the job must be woken
      */
     expect(): boolean {
-      const isResting = left === 0;
-      left = 4;
-      return isResting;
+      const isIdle = remainingSweeps === 0;
+      remainingSweeps = 4;
+      return isIdle;
     },
     async run(): Promise<NextRound> {
-      await rereadFill(inbox, fill);
+      await rereadFill(inbox, usage);
       const count = await inbox.deadLetterExhausted();
       if (count > 0) report(count);
-      left = Math.max(left - 1, count > 0 ? 1 : 0);
-      return { pauseMs: left > 0 ? SWEEP_AGAIN_MS : SWEEP_MS * (1 - Math.random() / 2) };
+      remainingSweeps = Math.max(remainingSweeps - 1, count > 0 ? 1 : 0);
+      return { pauseMs: remainingSweeps > 0 ? SWEEP_REPEAT_MS : SWEEP_MS * (1 - Math.random() / 2) };
     },
   };
 }

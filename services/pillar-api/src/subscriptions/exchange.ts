@@ -32,7 +32,7 @@ import type { ExchangeConfig } from './settings.ts';
 import { type Subscriber, subscriptionText } from './subscriber.ts';
 import { checkWebhook, webhookSecret } from './webhook.ts';
 
-type ExchangeParts = IntakeParts & {
+type ExchangeDeps = IntakeParts & {
   store: EstateStore;
   bus: Bus;
   kms: Kms;
@@ -49,8 +49,8 @@ type ExchangeParts = IntakeParts & {
  */
 export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
-const LOGIN_MS = 4000;
-const LAST_WRITES_MS = 2000;
+const LOGIN_BUDGET_MS = 4000;
+const FINAL_WRITES_TIMEOUT_MS = 2000;
 export const ADD_EXCHANGE =
   'set "exchange: true" in colonnade.yaml, or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
 
@@ -58,42 +58,42 @@ export const ADD_EXCHANGE =
  * A background job connects to the exchange, so the rest of pillar-api works while it is down.
  * @throws ColonnadeError `misconfigured`
  */
-export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
+export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) {
   const access = readAccess(config);
-  const link: Link = {};
+  const connection: ExchangeConnection = {};
   const useInbox = trackReadyInboxes();
-  const intake = createIntake(intakeSteps(parts, config.requestBudgetMs));
+  const intake = createIntake(intakeSteps(deps, config.requestBudgetMs));
   const requireAccess = () => {
     if (access !== undefined) return access;
     throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE}`);
   };
   // The check sends nothing, so that a hung exchange cannot delay pillar-api's probes.
-  if (access) parts.health.addCheck('exchange', () => void connected(link), { isOptional: true });
+  if (access) deps.health.addCheck('exchange', () => void requireConnected(connection), { isOptional: true });
   return {
     /** Connects to the exchange, if there is one. From then on this process answers logins and publications. */
     async connect(): Promise<void> {
-      if (access === undefined || link.exchange !== undefined) return;
-      link.connecting = connectExchange({
+      if (access === undefined || connection.exchange !== undefined) return;
+      connection.connecting = connectExchange({
         ...access,
         caFile: config.exchangeCaFile,
         hostName: config.hostName,
-        logger: parts.logger,
+        logger: deps.logger,
         replicas: config.exchangeReplicas,
         attemptsS: config.deliveryAttemptsS,
-        admit: (...login) => admit(parts, ...login),
+        admit: (...login) => authenticateClient(deps, ...login),
         take: config.apiRole === 'api' ? undefined : intake.take,
-        fitness: parts.fitness,
+        fitness: deps.fitness,
       });
-      link.exchange = await link.connecting;
+      connection.exchange = await connection.connecting;
     },
     heartbeat(): void {
-      if (link.exchange?.isConnected()) link.exchange.heartbeat();
+      if (connection.exchange?.isConnected()) connection.exchange.heartbeat();
     },
     /** Returns the dependencies of event delivery, or undefined before the first connection. */
     deliveryParts(): DeliveryParts | undefined {
-      const { exchange } = link;
+      const { exchange } = connection;
       if (access === undefined || exchange === undefined) return undefined;
-      const { store, bus, events } = parts;
+      const { store, bus, events } = deps;
       const { inboxEvents, webhookOrigins } = config;
       return {
         store,
@@ -110,17 +110,21 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
      * @throws ColonnadeError `unavailable`
      */
     readReaders: (ends: StreamEnds) =>
-      readInboxReaders(parts.store, link.exchange?.isConnected() ? link.exchange : undefined, ends),
+      readInboxReaders(
+        deps.store,
+        connection.exchange?.isConnected() ? connection.exchange : undefined,
+        ends,
+      ),
     /** @throws ColonnadeError `bus_unavailable` */
-    ping: () => withExchange(link, (exchange) => exchange.ping()),
+    ping: () => withExchange(connection, (exchange) => exchange.ping()),
     /**
      * Validates a subscription and serializes it for the store.
      * @throws ColonnadeError `unprocessable`, `bus_unavailable`
      */
-    async plan(wants: Subscription, before?: Subscriber): Promise<string> {
+    async plan(subscription: Subscription, previous?: Subscriber): Promise<string> {
       requireAccess();
-      if (wants.webhook !== undefined) checkWebhook(wants.webhook, config.webhookOrigins);
-      return await subscriptionText(parts.bus, wants, before);
+      if (subscription.webhook !== undefined) checkWebhook(subscription.webhook, config.webhookOrigins);
+      return await subscriptionText(deps.bus, subscription, previous);
     },
     /**
      * Runs `work` on a subscriber's inbox, creating the inbox if necessary.
@@ -128,18 +132,21 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
      */
     async withInbox<T>(subscriber: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
       requireAccess();
-      return await withExchange(link, (exchange) => useInbox(exchange, subscriber, work));
+      return await withExchange(connection, (exchange) => useInbox(exchange, subscriber, work));
     },
     /** Makes disposal wait briefly for the delivery of events to end, so that it can store its positions. */
     closeAfter(delivering: Promise<void>): Promise<void> {
-      link.delivered = Promise.allSettled([delivering]);
+      connection.delivered = Promise.allSettled([delivering]);
       return delivering;
     },
     secretOf: (subscriber: Subscriber) =>
       `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
     async [Symbol.asyncDispose]() {
-      await using exchange = await link.connecting?.catch(() => undefined);
-      const delivered = Promise.race([link.delivered, pause(LAST_WRITES_MS, undefined, { ref: false })]);
+      await using exchange = await connection.connecting?.catch(() => undefined);
+      const delivered = Promise.race([
+        connection.delivered,
+        pause(FINAL_WRITES_TIMEOUT_MS, undefined, { ref: false }),
+      ]);
       await exchange?.stopTaking();
       await intake[Symbol.asyncDispose]();
       if (exchange?.isConnected()) await delivered;
@@ -147,19 +154,26 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
   };
 }
 
-type Access = { servers: string; key: string };
-type Link = { connecting?: Promise<Exchange>; exchange?: Exchange; delivered?: Promise<unknown> };
+type ExchangeAccess = { servers: string; key: string };
+type ExchangeConnection = {
+  connecting?: Promise<Exchange>;
+  exchange?: Exchange;
+  delivered?: Promise<unknown>;
+};
 
-function connected({ exchange }: Link): Exchange {
+function requireConnected({ exchange }: ExchangeConnection): Exchange {
   if (exchange?.isConnected()) return exchange;
   throw new Error('pillar-api is not connected to it');
 }
 
-async function withExchange<T>(link: Link, work: (exchange: Exchange) => Promise<T>): Promise<T> {
+async function withExchange<T>(
+  connection: ExchangeConnection,
+  work: (exchange: Exchange) => Promise<T>,
+): Promise<T> {
   try {
     // Connection errors go only to the log, so that callers don't learn the addresses.
-    await link.connecting?.catch(() => undefined);
-    return await work(connected(link));
+    await connection.connecting?.catch(() => undefined);
+    return await work(requireConnected(connection));
   } catch (cause) {
     if (cause instanceof ColonnadeError) throw cause;
     throw new ColonnadeError('bus_unavailable', 'the exchange does not answer', {
@@ -169,7 +183,7 @@ async function withExchange<T>(link: Link, work: (exchange: Exchange) => Promise
   }
 }
 
-function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): Access | undefined {
+function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): ExchangeAccess | undefined {
   if (servers === undefined && exchangeKey === undefined) return undefined;
   if (servers === undefined || exchangeKey === undefined)
     throw new ColonnadeError('misconfigured', 'set both EXCHANGE_URL and EXCHANGE_KEY_FILE, or neither');
@@ -179,8 +193,8 @@ function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): Acce
 }
 
 /** Checks the store first, so that a login from an unknown client puts no load on crypto-kms. */
-async function admit(
-  { store, kms, rates, events }: ExchangeParts,
+async function authenticateClient(
+  { store, kms, rates, events }: ExchangeDeps,
   service: string,
   key: string,
   address: string,
@@ -191,7 +205,7 @@ async function admit(
     if (!(await store.getService(service))?.enrolmentIds.includes(enrolment)) return undefined;
     if (!rates.take(rateKeyOfHost(rates, key, address)).allowed)
       throw new ColonnadeError('rate_limited', 'too many logins: see REQUESTS_PER_MINUTE');
-    const { workload } = await kms.useHostKey(key, startCall(LOGIN_MS));
+    const { workload } = await kms.useHostKey(key, startCall(LOGIN_BUDGET_MS));
     noteAcceptedKey(rates, key);
     return workload.kind === 'service' && workload.service === service ? { service, enrolment } : undefined;
   } catch (error) {

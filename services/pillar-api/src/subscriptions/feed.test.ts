@@ -8,7 +8,7 @@ import { createScan } from './scan.ts';
 import { SOURCES, type Subscriber } from './subscriber.ts';
 
 /** Opens a feed for `shop:wanted` on an empty stream. The test runs the rounds of the scan and the feed itself. */
-async function openShop(checkLease: () => void = () => {}) {
+async function openShopFeed(checkLease: () => void = () => {}) {
   const stream: StoredMessage[] = [];
   const received: string[] = [];
   let lastSeq = 0;
@@ -27,7 +27,7 @@ async function openShop(checkLease: () => void = () => {}) {
       void received.push(...events.map(({ payload }) => JSON.parse(String(payload)).type)),
   };
   const scan = createScan(bus, async () => {});
-  const parts = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as FeedParts;
+  const deps = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as FeedParts;
   const start = Object.fromEntries(SOURCES.map((source) => [source, { seq: 0, atMs: 1 }]));
   const subscriber = {
     service: 'billing',
@@ -35,9 +35,9 @@ async function openShop(checkLease: () => void = () => {}) {
     wants: { events: ['shop:wanted'] },
     start,
   } as Subscriber;
-  const fill = { events: 0, dead: 0, bytes: 0, subscription: 'one', incarnation: 'first' };
+  const usage = { events: 0, dead: 0, bytes: 0, subscription: 'one', incarnation: 'first' };
   const round = { signal: new AbortController().signal, checkLease };
-  const feed = await openFeed({ ...parts, scan }, subscriber, { inbox: inbox as Inbox, fill }, round);
+  const feed = await openFeed({ ...deps, scan }, subscriber, { inbox: inbox as Inbox, fill: usage }, round);
   scan.listen(feed.notice);
   await scan.read();
   const publish = (type: string): void => {
@@ -48,7 +48,7 @@ async function openShop(checkLease: () => void = () => {}) {
 }
 
 test('a feed that is behind does not skip its events along with a later page', async () => {
-  const { received, scan, feed, publish } = await openShop();
+  const { received, scan, feed, publish } = await openShopFeed();
   for (const type of ['wanted', 'other']) {
     publish(type);
     await scan.read();
@@ -58,7 +58,7 @@ test('a feed that is behind does not skip its events along with a later page', a
 });
 
 test('a hole among events that do not match gives a gap', async () => {
-  const { stream, received, scan, feed, publish } = await openShop();
+  const { stream, received, scan, feed, publish } = await openShopFeed();
   for (const type of ['other', 'wanted', 'other']) publish(type);
   stream.splice(1, 1);
   await scan.read();
@@ -68,7 +68,7 @@ test('a hole among events that do not match gives a gap', async () => {
 });
 
 test('a feed that has lost its lease adds nothing to the inbox', async () => {
-  const { received, scan, feed, publish } = await openShop(() => assert.fail('taken over'));
+  const { received, scan, feed, publish } = await openShopFeed(() => assert.fail('taken over'));
   publish('wanted');
   await scan.read();
   await assert.rejects(feed.fill(), /taken over/u);

@@ -25,7 +25,7 @@ type Feed = {
    * Moves past a run that has nothing for this subscriber, without any I/O.
    * @returns whether the job must be woken
    */
-  notice(source: Source, run: Run | undefined): boolean;
+  notice(source: Source, summary: Run | undefined): boolean;
   /** Runs one round of the job, which copies a page of each stream. */
   fill(): Promise<NextRound>;
   /** Stores the position, after the job has stopped. */
@@ -50,65 +50,69 @@ export async function openFeed(
   const bookmark = await openBookmark(inbox, subscriber, fill.incarnation);
   const { progress } = bookmark;
   const { position, backlog } = progress;
-  const inboxRoom = trackRoom(inbox, fill, inboxEvents);
+  const inboxCapacity = trackRoom(inbox, fill, inboxEvents);
   const matches = matchSubjects(wants.events);
   const isWanted = (source: Source) =>
-    wants.events.some((one) => one.includes(':') === (source === SERVICE_EVENTS_STREAM));
+    wants.events.some((pattern) => pattern.includes(':') === (source === SERVICE_EVENTS_STREAM));
   const isBehind = (source: Source) => position[source].seq < (scan.scanned(source)?.ends.lastSeq ?? 0);
 
   const select = async (source: Source, page: readonly StoredMessage[]) => {
     const matching = page.filter(({ subject }) => matches(subject));
     if (matching.length === 0) return [];
     const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
-    const branchOf = needsTree ? await readBranches({ bus, store }, position[source].seq) : () => [];
-    return selectEvents(wants, matching, branchOf).map(({ message, event }) => ({
+    const getBranch = needsTree ? await readBranches({ bus, store }, position[source].seq) : () => [];
+    return selectEvents(wants, matching, getBranch).map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
       payload: tracedText(event, message),
     }));
   };
-  const put = async (source: Source, missed: number | null, events: { id: string; payload: string }[]) => {
+  const enqueue = async (
+    source: Source,
+    missed: number | null,
+    events: { id: string; payload: string }[],
+  ) => {
     if (missed === 0 && events.length === 0) return;
     signal.throwIfAborted();
     checkLease();
     const { atMs, seq } = position[source];
     if (missed !== 0) telemetry.gap(service, source, missed);
-    const all =
-      missed === 0 ? events : [gapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed), ...events];
-    await traceEnqueue(service, events, () => inbox.put(all));
-    inboxRoom.use(all);
+    const batch =
+      missed === 0 ? events : [buildGapEvent(`${id}.${source}.${atMs}.${seq}`, source, missed), ...events];
+    await traceEnqueue(service, events, () => inbox.put(batch));
+    inboxCapacity.use(batch);
     telemetry.delivered(service, events.length);
   };
   const countAhead = async (source: Source, { ends, pages }: Scanned) => {
     const afterSeq = lookedUntil(progress, source);
     const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
     if (untilSeq === afterSeq) return false;
-    const stretches = countPage(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
-    const seq = stretches.length > 0 ? position[source].seq : untilSeq;
-    bookmark.move(source, { seq, atMs: ends.createdMs, stretches });
+    const ranges = countPage(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
+    const seq = ranges.length > 0 ? position[source].seq : untilSeq;
+    bookmark.move(source, { seq, atMs: ends.createdMs, stretches: ranges });
     return true;
   };
-  const copy = async (source: Source, { ends, pages }: Scanned, room: number) => {
+  const copy = async (source: Source, { ends, pages }: Scanned, freeSlots: number) => {
     const { seq } = position[source];
-    const [first, ...later] = backlog[source] ?? [];
+    const [first, ...rest] = backlog[source] ?? [];
     const range = {
       afterSeq: seq,
       endSeq: first?.untilSeq ?? ends.lastSeq,
-      limit: Math.min(room, LIMITS.pageRows),
+      limit: Math.min(freeSlots, LIMITS.pageRows),
     };
     // No other feed needs the pages of a backlog.
     const { page, untilSeq } = await (first ? readPage(bus, source, range) : pages.read(range));
     if (untilSeq === seq) return false;
     const { left, missed } = first
-      ? takePage([first, ...later], page, untilSeq)
+      ? takePage([first, ...rest], page, untilSeq)
       : { left: [], missed: untilSeq - seq - page.length };
     const events = await select(source, page);
-    await put(source, missed, events);
-    const isRoutine = first === undefined && missed === 0 && events.length < room;
+    await enqueue(source, missed, events);
+    const isRoutine = first === undefined && missed === 0 && events.length < freeSlots;
     bookmark.move(source, {
       seq: untilSeq,
       atMs: page.at(-1)?.storedAtMs ?? ends.createdMs,
       stretches: left,
-      share: isRoutine ? shareOf(bytesOfPage(page), ends) : undefined,
+      share: isRoutine ? toCapacityShare(bytesOfPage(page), ends) : undefined,
       hasDelivered: events.length > 0,
     });
     return true;
@@ -120,7 +124,7 @@ export async function openFeed(
     signal.throwIfAborted();
     const ends = await bus.readStreamEnds(source);
     if (!looksReplaced(ends, progress, source)) return false;
-    if (isWanted(source)) await put(source, null, []);
+    if (isWanted(source)) await enqueue(source, null, []);
     bookmark.move(source, { seq: Math.max(0, ends.firstSeq - 1), atMs: ends.createdMs });
     return true;
   };
@@ -135,23 +139,27 @@ export async function openFeed(
       bookmark.move(source, { seq: lastSeq, atMs: createdMs });
       return true;
     }
-    const room = await inboxRoom.find(Math.min(lastSeq - position[source].seq, LIMITS.pageRows));
+    const freeSlots = await inboxCapacity.find(Math.min(lastSeq - position[source].seq, LIMITS.pageRows));
     // A lagging inbox must keep counting its events, or it would prevent other services' events from being removed.
     const hasCounted =
-      (room === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, scanned));
-    return room === 0 ? hasCounted : await copy(source, scanned, room);
+      (freeSlots === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, scanned));
+    return freeSlots === 0 ? hasCounted : await copy(source, scanned, freeSlots);
   };
   return {
-    notice(source, run) {
+    notice(source, summary) {
       const ends = scan.scanned(source)?.ends;
       if (signal.aborted || ends === undefined) return false;
       // The stream may have shrunk, which makes the unstored part a larger share of it.
-      if (run === undefined) bookmark.hurry();
-      if (run === undefined || looksReplaced(ends, progress, source)) return true;
+      if (summary === undefined) bookmark.hurry();
+      if (summary === undefined || looksReplaced(ends, progress, source)) return true;
       // A feed with a backlog polls, unless it was waiting for the scan to reach it.
-      if (backlog[source]?.length) return position[source].seq >= run.afterSeq;
-      if (position[source].seq !== run.afterSeq || run.subjects.some(matches)) return true;
-      bookmark.move(source, { seq: run.untilSeq, atMs: run.atMs, share: shareOf(run.bytes, ends) });
+      if (backlog[source]?.length) return position[source].seq >= summary.afterSeq;
+      if (position[source].seq !== summary.afterSeq || summary.subjects.some(matches)) return true;
+      bookmark.move(source, {
+        seq: summary.untilSeq,
+        atMs: summary.atMs,
+        share: toCapacityShare(summary.bytes, ends),
+      });
       return bookmark.isFarAhead();
     },
     async fill() {
@@ -169,12 +177,12 @@ export async function openFeed(
   };
 }
 
-function shareOf(bytes: number, { maxBytes }: StreamSize): number {
+function toCapacityShare(bytes: number, { maxBytes }: StreamSize): number {
   return maxBytes > 0 ? bytes / maxBytes : 0;
 }
 
 /** @param missed the number of lost events of any type, or null if the whole stream was replaced */
-function gapEvent(id: string, stream: Source, missed: number | null) {
+function buildGapEvent(id: string, stream: Source, missed: number | null) {
   const event = {
     specversion: '1.0',
     id,

@@ -8,18 +8,21 @@ export function groupOf(service: string): number {
   return hash('sha256', service, 'buffer').readUInt8() % GROUPS.length;
 }
 
-export function leaseOfGroup(delivery: LeaseTerms, group: number): LeaseTerms {
-  return { ...delivery, name: `${delivery.name}-${group}` };
+export function leaseOfGroup(deliveryLease: LeaseTerms, group: number): LeaseTerms {
+  return { ...deliveryLease, name: `${deliveryLease.name}-${group}` };
 }
 
 /**
  * Up to 0.5.0, the holder of the delivery lease serves every subscriber. Later releases keep such a process out by
  * holding that lease together, under one name. None of them releases it, because the others may still be delivering.
  */
-export function shareLease(delivery: LeaseTerms): LeaseTerms {
+export function shareLease(deliveryLease: LeaseTerms): LeaseTerms {
   return {
-    ...delivery,
+    ...deliveryLease,
     holder: 'delivery-groups',
-    store: { acquireLease: (...terms) => delivery.store.acquireLease(...terms), async releaseLease() {} },
+    store: {
+      acquireLease: (...terms) => deliveryLease.store.acquireLease(...terms),
+      async releaseLease() {},
+    },
   };
 }

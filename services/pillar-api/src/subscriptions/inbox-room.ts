@@ -3,7 +3,7 @@ import { LIMITS } from '@colonnade/contracts';
 
 export type Fill = Awaited<ReturnType<Inbox['readFill']>>;
 
-type InboxRoom = {
+type InboxCapacity = {
   /**
    * Returns a number of events that certainly fit. It is exact if it is less than `needed`.
    * @throws Error if the inbox was replaced
@@ -21,22 +21,22 @@ export function roomIn({ events, dead, bytes }: Fill, inboxEvents: number): numb
 
 /** @throws Error if the inbox was replaced since `before` */
 export async function rereadFill(inbox: Inbox, before: Fill): Promise<Fill> {
-  const fill = await inbox.readFill();
-  if (fill.incarnation !== before.incarnation) throw new Error('the inbox was lost');
-  return fill;
+  const usage = await inbox.readFill();
+  if (usage.incarnation !== before.incarnation) throw new Error('the inbox was lost');
+  return usage;
 }
 
 /** Only its feed fills an inbox, so the feed can keep count, and ask the exchange only when room seems short. */
-export function trackRoom(inbox: Inbox, first: Fill, inboxEvents: number): InboxRoom {
-  let fill = { ...first };
+export function trackRoom(inbox: Inbox, initialUsage: Fill, inboxEvents: number): InboxCapacity {
+  let usage = { ...initialUsage };
   return {
     async find(needed) {
-      if (roomIn(fill, inboxEvents) < needed) fill = await rereadFill(inbox, first);
-      return roomIn(fill, inboxEvents);
+      if (roomIn(usage, inboxEvents) < needed) usage = await rereadFill(inbox, initialUsage);
+      return roomIn(usage, inboxEvents);
     },
     use(events) {
-      fill.events += events.length;
-      for (const { payload } of events) fill.bytes += Buffer.byteLength(payload) + OVERHEAD_BYTES;
+      usage.events += events.length;
+      for (const { payload } of events) usage.bytes += Buffer.byteLength(payload) + OVERHEAD_BYTES;
     },
   };
 }

@@ -8,7 +8,7 @@ import { createScan } from './scan.ts';
 import { createWorkers, type Workers } from './workers.ts';
 
 /** How often a process checks which groups it should serve. */
-const BALANCE_MS = 1000;
+const REBALANCE_INTERVAL_MS = 1000;
 
 export function reportDelivery(
   telemetry: DeliveryTelemetry,
@@ -22,35 +22,36 @@ export function reportDelivery(
 
 /** Delivers this process's share of the events until the signal aborts. */
 export async function deliverEvents(
-  parts: DeliveryParts,
+  deps: DeliveryParts,
   lease: LeaseTerms,
   signal: AbortSignal,
 ): Promise<void> {
-  const { exchange, telemetry } = parts;
+  const { exchange, telemetry } = deps;
   const whileConnected = { everyMs: 1000, when: () => exchange.isConnected(), ...reportDelivery(telemetry) };
-  const readRoster = watchRoster(parts.store);
-  const scan = createScan(parts.bus, async () => workers.match(await readRoster()));
+  const readRoster = watchRoster(deps.store);
+  const scan = createScan(deps.bus, async () => workers.match(await readRoster()));
   const workers: Workers = createWorkers((subscriber, checkLease) =>
     startJob({
       ...whileConnected,
-      run: (round) => serveSubscriber({ ...parts, scan }, subscriber, { ...round, checkLease }),
+      run: (round) => serveSubscriber({ ...deps, scan }, subscriber, { ...round, checkLease }),
       ...reportDelivery(telemetry, subscriber.service),
       flow: telemetry.flow('inbox', subscriber.service),
     }),
   );
   using deliverers = exchange.joinDeliverers();
   const holdGroup = (group: number): Job => {
-    const isOurs = () => exchange.isConnected() && deliverers.isOurTurn(group);
+    const isAssigned = () => exchange.isConnected() && deliverers.isOurTurn(group);
     return {
-      everyMs: BALANCE_MS,
-      when: isOurs,
+      everyMs: REBALANCE_INTERVAL_MS,
+      when: isAssigned,
       lease: leaseOfGroup(lease, group),
       async run(round) {
         // The subscriptions may have changed while the exchange was unreachable.
         workers.match(await readRoster());
         using _counted = telemetry.countGroup();
         await using _serving = workers.serve(group, round.checkLease);
-        while (isOurs() && !round.signal.aborted) await pause(BALANCE_MS, round.signal, { ref: false });
+        while (isAssigned() && !round.signal.aborted)
+          await pause(REBALANCE_INTERVAL_MS, round.signal, { ref: false });
       },
       ...reportDelivery(telemetry),
     };
@@ -59,11 +60,11 @@ export async function deliverEvents(
     {
       ...Object.fromEntries(GROUPS.map((group) => [`holdGroup${group}`, holdGroup(group)])),
       scanStreams: { ...reportDelivery(telemetry), everyMs: 100, backoff: { firstMs: 1000 }, run: scan.read },
-      matchWorkers: { ...whileConnected, run: () => matchWorkers(parts, workers, readRoster) },
+      matchWorkers: { ...whileConnected, run: () => reconcileWorkers(deps, workers, readRoster) },
       // One process is enough for this.
       disconnectRevoked: {
         ...whileConnected,
-        run: async () => (workers.serves(0) ? disconnectRevoked(parts, await readRoster()) : undefined),
+        run: async () => (workers.serves(0) ? disconnectRevoked(deps, await readRoster()) : undefined),
       },
     },
     telemetry,
@@ -72,7 +73,7 @@ export async function deliverEvents(
 }
 
 /** Follows the subscriptions while no events arrive, and deletes the inboxes of those that have ended. */
-async function matchWorkers(
+async function reconcileWorkers(
   { exchange }: DeliveryParts,
   workers: Workers,
   readRoster: () => Promise<Roster>,

@@ -13,9 +13,9 @@ export type SharedPages = {
   expire(firstSeq: number): void;
 };
 
-const KEEP_MS = 5000;
-const KEEP_BYTES = 16 * 2 ** 20;
-const PAGE_BYTES = 2 ** 20;
+const CACHE_TTL_MS = 5000;
+const MAX_CACHE_BYTES = 16 * 2 ** 20;
+const MAX_PAGE_BYTES = 2 ** 20;
 /** Roughly the memory that a message needs besides its payload. */
 const OVERHEAD_BYTES = 1024;
 
@@ -26,12 +26,12 @@ export async function readPage(
   { afterSeq, endSeq, limit }: PageRange,
 ): Promise<Page> {
   if (endSeq <= afterSeq) return { page: [], untilSeq: afterSeq };
-  const found = await bus.readStream(source, {
+  const messages = await bus.readStream(source, {
     from: { afterSeq },
     limit: Math.min(limit, endSeq - afterSeq),
   });
-  const page = found.filter(({ seq }) => seq <= endSeq);
-  const last = found.at(-1);
+  const page = messages.filter(({ seq }) => seq <= endSeq);
+  const last = messages.at(-1);
   if (last !== undefined) return { page, untilSeq: Math.min(last.seq, endSeq) };
   // A lagging cluster member also returns nothing. Only the leader knows whether the events are really gone.
   const { firstSeq } = await bus.readStreamEnds(source);
@@ -40,53 +40,53 @@ export async function readPage(
 
 /** Lets feeds share the scan's reads, and each other's when they catch up together after a takeover. */
 export function sharePages(bus: PageBus, source: Source): SharedPages {
-  const kept = new Map<number, { message: StoredMessage; atMs: number }>();
-  const reading = new Map<PageRange, Promise<Page>>();
-  let keptBytes = 0;
+  const cache = new Map<number, { message: StoredMessage; atMs: number }>();
+  const pendingReads = new Map<PageRange, Promise<Page>>();
+  let cachedBytes = 0;
   let removedUntil = 0;
 
-  const dropOld = (): void => {
-    const oldMs = performance.now() - KEEP_MS;
-    for (const [seq, { message, atMs }] of kept) {
-      if (atMs > oldMs && keptBytes <= KEEP_BYTES) return;
-      kept.delete(seq);
-      keptBytes -= message.payload.length + OVERHEAD_BYTES;
+  const evictOld = (): void => {
+    const cutoffMs = performance.now() - CACHE_TTL_MS;
+    for (const [seq, { message, atMs }] of cache) {
+      if (atMs > cutoffMs && cachedBytes <= MAX_CACHE_BYTES) return;
+      cache.delete(seq);
+      cachedBytes -= message.payload.length + OVERHEAD_BYTES;
     }
   };
-  const recall = ({ afterSeq, endSeq, limit }: PageRange): Page | undefined => {
+  const getCachedPage = ({ afterSeq, endSeq, limit }: PageRange): Page | undefined => {
     if (afterSeq < removedUntil) return undefined;
     const page: StoredMessage[] = [];
-    for (let bytes = 0; bytes < PAGE_BYTES && page.length < Math.min(limit, endSeq - afterSeq); ) {
-      const message = kept.get(afterSeq + page.length + 1)?.message;
+    for (let bytes = 0; bytes < MAX_PAGE_BYTES && page.length < Math.min(limit, endSeq - afterSeq); ) {
+      const message = cache.get(afterSeq + page.length + 1)?.message;
       if (message === undefined) break;
       page.push(message);
       bytes += message.payload.length;
     }
     return page.length === 0 ? undefined : { page, untilSeq: afterSeq + page.length };
   };
-  const fetch = async (range: PageRange): Promise<Page> => {
-    const found = await readPage(bus, source, range).finally(() => reading.delete(range));
+  const fetchPage = async (range: PageRange): Promise<Page> => {
+    const result = await readPage(bus, source, range).finally(() => pendingReads.delete(range));
     const atMs = performance.now();
-    for (const message of found.page.filter(({ seq }) => !kept.has(seq))) {
-      kept.set(message.seq, { message, atMs });
-      keptBytes += message.payload.length + OVERHEAD_BYTES;
+    for (const message of result.page.filter(({ seq }) => !cache.has(seq))) {
+      cache.set(message.seq, { message, atMs });
+      cachedBytes += message.payload.length + OVERHEAD_BYTES;
     }
-    dropOld();
-    return found;
+    evictOld();
+    return result;
   };
   return {
     expire(firstSeq) {
       removedUntil = firstSeq - 1;
-      dropOld();
+      evictOld();
     },
     async read(range) {
-      const next = range.afterSeq + 1;
-      const [, pending] = [...reading].find(([other]) => covers(other, next)) ?? [];
-      if (pending !== undefined && !kept.has(next)) await pending;
-      const known = recall(range);
-      if (known !== undefined) return known;
-      const fetching = fetch(range);
-      reading.set(range, fetching);
+      const nextSeq = range.afterSeq + 1;
+      const [, pending] = [...pendingReads].find(([other]) => covers(other, nextSeq)) ?? [];
+      if (pending !== undefined && !cache.has(nextSeq)) await pending;
+      const cachedPage = getCachedPage(range);
+      if (cachedPage !== undefined) return cachedPage;
+      const fetching = fetchPage(range);
+      pendingReads.set(range, fetching);
       return await fetching;
     },
   };

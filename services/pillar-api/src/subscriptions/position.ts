@@ -41,8 +41,8 @@ export function parseProgress(
   { start }: Subscriber,
   incarnation: string | undefined,
 ): Progress {
-  const kept = JSON.parse(text ?? '{}');
-  const { position, backlog = {} } = kept.incarnation === incarnation ? kept : { position: {} };
+  const saved = JSON.parse(text ?? '{}');
+  const { position, backlog = {} } = saved.incarnation === incarnation ? saved : { position: {} };
   return { position: { ...start, ...position }, backlog };
 }
 
@@ -65,19 +65,19 @@ export function looksReplaced(
  * @param range the range that the page covers. The page has fewer events if some were removed
  */
 export function countPage(
-  stretches: readonly Stretch[],
+  ranges: readonly Stretch[],
   patterns: readonly string[],
   page: readonly StoredMessage[],
   { afterSeq, untilSeq }: { afterSeq: number; untilSeq: number },
 ): Stretch[] {
-  const wanted = page.filter((one) => mayWant(patterns, one));
-  const owed = wanted.length + (untilSeq - afterSeq - page.length);
-  const sinceMs = wanted[0]?.storedAtMs ?? Date.now();
-  const last = stretches.at(-1);
+  const matchingMessages = page.filter((message) => mayWant(patterns, message));
+  const owed = matchingMessages.length + (untilSeq - afterSeq - page.length);
+  const sinceMs = matchingMessages[0]?.storedAtMs ?? Date.now();
+  const last = ranges.at(-1);
   if (last === undefined && owed === 0) return [];
   if (last === undefined || last.isBegun || String(last.patterns) !== String(patterns))
-    return [...stretches, { untilSeq, patterns, owed, sinceMs }];
-  return stretches.with(-1, {
+    return [...ranges, { untilSeq, patterns, owed, sinceMs }];
+  return ranges.with(-1, {
     ...last,
     untilSeq,
     owed: last.owed + owed,
@@ -90,12 +90,12 @@ export function countPage(
  * @returns the remaining stretches, and the number of events that turned out to be lost
  */
 export function takePage(
-  [first, ...later]: readonly [Stretch, ...Stretch[]],
+  [first, ...rest]: readonly [Stretch, ...Stretch[]],
   page: readonly StoredMessage[],
   untilSeq: number,
 ): { left: Stretch[]; missed: number } {
-  const owed = Math.max(0, first.owed - page.filter((one) => mayWant(first.patterns, one)).length);
-  if (untilSeq >= first.untilSeq) return { left: later, missed: owed };
+  const owed = Math.max(0, first.owed - page.filter((message) => mayWant(first.patterns, message)).length);
+  if (untilSeq >= first.untilSeq) return { left: rest, missed: owed };
   const sinceMs = page.at(-1)?.storedAtMs ?? first.sinceMs;
-  return { left: [{ ...first, owed, sinceMs, isBegun: true }, ...later], missed: 0 };
+  return { left: [{ ...first, owed, sinceMs, isBegun: true }, ...rest], missed: 0 };
 }

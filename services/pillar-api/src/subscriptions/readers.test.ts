@@ -4,18 +4,26 @@ import type { Exchange, StreamEnds } from '@colonnade/bus';
 import type { EstateStore } from '@colonnade/estate-store';
 import { readInboxReaders } from './readers.ts';
 
-const at = (seq: number) => ({ EVENTS: { seq: 0, atMs: 0 }, EVENTS_EXTERNAL: { seq, atMs: 0 } });
-const subscription = JSON.stringify({ id: 'now', wants: { events: ['shop:order.*'] }, start: at(5) });
+const buildPosition = (seq: number) => ({ EVENTS: { seq: 0, atMs: 0 }, EVENTS_EXTERNAL: { seq, atMs: 0 } });
+const subscription = JSON.stringify({
+  id: 'now',
+  wants: { events: ['shop:order.*'] },
+  start: buildPosition(5),
+});
 const store = {
   listServices: async () => ({ rows: [{ id: 'billing', subscription }] }),
 } as unknown as EstateStore;
-const stretch = { untilSeq: 90, patterns: ['mill:*'], owed: 1, sinceMs: 0 };
-const kept = { incarnation: 'one', position: at(20), backlog: { EVENTS_EXTERNAL: [stretch] } };
+const backlogRange = { untilSeq: 90, patterns: ['mill:*'], owed: 1, sinceMs: 0 };
+const storedProgress = {
+  incarnation: 'one',
+  position: buildPosition(20),
+  backlog: { EVENTS_EXTERNAL: [backlogRange] },
+};
 
 /** Returns the position up to which the events of shop, mill and bank have been handled. */
-async function handled(readFill: (() => Promise<object>) | undefined, createdMs = 0) {
+async function readHandledSeqs(readFill: (() => Promise<object>) | undefined, createdMs = 0) {
   const exchange = readFill && {
-    inboxOf: () => ({ readFill, readPosition: async () => JSON.stringify(kept) }),
+    inboxOf: () => ({ readFill, readPosition: async () => JSON.stringify(storedProgress) }),
   };
   const [reader] = await readInboxReaders(
     store,
@@ -26,7 +34,10 @@ async function handled(readFill: (() => Promise<object>) | undefined, createdMs 
 }
 
 test('a full inbox holds back only the events of services that it subscribes to or has counted', async () => {
-  assert.deepEqual(await handled(async () => ({ subscription: 'now', incarnation: 'one' })), [20, 20, 90]);
+  assert.deepEqual(
+    await readHandledSeqs(async () => ({ subscription: 'now', incarnation: 'one' })),
+    [20, 20, 90],
+  );
 });
 
 test('a missing, new, outdated or unreachable inbox holds back all events since its subscription began', async () => {
@@ -36,7 +47,7 @@ test('a missing, new, outdated or unreachable inbox holds back all events since 
     async () => ({ subscription: 'now', incarnation: 'two' }),
     async () => ({ subscription: 'earlier', incarnation: 'one' }),
   ])
-    assert.deepEqual(await handled(readFill), [5, 5, 5]);
+    assert.deepEqual(await readHandledSeqs(readFill), [5, 5, 5]);
 });
 
 test('without an exchange, no subscriber is blamed', async () => {
@@ -46,7 +57,7 @@ test('without an exchange, no subscriber is blamed', async () => {
 
 test('a position in an earlier stream frees no events in the current one', async () => {
   assert.deepEqual(
-    await handled(async () => ({ subscription: 'now', incarnation: 'one' }), 60_000),
+    await readHandledSeqs(async () => ({ subscription: 'now', incarnation: 'one' }), 60_000),
     [0, 0, 0],
   );
 });

@@ -5,7 +5,7 @@ import type { Reader } from '../service-events/trim.ts';
 import { lookedUntil, looksReplaced, type Progress, readProgress } from './position.ts';
 import { readSubscribers, type Subscriber } from './subscriber.ts';
 
-const UNASKED = 'the exchange does not say which events its subscribers have taken';
+const UNKNOWN_PROGRESS_REASON = 'the exchange does not say which events its subscribers have taken';
 
 /**
  * Reads each subscriber's position in the service event stream. A subscriber whose inbox is missing or unreachable
@@ -18,16 +18,18 @@ export async function readInboxReaders(
   exchange: Exchange | undefined,
   ends: StreamEnds,
 ): Promise<Reader[]> {
-  const found = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
-    const fromStart = readerOf(subscriber, { position: subscriber.start, backlog: {} }, ends);
+  const readers = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
+    const fromStart = toEventReader(subscriber, { position: subscriber.start, backlog: {} }, ends);
     try {
       const progress = exchange && (await findProgress(exchange, subscriber));
-      return progress ? readerOf(subscriber, progress, ends) : { ...fromStart, why: UNASKED };
-    } catch (thrown) {
-      return { ...fromStart, why: `${UNASKED} (${(thrown as Error).message})` };
+      return progress
+        ? toEventReader(subscriber, progress, ends)
+        : { ...fromStart, why: UNKNOWN_PROGRESS_REASON };
+    } catch (error) {
+      return { ...fromStart, why: `${UNKNOWN_PROGRESS_REASON} (${(error as Error).message})` };
     }
   });
-  return await Promise.all(found);
+  return await Promise.all(readers);
 }
 
 async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise<Progress | undefined> {
@@ -40,14 +42,14 @@ async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise
  * Converts an inbox's progress to a `Reader`. In the range that a full inbox has counted, it needs only the events of
  * the services it subscribes to.
  */
-function readerOf(
+function toEventReader(
   { service: name, wants }: Pick<Subscriber, 'service' | 'wants'>,
   progress: Progress,
   { createdMs }: Pick<StreamEnds, 'createdMs'>,
 ): Reader {
   // The inbox may have moved past `lastSeq` since it was read, so only the creation time can reveal a replaced stream.
   const isReplaced = looksReplaced({ createdMs, lastSeq: Number.POSITIVE_INFINITY }, progress, SOURCE);
-  const patterns = [wants.events, ...(progress.backlog[SOURCE] ?? []).map((one) => one.patterns)].flat();
+  const patterns = [wants.events, ...(progress.backlog[SOURCE] ?? []).map((range) => range.patterns)].flat();
   return {
     why: `the subscriber ${name} has not taken its events yet (if it is gone: "colonnade subscription delete ${name}")`,
     handledUntil(service) {
@@ -59,5 +61,5 @@ function readerOf(
 }
 
 export function namesService(patterns: readonly string[], service: string): boolean {
-  return patterns.some((one) => one.startsWith(`${service}:`) || one.startsWith('*:'));
+  return patterns.some((pattern) => pattern.startsWith(`${service}:`) || pattern.startsWith('*:'));
 }

@@ -10,19 +10,22 @@ export type Roster = ReadonlyMap<string, { subscription?: string; enrolmentIds: 
  * same object for as long as the estate's clock has not moved.
  */
 export function watchRoster(store: RosterStore): () => Promise<Roster> {
-  let known: { at: string; roster: Roster } | undefined;
-  let last: Promise<unknown> = Promise.resolve();
+  let cached: { at: string; roster: Roster } | undefined;
+  let lastRead: Promise<unknown> = Promise.resolve();
   const read = async (): Promise<Roster> => {
     const { clock } = await readChanges(store, undefined);
-    const at = `${clock.incarnation} ${clock.tick}`;
-    if (known?.at !== at)
-      known = { at, roster: new Map((await readServices(store)).map((one) => [one.id, one])) };
-    return known.roster;
+    const version = `${clock.incarnation} ${clock.tick}`;
+    if (cached?.at !== version)
+      cached = {
+        at: version,
+        roster: new Map((await readServices(store)).map((service) => [service.id, service])),
+      };
+    return cached.roster;
   };
   return () => {
     // Take turns, so that an older result never follows a newer one.
-    const reading = last.then(read, read);
-    last = reading;
+    const reading = lastRead.then(read, read);
+    lastRead = reading;
     return reading;
   };
 }

@@ -7,38 +7,40 @@ import { type RosterStore, watchRoster } from './roster.ts';
 import { createScan } from './scan.ts';
 
 /** A service event stream with these sequence numbers, which notes each read in `log`. */
-function busOf(seqs: number[], log: string[]): PageBus {
+function createFakeBus(seqs: number[], log: string[]): PageBus {
   const size = { firstSeq: 1, messages: 0, createdMs: 1, maxAgeMs: 0, bytes: 0, maxBytes: 0 };
   return {
     readStreamEnds: async (name) => ({ ...size, lastSeq: name === SOURCE ? (seqs.at(-1) ?? 0) : 0 }),
     async readStream(_, { from, limit }) {
       log.push('read');
-      const found = seqs.filter((seq) => 'afterSeq' in from && seq > from.afterSeq).slice(0, limit);
-      return found.map((seq) => ({ seq, subject: 'note', storedAtMs: 1, payload: new Uint8Array() }));
+      const pageSeqs = seqs.filter((seq) => 'afterSeq' in from && seq > from.afterSeq).slice(0, limit);
+      return pageSeqs.map((seq) => ({ seq, subject: 'note', storedAtMs: 1, payload: new Uint8Array() }));
     },
   };
 }
 
 test('subscriptions are checked between reading a page and handing it on, and a hole or a new stream wakes all', async () => {
   const [seqs, log]: [number[], string[]] = [[1], []];
-  const scan = createScan(busOf(seqs, log), async () => void log.push('check'));
-  using _listening = scan.listen((_, run) => log.push(run ? `${run.afterSeq}-${run.untilSeq}` : 'all'));
-  const round = async (...now: number[]) => {
-    seqs.splice(0, seqs.length, ...now);
+  const scan = createScan(createFakeBus(seqs, log), async () => void log.push('check'));
+  using _listening = scan.listen((_, summary) =>
+    log.push(summary ? `${summary.afterSeq}-${summary.untilSeq}` : 'all'),
+  );
+  const runRound = async (...currentSeqs: number[]) => {
+    seqs.splice(0, seqs.length, ...currentSeqs);
     await scan.read();
     return log.splice(0);
   };
-  await round(1);
-  assert.deepEqual(await round(1), []);
-  assert.deepEqual(await round(1, 2, 3), ['read', 'check', '1-3']);
-  assert.deepEqual(await round(1, 2, 3, 5), ['read', 'check', 'all']);
-  assert.deepEqual(await round(1), ['check', 'all']);
+  await runRound(1);
+  assert.deepEqual(await runRound(1), []);
+  assert.deepEqual(await runRound(1, 2, 3), ['read', 'check', '1-3']);
+  assert.deepEqual(await runRound(1, 2, 3, 5), ['read', 'check', 'all']);
+  assert.deepEqual(await runRound(1), ['check', 'all']);
 });
 
 test('feeds that catch up together from different positions share their reads', async () => {
   const log: string[] = [];
-  const seqs = Array.from({ length: 3000 }, (_, at) => at + 1);
-  const pages = sharePages(busOf(seqs, log), SOURCE);
+  const seqs = Array.from({ length: 3000 }, (_, index) => index + 1);
+  const pages = sharePages(createFakeBus(seqs, log), SOURCE);
   const catchUp = async (start: number) => {
     let count = 0;
     for (let afterSeq = start; afterSeq < seqs.length; ) {
@@ -47,7 +49,7 @@ test('feeds that catch up together from different positions share their reads', 
     }
     assert.equal(count, seqs.length - start);
   };
-  await Promise.all(Array.from({ length: 100 }, (_, at) => catchUp((at * 1237) % seqs.length)));
+  await Promise.all(Array.from({ length: 100 }, (_, index) => catchUp((index * 1237) % seqs.length)));
   assert.ok(log.length <= 20, `${log.length} reads`);
 });
 

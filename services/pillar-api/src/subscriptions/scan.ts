@@ -12,14 +12,14 @@ export type Scanned = { ends: StreamSize; pages: SharedPages };
 export type Run = { afterSeq: number; untilSeq: number; atMs: number; bytes: number; subjects: string[] };
 
 /** Gets no run if something happened that every feed must look at, such as a hole or a replaced stream. */
-type Listener = (source: Source, run: Run | undefined) => void;
-type Step = Scanned & { source: Source; run?: Run | undefined; hasMore?: boolean };
+type Listener = (source: Source, summary: Run | undefined) => void;
+type ScanStep = Scanned & { source: Source; run?: Run | undefined; hasMore?: boolean };
 
 export type Scan = {
   /** Runs one round of the job, which reads a page of each stream. */
   read(): Promise<NextRound>;
   scanned(source: Source): Scanned | undefined;
-  listen(hear: Listener): Disposable;
+  listen(listener: Listener): Disposable;
 };
 
 /** The pause while events keep coming. A shorter one would deliver sooner, but in more and smaller pages. */
@@ -35,21 +35,21 @@ export function createScan(bus: PageBus, stopOutdated: () => Promise<void>): Sca
   return {
     async read() {
       if (listeners.size === 0) return streams.clear();
-      const found = await Promise.all(SOURCES.map((source) => readStep(bus, source, streams.get(source))));
-      const steps = found.filter((step) => step !== undefined);
+      const results = await Promise.all(SOURCES.map((source) => readStep(bus, source, streams.get(source))));
+      const steps = results.filter((step) => step !== undefined);
       if (steps.length === 0) return;
       // Check after reading, so that an event published after a subscription changed is filtered by the new one.
       await stopOutdated();
-      for (const { source, ends, pages, run } of steps) {
+      for (const { source, ends, pages, run: summary } of steps) {
         streams.set(source, { ends, pages });
-        for (const hear of listeners) hear(source, run);
+        for (const listener of listeners) listener(source, summary);
       }
       return steps.some(({ hasMore }) => hasMore) ? 'more' : { pauseMs: BUSY_PAUSE_MS };
     },
     scanned: (source) => streams.get(source),
-    listen(hear) {
-      listeners.add(hear);
-      return { [Symbol.dispose]: () => void listeners.delete(hear) };
+    listen(listener) {
+      listeners.add(listener);
+      return { [Symbol.dispose]: () => void listeners.delete(listener) };
     },
   };
 }
@@ -59,26 +59,34 @@ async function readStep(
   bus: PageBus,
   source: Source,
   before: Scanned | undefined,
-): Promise<Step | undefined> {
+): Promise<ScanStep | undefined> {
   const ends = await bus.readStreamEnds(source);
-  if (before === undefined || !continues(before.ends, ends))
+  if (before === undefined || !isContinuation(before.ends, ends))
     return { source, ends, pages: sharePages(bus, source) };
   const { pages } = before;
   pages.expire(ends.firstSeq);
   const afterSeq = before.ends.lastSeq;
   const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
   if (untilSeq === afterSeq) return undefined;
-  const run = runOf(page, afterSeq, untilSeq);
-  return { source, ends: { ...ends, lastSeq: untilSeq }, pages, run, hasMore: untilSeq < ends.lastSeq };
+  const summary = summarizePage(page, afterSeq, untilSeq);
+  return {
+    source,
+    ends: { ...ends, lastSeq: untilSeq },
+    pages,
+    run: summary,
+    hasMore: untilSeq < ends.lastSeq,
+  };
 }
 
-function continues(before: StreamSize, now: StreamSize): boolean {
+function isContinuation(previous: StreamSize, current: StreamSize): boolean {
   return (
-    now.createdMs === before.createdMs && now.maxBytes === before.maxBytes && now.lastSeq >= before.lastSeq
+    current.createdMs === previous.createdMs &&
+    current.maxBytes === previous.maxBytes &&
+    current.lastSeq >= previous.lastSeq
   );
 }
 
-function runOf(page: readonly StoredMessage[], afterSeq: number, untilSeq: number): Run | undefined {
+function summarizePage(page: readonly StoredMessage[], afterSeq: number, untilSeq: number): Run | undefined {
   const last = page.at(-1);
   if (last === undefined || page.length < untilSeq - afterSeq) return undefined;
   const subjects = [...new Set(page.map(({ subject }) => subject))];

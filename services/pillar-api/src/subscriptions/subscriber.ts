@@ -27,14 +27,18 @@ export function subscriberOf({
 export async function subscriptionText(
   bus: Pick<Bus, 'readStreamEnds'>,
   wants: Subscription,
-  before?: Subscriber,
+  previous?: Subscriber,
 ): Promise<string> {
-  if (before !== undefined) return JSON.stringify({ id: before.id, wants, start: before.start });
-  const ends = SOURCES.map(async (source) => {
+  if (previous !== undefined) return JSON.stringify({ id: previous.id, wants, start: previous.start });
+  const startEntries = SOURCES.map(async (source) => {
     const { lastSeq: seq, createdMs: atMs } = await bus.readStreamEnds(source);
     return [source, { seq, atMs }];
   });
-  return JSON.stringify({ id: randomUUID(), wants, start: Object.fromEntries(await Promise.all(ends)) });
+  return JSON.stringify({
+    id: randomUUID(),
+    wants,
+    start: Object.fromEntries(await Promise.all(startEntries)),
+  });
 }
 
 /**
@@ -44,18 +48,18 @@ export async function subscriptionText(
 export async function readSubscribers(
   store: Pick<EstateStore, 'listServices'>,
 ): Promise<Map<string, Subscriber>> {
-  const subscribers = (await readServices(store)).flatMap((one) => subscriberOf(one) ?? []);
-  return new Map(subscribers.map((one) => [one.service, one]));
+  const subscribers = (await readServices(store)).flatMap((service) => subscriberOf(service) ?? []);
+  return new Map(subscribers.map((subscriber) => [subscriber.service, subscriber]));
 }
 
 /** @throws ColonnadeError `unavailable` */
 export async function readServices(store: Pick<EstateStore, 'listServices'>): Promise<ServiceRecord[]> {
-  const found: ServiceRecord[] = [];
+  const services: ServiceRecord[] = [];
   let after: string | undefined;
   do {
     const { rows, next } = await store.listServices({ after, limit: LIMITS.pageRows });
-    found.push(...rows);
+    services.push(...rows);
     after = next;
   } while (after !== undefined);
-  return found;
+  return services;
 }

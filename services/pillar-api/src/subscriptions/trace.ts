@@ -4,7 +4,7 @@ import { type EntryOptions, inSpan, isTracing, startEntrySpan } from '@colonnade
 import { jsonOfParts, orderedText, partsOfJson, type ValueObject } from '@colonnade/value';
 import { eventAttributes } from '../service-events/trace.ts';
 
-type Sent = { payload: string | Uint8Array; attempt?: number };
+type OutgoingEvent = { payload: string | Uint8Array; attempt?: number };
 
 /**
  * Writes an event as its subscribers get it. Most events are stored with their trace only in a header, because
@@ -20,36 +20,39 @@ export function tracedText(event: ValueObject, { headers }: Pick<StoredMessage, 
 /** Records one write to an inbox in the trace of each of its events. */
 export async function traceEnqueue(
   subscriber: string,
-  events: readonly Sent[],
+  events: readonly OutgoingEvent[],
   put: () => Promise<void>,
 ): Promise<void> {
   if (!isTracing()) return await put();
-  const spans = events.map((event) => startEntrySpan(...spanOf('enqueue', 'producer', subscriber, event)));
+  const spans = events.map((event) =>
+    startEntrySpan(...buildSpanArgs('enqueue', 'producer', subscriber, event)),
+  );
   try {
     await put();
     for (const span of spans) span?.end();
-  } catch (thrown) {
-    for (const span of spans) span?.end(toColonnadeError(thrown).code);
-    throw thrown;
+  } catch (error) {
+    for (const span of spans) span?.end(toColonnadeError(error).code);
+    throw error;
   }
 }
 
 /** Records the attempts that a poll uses up, each in its event's trace. */
 export function tracePolled(subscriber: string, events: readonly InboxEvent[]): void {
   if (!isTracing()) return;
-  for (const event of events) startEntrySpan(...spanOf('deliver', 'producer', subscriber, event))?.end();
+  for (const event of events)
+    startEntrySpan(...buildSpanArgs('deliver', 'producer', subscriber, event))?.end();
 }
 
 /** Runs one attempt to post an event to a webhook, in the event's trace. */
 export function inAttemptSpan<T>(subscriber: string, event: InboxEvent, post: () => Promise<T>): Promise<T> {
-  return isTracing() ? inSpan(...spanOf('deliver', 'client', subscriber, event), post) : post();
+  return isTracing() ? inSpan(...buildSpanArgs('deliver', 'client', subscriber, event), post) : post();
 }
 
-function spanOf(
+function buildSpanArgs(
   verb: string,
   kind: 'producer' | 'client',
   subscriber: string,
-  { payload, attempt }: Sent,
+  { payload, attempt }: OutgoingEvent,
 ): [name: string, options: EntryOptions] {
   const event = JSON.parse(Buffer.from(payload).toString());
   const attributes = {

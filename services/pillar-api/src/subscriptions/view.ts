@@ -16,27 +16,27 @@ export async function viewSubscription(
   inboxEvents: number,
 ) {
   const { wants } = subscriber;
-  const [fill, unacknowledged] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]);
+  const [usage, unacknowledged] = await Promise.all([inbox.readFill(), inbox.countUnacknowledged()]);
   return {
     ...wants,
-    waiting: Math.max(0, fill.events - unacknowledged),
+    waiting: Math.max(0, usage.events - unacknowledged),
     unacknowledged,
-    dead_letters: fill.dead,
-    is_full: roomIn(fill, inboxEvents) === 0,
-    ...(await viewBacklog(bus, await readProgress(inbox, subscriber, fill.incarnation))),
-    ...(wants.webhook !== undefined && viewWebhook(await readWebhookState(inbox, wants.webhook))),
+    dead_letters: usage.dead,
+    is_full: roomIn(usage, inboxEvents) === 0,
+    ...(await buildBacklogView(bus, await readProgress(inbox, subscriber, usage.incarnation))),
+    ...(wants.webhook !== undefined && toWebhookView(await readWebhookState(inbox, wants.webhook))),
   };
 }
 
-async function viewBacklog(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: Progress) {
+async function buildBacklogView(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: Progress) {
   let waiting = 0;
   const expiriesMs: number[] = [];
   for (const source of SOURCES) {
-    const stretches = (backlog[source] ?? []).filter(({ owed }) => owed > 0);
-    if (stretches[0] === undefined) continue;
-    for (const { owed } of stretches) waiting += owed;
+    const ranges = (backlog[source] ?? []).filter(({ owed }) => owed > 0);
+    if (ranges[0] === undefined) continue;
+    for (const { owed } of ranges) waiting += owed;
     const { maxAgeMs } = await bus.readStreamEnds(source);
-    if (maxAgeMs > 0) expiriesMs.push(stretches[0].sinceMs + maxAgeMs);
+    if (maxAgeMs > 0) expiriesMs.push(ranges[0].sinceMs + maxAgeMs);
   }
   return {
     waiting_in_streams: waiting,
@@ -44,12 +44,12 @@ async function viewBacklog(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: Progre
   };
 }
 
-function viewWebhook(state: WebhookState) {
-  const timeOf = (ms: number | undefined) => (ms === undefined ? undefined : viewTime(ms));
+function toWebhookView(state: WebhookState) {
+  const formatTime = (ms: number | undefined) => (ms === undefined ? undefined : viewTime(ms));
   return {
     last_error: state.error?.why,
-    last_error_at: timeOf(state.error?.atMs),
-    last_success_at: timeOf(state.successMs),
-    paused_until: isPaused(state) ? timeOf(state.pausedUntilMs) : undefined,
+    last_error_at: formatTime(state.error?.atMs),
+    last_success_at: formatTime(state.successMs),
+    paused_until: isPaused(state) ? formatTime(state.pausedUntilMs) : undefined,
   };
 }

@@ -3,7 +3,7 @@ import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
 import { typesOf } from '../service-events/own-types.ts';
 import { readServices } from './subscriber.ts';
 
-const NAMED_MOST = 20;
+const MAX_LISTED_NAMES = 20;
 
 /**
  * Warns about each pattern that matches no service's event types. This is not an error, because the service may be
@@ -15,22 +15,29 @@ export async function warnOfIdlePatterns(
   { events }: Subscription,
 ): Promise<{ warnings?: string[] }> {
   const services = await readServices(store);
-  const warnings = events.filter((one) => one.includes(':')).flatMap((one) => warningOf(one, services) ?? []);
+  const warnings = events
+    .filter((pattern) => pattern.includes(':'))
+    .flatMap((pattern) => findPatternWarning(pattern, services) ?? []);
   return warnings.length === 0 ? {} : { warnings };
 }
 
-function warningOf(pattern: string, services: readonly ServiceRecord[]): string | undefined {
+function findPatternWarning(pattern: string, services: readonly ServiceRecord[]): string | undefined {
   const [name] = pattern.split(':');
-  const named = services.filter(({ id }) => name === '*' || id === name);
-  const types = named.flatMap((one) => typesOf(one).map(({ type }) => ({ service: one.id, type })));
+  const matchingServices = services.filter(({ id }) => name === '*' || id === name);
+  const types = matchingServices.flatMap((service) =>
+    typesOf(service).map(({ type }) => ({ service: service.id, type })),
+  );
   if (types.some((type) => matchesEvent(pattern, type))) return undefined;
-  const known =
-    named.length === 0
-      ? `the services are: ${listOf(services.map(({ id }) => id))}`
-      : `the types are: ${listOf(types.map(({ service, type }) => `${service}:${type}`))}`;
-  return `no service can publish an event that matches ${pattern}; ${known}`;
+  const hint =
+    matchingServices.length === 0
+      ? `the services are: ${formatNames(services.map(({ id }) => id))}`
+      : `the types are: ${formatNames(types.map(({ service, type }) => `${service}:${type}`))}`;
+  return `no service can publish an event that matches ${pattern}; ${hint}`;
 }
 
-function listOf(names: readonly string[]): string {
-  return [...names.slice(0, NAMED_MOST), ...(names.length > NAMED_MOST ? ['…'] : [])].join(', ') || 'none';
+function formatNames(names: readonly string[]): string {
+  return (
+    [...names.slice(0, MAX_LISTED_NAMES), ...(names.length > MAX_LISTED_NAMES ? ['…'] : [])].join(', ') ||
+    'none'
+  );
 }

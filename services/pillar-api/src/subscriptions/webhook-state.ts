@@ -16,8 +16,8 @@ export type WebhookState = {
 
 /** State recorded for a different URL is ignored. */
 export async function readWebhookState(inbox: Inbox, url: string): Promise<WebhookState> {
-  const kept: Partial<WebhookState> = JSON.parse((await inbox.readWebhookState()) ?? '{}');
-  return kept.url === url ? { ...kept, url } : { url };
+  const storedState: Partial<WebhookState> = JSON.parse((await inbox.readWebhookState()) ?? '{}');
+  return storedState.url === url ? { ...storedState, url } : { url };
 }
 
 export function writeWebhookState(inbox: Inbox, state: WebhookState): Promise<void> {

@@ -5,7 +5,7 @@ import { pauseAskedBy } from './webhook.ts';
 
 test('Retry-After is read as seconds or as a date, up to a limit', () => {
   const nowMs = Date.UTC(2026, 0, 31, 12);
-  const asked = [
+  const retryAfterValues = [
     '45',
     'Sat, 31 Jan 2026 12:02:00 GMT',
     '9'.repeat(400),
@@ -14,7 +14,7 @@ test('Retry-After is read as seconds or as a date, up to a limit', () => {
     null,
   ];
   assert.deepEqual(
-    asked.map((text) => pauseAskedBy(429, text, nowMs)),
+    retryAfterValues.map((text) => pauseAskedBy(429, text, nowMs)),
     [45_000, 120_000, LIMITS.webhookPauseMs, 0, 0, 0],
   );
 });

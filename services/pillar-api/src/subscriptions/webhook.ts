@@ -4,26 +4,30 @@ import { ColonnadeError, clipText, eventMsgId, LIMITS, readTraceContext } from '
 import { annotateSpan, currentTrace } from '@colonnade/service-kit/spans';
 import type { Subscriber } from './subscriber.ts';
 
-const WHY_CHARACTERS = 300;
+const MAX_REASON_CHARS = 300;
 
 /**
  * Rejects a webhook unless the operator has allowed its origin.
  * @throws ColonnadeError `unprocessable`
  */
 export function checkWebhook(webhook: string, origins: readonly string[] = []): void {
-  const refuse = (why: string) =>
-    new ColonnadeError('unprocessable', `webhook: ${why}`, { field: 'webhook' });
+  const invalidWebhookError = (reason: string) =>
+    new ColonnadeError('unprocessable', `webhook: ${reason}`, { field: 'webhook' });
   const url = URL.parse(webhook);
   if (url === null || !['http:', 'https:'].includes(url.protocol))
-    throw refuse('must be an http or https URL');
+    throw invalidWebhookError('must be an http or https URL');
   if (url.username !== '' || url.password !== '')
-    throw refuse('must not contain a user name or password; have the receiver verify the signature instead');
+    throw invalidWebhookError(
+      'must not contain a user name or password; have the receiver verify the signature instead',
+    );
   if (!isAllowedOrigin(webhook, origins))
-    throw refuse("its origin is not allowed; add the scheme, host and port to pillar-api's WEBHOOK_ORIGINS");
+    throw invalidWebhookError(
+      "its origin is not allowed; add the scheme, host and port to pillar-api's WEBHOOK_ORIGINS",
+    );
 }
 
 export function isAllowedOrigin(webhook: string, origins: readonly string[] = []): boolean {
-  return origins.some((one) => new URL(one).origin === URL.parse(webhook)?.origin);
+  return origins.some((origin) => new URL(origin).origin === URL.parse(webhook)?.origin);
 }
 
 /** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
@@ -63,26 +67,26 @@ export async function postEvent(
     'webhook-timestamp': timestamp,
     'webhook-signature': `v1,${createHmac('sha256', secret).update(`${id}.${timestamp}.${body}`).digest('base64')}`,
   };
-  const late = AbortSignal.timeout(LIMITS.webhookAnswerMs);
+  const timeoutSignal = AbortSignal.timeout(LIMITS.webhookAnswerMs);
   try {
-    const answer = await fetch(url, {
+    const response = await fetch(url, {
       method: 'POST',
       headers,
       body,
       redirect: 'manual',
-      signal: AbortSignal.any([signal, late]),
+      signal: AbortSignal.any([signal, timeoutSignal]),
     });
-    annotateSpan(answer.ok ? undefined : String(answer.status), {
-      'http.response.status_code': answer.status,
+    annotateSpan(response.ok ? undefined : String(response.status), {
+      'http.response.status_code': response.status,
     });
-    await answer.body?.cancel();
-    const pauseMs = pauseAskedBy(answer.status, answer.headers.get('retry-after'), Date.now());
-    return answer.ok ? undefined : { why: `HTTP ${answer.status}`, pauseMs };
-  } catch (thrown) {
-    annotateSpan(late.aborted ? 'timeout' : 'unavailable');
-    const why = late.aborted
+    await response.body?.cancel();
+    const pauseMs = pauseAskedBy(response.status, response.headers.get('retry-after'), Date.now());
+    return response.ok ? undefined : { why: `HTTP ${response.status}`, pauseMs };
+  } catch (error) {
+    annotateSpan(timeoutSignal.aborted ? 'timeout' : 'unavailable');
+    const reason = timeoutSignal.aborted
       ? `no answer within ${LIMITS.webhookAnswerMs} ms`
-      : String((thrown as Error).cause ?? thrown);
-    return { why: clipText(why, WHY_CHARACTERS), pauseMs: 0 };
+      : String((error as Error).cause ?? error);
+    return { why: clipText(reason, MAX_REASON_CHARS), pauseMs: 0 };
   }
 }

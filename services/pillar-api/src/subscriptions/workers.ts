@@ -30,7 +30,7 @@ export function createWorkers(
     if (checkLease === undefined || subscriber === undefined) return;
     workers.set(id, { group, subscription: record?.subscription, job: start(subscriber, checkLease) });
   };
-  const retire = (service: string, worker: Worker): Promise<void> => {
+  const stopWorker = (service: string, worker: Worker): Promise<void> => {
     worker.stopping ??= worker.job.stop().then(() => {
       workers.delete(service);
       startIfMissing(service);
@@ -38,12 +38,12 @@ export function createWorkers(
     return worker.stopping;
   };
   return {
-    match(latest) {
-      if (latest === roster) return;
-      roster = latest;
+    match(latestRoster) {
+      if (latestRoster === roster) return;
+      roster = latestRoster;
       // A slow stop must not delay the other subscribers.
       for (const [service, worker] of workers)
-        if (roster.get(service)?.subscription !== worker.subscription) void retire(service, worker);
+        if (roster.get(service)?.subscription !== worker.subscription) void stopWorker(service, worker);
       for (const service of roster.keys()) startIfMissing(service);
     },
     serve(group, checkLease) {
@@ -53,7 +53,7 @@ export function createWorkers(
         async [Symbol.asyncDispose]() {
           groups.delete(group);
           const members = [...workers].filter(([, worker]) => worker.group === group);
-          await Promise.all(members.map((member) => retire(...member)));
+          await Promise.all(members.map((member) => stopWorker(...member)));
         },
       };
     },

@@ -40,34 +40,34 @@ type TaskDrafts = {
  */
 export async function draftTask(
   deps: CreateTaskDeps,
-  asked: CreateTaskRequest,
+  request: CreateTaskRequest,
   nowMs: number,
 ): Promise<TaskDrafts> {
-  const { body, principal } = asked;
+  const { body, principal } = request;
   const template = await deps.store.getTemplate(body.tpl_id);
   if (template === undefined) throw refuse('tpl_id', 'no such template', missing('template'));
   await requireOn(principal, 'estate:read', { tgtType: 'task_tpl', tgtId: template.id });
   const target = taskTarget(newTaskId(nowMs));
   await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
-  const values = [...body.pillars, ...(await takeDefaults(deps, asked, template))];
-  await checkValues(deps, asked, template, values);
-  const delivery = await permitDelivery(deps.kms, asked, template, target.tgtId);
+  const values = [...body.pillars, ...(await readRequestedDefaults(deps, request, template))];
+  await checkValues(deps, request, template, values);
+  const delivery = await permitDelivery(deps.kms, request, template, target.tgtId);
   const drafts: TaskDrafts = {
-    record: { ...draftOf(body, target.tgtId, nowMs), ...storeDelivery(delivery) },
+    record: { ...toTaskDraft(body, target.tgtId, nowMs), ...storeDelivery(delivery) },
     pillars: [],
     mutations: [],
   };
   drafts.mutations.push({ kind: 'task.create', record: drafts.record });
   for (const { name, value, is_secret: isSecret = false } of values) {
     const context = { ...target, name };
-    const kept = isSecret ? await sealForStore(deps.kms, asked, context, value) : value;
-    const record = { pid: randomUUID(), ...context, value: kept, isSecret };
+    const storedValue = isSecret ? await sealForStore(deps.kms, request, context, value) : value;
+    const record = { pid: randomUUID(), ...context, value: storedValue, isSecret };
     drafts.mutations.push({ kind: 'pillar.create', record });
     drafts.pillars.push({ pid: record.pid, name, is_secret: isSecret });
   }
   if (body.save_as_defaults !== true) return drafts;
   const change = { pillars: body.pillars, remove: [] };
-  drafts.mutations.push(...(await draftDefaults(deps, asked, template.id, change)));
+  drafts.mutations.push(...(await draftDefaults(deps, request, template.id, change)));
   return drafts;
 }
 
@@ -81,26 +81,26 @@ async function permitDelivery(
   template: TemplateRecord,
   task: string,
 ) {
-  const { file, ...form } = body.identity ?? readTemplateBlock(template.schema) ?? { file: false };
+  const { file, ...tokenOptions } = body.identity ?? readTemplateBlock(template.schema) ?? { file: false };
   if (!file) return undefined;
   try {
     requirePermission(principal.permissions, 'secret:reveal');
     await requireOn(principal, 'secret:reveal', { tgtType: 'task', tgtId: task });
-    return await kms.permitDelivery(principal, { task, template: template.id, ...form }, call);
+    return await kms.permitDelivery(principal, { task, template: template.id, ...tokenOptions }, call);
   } catch (cause) {
     if (!(cause instanceof ColonnadeError)) throw cause;
-    const why = `identity: the minions cannot get the task's token: ${cause.message}`;
-    throw new ColonnadeError(cause.code, why, { field: 'identity', cause });
+    const reason = `identity: the minions cannot get the task's token: ${cause.message}`;
+    throw new ColonnadeError(cause.code, reason, { field: 'identity', cause });
   }
 }
 
-function draftOf(body: TaskCreate, id: string, nowMs: number): TaskDraft {
+function toTaskDraft(body: TaskCreate, id: string, nowMs: number): TaskDraft {
   const { tpl_id: templateId, minions = [], collections = [], expires_in_s: expiresInS } = body;
   return {
     id,
     templateId,
     collections,
-    minions: minions.map((one) => ({ master: one.master, id: one.minion_id })),
+    minions: minions.map((minion) => ({ master: minion.master, id: minion.minion_id })),
     expiresAtMs: expiresInS === undefined ? undefined : nowMs + expiresInS * 1000,
   };
 }
@@ -114,29 +114,29 @@ function newTaskId(nowMs: number): string {
  * Reads the caller's saved defaults. Secrets are decrypted with the caller's grant, only to be encrypted again for the
  * task.
  */
-async function takeDefaults(
+async function readRequestedDefaults(
   deps: CreateTaskDeps,
-  asked: CreateTaskRequest,
+  request: CreateTaskRequest,
   template: TemplateRecord,
 ): Promise<NamedValue[]> {
-  const names = asked.body.from_defaults ?? [];
+  const names = request.body.from_defaults ?? [];
   if (names.length === 0) return [];
-  const saved = await readDefaults(deps.store, template.id, asked.principal.sub);
-  const taken: NamedValue[] = [];
-  for (const [at, name] of names.entries()) {
-    const pillar = saved.find((one) => one.name === name);
-    if (pillar === undefined) throw refuse(`from_defaults.${at}`, 'you have no such saved default');
-    await requireOn(asked.principal, 'estate:read', pillar);
+  const savedDefaults = await readDefaults(deps.store, template.id, request.principal.sub);
+  const values: NamedValue[] = [];
+  for (const [index, name] of names.entries()) {
+    const pillar = savedDefaults.find((candidate) => candidate.name === name);
+    if (pillar === undefined) throw refuse(`from_defaults.${index}`, 'you have no such saved default');
+    await requireOn(request.principal, 'estate:read', pillar);
     if (!pillar.isSecret) {
-      taken.push({ name, value: pillar.value });
+      values.push({ name, value: pillar.value });
       continue;
     }
-    requirePermission(asked.principal.permissions, 'secret:reveal');
-    await requireOn(asked.principal, 'secret:reveal', pillar);
-    const value = await openStored(deps.kms, asked, pillar);
-    taken.push({ name, value, is_secret: true });
+    requirePermission(request.principal.permissions, 'secret:reveal');
+    await requireOn(request.principal, 'secret:reveal', pillar);
+    const value = await openStored(deps.kms, request, pillar);
+    values.push({ name, value, is_secret: true });
   }
-  return taken;
+  return values;
 }
 
 async function checkValues(
@@ -154,24 +154,26 @@ async function checkValues(
     checkPlainValue(value);
     instance[name] = value;
   }
-  const faults = await deps.schemas.faultsOf(principal.rateKey, template.schema, instance);
-  if (faults.length === 0) return;
-  const secrets = new Set(values.filter((one) => one.is_secret === true).map(({ name }) => name));
-  const told = faults.map(({ path, message }) => describeSchemaError(path, message, secrets));
+  const violations = await deps.schemas.faultsOf(principal.rateKey, template.schema, instance);
+  if (violations.length === 0) return;
+  const secrets = new Set(
+    values.filter((namedValue) => namedValue.is_secret === true).map(({ name }) => name),
+  );
+  const descriptions = violations.map(({ path, message }) => describeSchemaError(path, message, secrets));
   throw refuse(
     'pillars',
-    `the values do not match the schema of the template: ${[...new Set(told)].join('; ')}${explainDefaults(template.schema, instance)}`,
+    `the values do not match the schema of the template: ${[...new Set(descriptions)].join('; ')}${explainDefaults(template.schema, instance)}`,
   );
 }
 
 /** JSON Schema treats `default` as a note for forms, which surprises people whose property is also required. */
-function explainDefaults(schema: Value, given: Readonly<Record<string, Value>>): string {
+function explainDefaults(schema: Value, instance: Readonly<Record<string, Value>>): string {
   if (!isMapping(schema)) return '';
   const { required, properties = null } = schema;
   if (!Array.isArray(required) || !isMapping(properties)) return '';
   const names = required.map(String).filter((name) => {
     const property = properties[name] ?? null;
-    return !Object.hasOwn(given, name) && isMapping(property) && 'default' in property;
+    return !Object.hasOwn(instance, name) && isMapping(property) && 'default' in property;
   });
   return names.length === 0
     ? ''

@@ -6,8 +6,8 @@ import type { Write } from '../estate/pipeline-types.ts';
 
 export async function readTaskPillars({ store }: Estate, id: string): Promise<PillarRecord[]> {
   const { tgtType, tgtId, pillarenv } = taskTarget(id);
-  const own = { tgtTypes: [tgtType], tgtId, pillarenv };
-  return await Array.fromAsync(everyRow((page) => store.listPillars(own, page)));
+  const filter = { tgtTypes: [tgtType], tgtId, pillarenv };
+  return await Array.fromAsync(everyRow((page) => store.listPillars(filter, page)));
 }
 
 /** Builds the change that deletes a task along with its pillars. */

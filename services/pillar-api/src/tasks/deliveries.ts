@@ -8,15 +8,15 @@ type Store = Pick<EstateStore, 'getTask' | 'listTasks' | 'getMinion' | 'listMini
 
 /** Lists the active tasks that deliver a token to this master's minions, along with those minions. */
 export async function listDeliveries(store: Store, master: string) {
-  const found = new Map<string, string[]>();
+  const minionsByTask = new Map<string, string[]>();
   // Read the states in this order, so that a task that starts running in between is not missed.
   for (const state of ['created', 'running'] as const) {
     for await (const task of everyRow((page) => store.listTasks({ state }, page))) {
-      const minions = await receiversOf(store, task, master);
-      if (minions.length > 0) found.set(task.id, minions);
+      const minions = await listRecipients(store, task, master);
+      if (minions.length > 0) minionsByTask.set(task.id, minions);
     }
   }
-  return [...found].map(([id, minions]) => ({ id, minions }));
+  return [...minionsByTask].map(([id, minions]) => ({ id, minions }));
 }
 
 /**
@@ -26,7 +26,7 @@ export async function listDeliveries(store: Store, master: string) {
 export async function findDelivery(store: Store, master: string, id: string) {
   const task = await store.getTask(id);
   const delivery = task && deliveryOf(task);
-  if (task && delivery && (await receiversOf(store, task, master)).length > 0) {
+  if (task && delivery && (await listRecipients(store, task, master)).length > 0) {
     return { task: id, template: task.templateId, ...delivery };
   }
   throw new ColonnadeError(
@@ -35,7 +35,7 @@ export async function findDelivery(store: Store, master: string, id: string) {
   );
 }
 
-async function receiversOf(store: Store, task: TaskRecord, master: string): Promise<string[]> {
+async function listRecipients(store: Store, task: TaskRecord, master: string): Promise<string[]> {
   if (task.delivery === undefined || !isLiveTask(task, Date.now())) return [];
   const ids = new Set<string>();
   for (const minion of task.minions) {

@@ -11,7 +11,7 @@ import type { Value, ValueObject } from '@colonnade/value';
 
 const KEYWORD = 'x-colonnade-identity';
 
-type Stored = Pick<TaskRecord, 'delivery'>;
+type StoredDelivery = Pick<TaskRecord, 'delivery'>;
 
 /**
  * Reads the `identity` block from a template's schema.
@@ -20,24 +20,24 @@ type Stored = Pick<TaskRecord, 'delivery'>;
 export function readTemplateBlock(schema: Value): IdentityBlock | undefined {
   const { data, error } = zIdentityBlock.optional().safeParse((schema as ValueObject | null)?.[KEYWORD]);
   if (error === undefined) return data;
-  const why = `schema: ${KEYWORD} must look like {"file": true}, optionally with an "audience" and its "algorithm"`;
-  throw new ColonnadeError('unprocessable', why, { field: 'schema' });
+  const reason = `schema: ${KEYWORD} must look like {"file": true}, optionally with an "audience" and its "algorithm"`;
+  throw new ColonnadeError('unprocessable', reason, { field: 'schema' });
 }
 
 /** Describes the token that a task's minions receive, or returns undefined if they receive none. */
-export function deliveryOf({ delivery }: Stored): TaskDelivery | undefined {
+export function deliveryOf({ delivery }: StoredDelivery): TaskDelivery | undefined {
   return delivery === undefined ? undefined : zTaskDelivery.parse(JSON.parse(delivery));
 }
 
 /** Builds the stored field that `deliveryOf` reads. */
-export function storeDelivery(delivery: TaskDelivery | undefined): Stored {
+export function storeDelivery(delivery: TaskDelivery | undefined): StoredDelivery {
   return delivery === undefined ? {} : { delivery: encodeText(zTaskDelivery, delivery) };
 }
 
 /** Builds the `identity_block` field of a response, leaving out the permit. */
-export function viewIdentityBlock(task: Stored): { identity_block?: IdentityBlock } {
+export function viewIdentityBlock(task: StoredDelivery): { identity_block?: IdentityBlock } {
   const delivery = deliveryOf(task);
   if (delivery === undefined) return {};
-  const { permit: _, ...form } = delivery;
-  return { identity_block: { file: true, ...form } };
+  const { permit: _, ...tokenOptions } = delivery;
+  return { identity_block: { file: true, ...tokenOptions } };
 }

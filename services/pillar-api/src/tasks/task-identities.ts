@@ -21,31 +21,35 @@ export type TaskIdentities = {
    * @returns the identity, or the reason that the task's creator cannot have one, in which case the master reads the
    * task's pillars instead
    */
-  issue(principal: Principal, task: string, call: Call): Promise<Issued>;
+  issue(principal: Principal, task: string, call: Call): Promise<IssueResult>;
 };
 
-type Issued = Pick<z.output<typeof zTaskCreated>, 'identity' | 'identity_refused'>;
+type IssueResult = Pick<z.output<typeof zTaskCreated>, 'identity' | 'identity_refused'>;
 
-export function createTaskIdentities(parts: {
+export function createTaskIdentities(deps: {
   store: Pick<EstateStore, 'getTask'>;
   kms: Pick<Kms, 'issueTask'>;
   taskStates: Pick<TaskStates, 'announce'>;
   events: Pick<Events, 'taskWithoutIdentity'>;
 }): TaskIdentities {
-  const { store, kms, taskStates, events } = parts;
+  const { store, kms, taskStates, events } = deps;
   return {
     async issue(principal, id, call) {
       const task = await store.getTask(id);
-      if (task === undefined) return without(new ColonnadeError('not_found', 'the task no longer exists'));
-      const [issued] = await Promise.all([issueTo(kms, principal, task, call), taskStates.announce(task)]);
-      if (!(issued instanceof ColonnadeError)) return { identity: issued, identity_refused: null };
-      events.taskWithoutIdentity({ task: id, code: issued.code });
-      return without(issued);
+      if (task === undefined)
+        return toRefusedResult(new ColonnadeError('not_found', 'the task no longer exists'));
+      const [result] = await Promise.all([
+        tryIssueToken(kms, principal, task, call),
+        taskStates.announce(task),
+      ]);
+      if (!(result instanceof ColonnadeError)) return { identity: result, identity_refused: null };
+      events.taskWithoutIdentity({ task: id, code: result.code });
+      return toRefusedResult(result);
     },
   };
 }
 
-function without({ code, message: detail }: ColonnadeError): Issued {
+function toRefusedResult({ code, message: detail }: ColonnadeError): IssueResult {
   return { identity: null, identity_refused: { code, detail } };
 }
 
@@ -53,7 +57,7 @@ function without({ code, message: detail }: ColonnadeError): Issued {
  * Issues a task's identity. It decrypts all of the task's secrets, so it needs the same permission as any other token
  * for the task.
  */
-async function issueTo(
+async function tryIssueToken(
   kms: Pick<Kms, 'issueTask'>,
   principal: Principal,
   task: Pick<TaskRecord, 'id' | 'templateId'>,
@@ -64,8 +68,8 @@ async function issueTo(
     requirePermission(principal.permissions, 'secret:reveal');
     await requireOn(principal, 'secret:reveal', { tgtType, tgtId });
     return await issueTaskToken(kms, principal, task, call);
-  } catch (thrown) {
-    return toColonnadeError(thrown);
+  } catch (error) {
+    return toColonnadeError(error);
   }
 }
 

@@ -10,7 +10,7 @@ test('an entry that fails is written in the next round, and the others are not w
   const rows = ids.map((id) => ({ id, state: 'running' }) as TaskRecord);
   const clock = { incarnation: 'i', tick: 1 };
   const written: string[] = [];
-  let isAway = true;
+  let isUnavailable = true;
   const store = {
     snapshot: async ({ since }: { since?: unknown }) => ({
       clock,
@@ -26,14 +26,14 @@ test('an entry that fails is written in the next round, and the others are not w
       readEntries: async () => [],
       async putEntry(subject) {
         const id = subject === TASK_BEAT_SUBJECT ? 'beat' : (taskOfSubject(subject) ?? '');
-        if (id === ids[1] && isAway) throw new ColonnadeError('bus_unavailable', 'not stored');
+        if (id === ids[1] && isUnavailable) throw new ColonnadeError('bus_unavailable', 'not stored');
         written.push(id);
         return true;
       },
     },
   });
   await assert.rejects(states.publish(), { code: 'bus_unavailable' });
-  isAway = false;
+  isUnavailable = false;
   await states.publish();
   assert.deepEqual(written, [ids[0], ids[2], ids[3], ids[1], 'beat']);
 });

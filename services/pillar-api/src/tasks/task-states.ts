@@ -37,8 +37,8 @@ export type TaskStates = {
 };
 
 /** An ended task stays in the bucket long enough that no delayed process can write its older state back. */
-const ENDED_KEEP_S = 3600;
-const PAGE = 500;
+const ENDED_RETENTION_S = 3600;
+const PAGE_SIZE = 500;
 const MINUTE_MS = 60_000;
 
 /**
@@ -47,34 +47,34 @@ const MINUTE_MS = 60_000;
  * ended task. The heartbeat after each round signals that everything known by then has been written.
  */
 export function createTaskStates(options: TaskStatesOptions): TaskStates {
-  const state: State = { since: undefined, unwritten: [] };
+  const state: PublishState = { since: undefined, unwritten: [] };
   return {
     publish: () => publishChanges(options, state),
     announce: (task) => putLive(options, task).catch(options.onFault),
   };
 }
 
-type State = {
+type PublishState = {
   /** The clock up to which everything has been written. Undefined until the first round completes. */
   since: { incarnation: string; tick: number } | undefined;
   /** The tasks up to that clock whose entries could not be written. */
   unwritten: readonly string[];
 };
 
-async function publishChanges(options: TaskStatesOptions, state: State): Promise<void> {
+async function publishChanges(options: TaskStatesOptions, state: PublishState): Promise<void> {
   const { store, bus } = options;
   const { clock, changed } = await readChanges(store, state.since);
-  const attempts = createAttempts();
+  const attempts = createWriteAttempts();
   for (const id of state.unwritten) await attempts.run(id, () => writeTask(options, id));
   if (state.since === undefined || changed === 'all') await writeAll(options, attempts);
   else await writeChanged(options, changed, attempts);
   state.since = clock;
   state.unwritten = [...attempts.failed.keys()];
-  for (const fault of attempts.failed.values()) throw fault;
+  for (const error of attempts.failed.values()) throw error;
   await bus.putEntry(TASK_BEAT_SUBJECT, encode(zTaskBeat, { v: 1, count: clock.tick }));
 }
 
-type Attempts = {
+type WriteAttempts = {
   /** The tasks whose entries could not be written, each with its error. */
   failed: ReadonlyMap<string, unknown>;
   /**
@@ -86,7 +86,7 @@ type Attempts = {
 };
 
 /** Tracks failed writes, which are left for the next round so that they don't block the others. */
-function createAttempts(): Attempts {
+function createWriteAttempts(): WriteAttempts {
   const failed = new Map<string, unknown>();
   let hasJustFailed = false;
   return {
@@ -95,10 +95,10 @@ function createAttempts(): Attempts {
       try {
         await write();
         hasJustFailed = false;
-      } catch (thrown) {
-        if (hasJustFailed) throw thrown;
+      } catch (error) {
+        if (hasJustFailed) throw error;
         hasJustFailed = true;
-        failed.set(id, thrown);
+        failed.set(id, error);
       }
     },
   };
@@ -107,7 +107,7 @@ function createAttempts(): Attempts {
 async function writeChanged(
   options: TaskStatesOptions,
   changed: readonly string[],
-  attempts: Attempts,
+  attempts: WriteAttempts,
 ): Promise<void> {
   for (const key of changed) {
     if (!key.startsWith('task:')) continue;
@@ -127,15 +127,15 @@ async function writeTask(options: TaskStatesOptions, id: string): Promise<void> 
  * Writes every active task, and ends any other task that the bucket shows as active, because a restored store may be
  * older than the bucket.
  */
-async function writeAll(options: TaskStatesOptions, attempts: Attempts): Promise<void> {
+async function writeAll(options: TaskStatesOptions, attempts: WriteAttempts): Promise<void> {
   const { store, bus } = options;
-  const live = new Set<string>();
+  const liveIds = new Set<string>();
   for (const state of ['created', 'running'] as const) {
-    for (let after: string | undefined, more = true; more; more = after !== undefined) {
-      const page = await store.listTasks({ state }, { after, limit: PAGE });
+    for (let after: string | undefined, hasMore = true; hasMore; hasMore = after !== undefined) {
+      const page = await store.listTasks({ state }, { after, limit: PAGE_SIZE });
       for (const task of page.rows) {
         if (!isLive(task, options)) continue;
-        live.add(task.id);
+        liveIds.add(task.id);
         await attempts.run(task.id, () => putLive(options, task));
       }
       after = page.next;
@@ -143,7 +143,7 @@ async function writeAll(options: TaskStatesOptions, attempts: Attempts): Promise
   }
   for (const { subject, payload } of await bus.readEntries(TASK_STATES_STREAM, 0)) {
     const id = taskOfSubject(subject);
-    if (id === undefined || live.has(id) || !decode(zTaskEntry, payload).live) continue;
+    if (id === undefined || liveIds.has(id) || !decode(zTaskEntry, payload).live) continue;
     // Reread the task, because it may have been created after the list was read.
     await attempts.run(id, () => writeTask(options, id));
   }
@@ -158,15 +158,15 @@ async function putLive(
   { id, expiresAtMs }: Pick<TaskRecord, 'id' | 'expiresAtMs'>,
 ): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
-  // If the task has an expiry, its entry expires ENDED_KEEP_S later, plus a minute for clock skew.
+  // If the task has an expiry, its entry expires ENDED_RETENTION_S later, plus a minute for clock skew.
   const ttlS =
     expiresAtMs === undefined
       ? {}
-      : { ttlS: Math.ceil((expiresAtMs - nowMs() + MINUTE_MS) / 1000) + ENDED_KEEP_S };
+      : { ttlS: Math.ceil((expiresAtMs - nowMs() + MINUTE_MS) / 1000) + ENDED_RETENTION_S };
   await bus.putEntry(taskStateSubject(id), entry, { ifAbsent: true, ...ttlS });
 }
 
 async function putEnded({ bus }: TaskStatesOptions, id: string): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: false, expires_at_ms: null });
-  await bus.putEntry(taskStateSubject(id), entry, { ttlS: ENDED_KEEP_S });
+  await bus.putEntry(taskStateSubject(id), entry, { ttlS: ENDED_RETENTION_S });
 }

@@ -17,8 +17,8 @@ export async function readDefaults(
   user: string,
 ): Promise<readonly PillarRecord[]> {
   const { tgtType, tgtId, pillarenv } = taskTemplateTarget(templateId, user);
-  const own = { tgtTypes: [tgtType], tgtId, pillarenv };
-  const rows = await Array.fromAsync(everyRow((page) => store.listPillars(own, page)));
+  const filter = { tgtTypes: [tgtType], tgtId, pillarenv };
+  const rows = await Array.fromAsync(everyRow((page) => store.listPillars(filter, page)));
   return rows.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -29,48 +29,48 @@ export async function readDefaults(
  */
 export async function draftDefaults(
   deps: { store: Pick<EstateStore, 'listPillars'>; kms: Kms },
-  asked: Caller,
+  caller: Caller,
   templateId: string,
   change: { pillars: readonly NamedValue[]; remove: readonly string[] },
 ): Promise<Mutation[]> {
-  const found = await readDefaults(deps.store, templateId, asked.principal.sub);
-  const before = new Map(found.map((pillar) => [pillar.name, pillar]));
+  const savedDefaults = await readDefaults(deps.store, templateId, caller.principal.sub);
+  const defaultsByName = new Map(savedDefaults.map((pillar) => [pillar.name, pillar]));
   const mutations: Mutation[] = [];
   const drop = ({ pid, tick }: PillarRecord) =>
     mutations.push({ kind: 'pillar.delete', pid, expectTick: tick });
-  const target = taskTemplateTarget(templateId, asked.principal.sub);
+  const target = taskTemplateTarget(templateId, caller.principal.sub);
   for (const name of change.remove) {
-    const pillar = before.get(name);
+    const pillar = defaultsByName.get(name);
     if (pillar === undefined) continue;
     drop(pillar);
-    before.delete(name);
+    defaultsByName.delete(name);
   }
   for (const { name, value, is_secret: isSecret = false } of change.pillars) {
     const context = { ...target, name };
-    await requireOn(asked.principal, 'pillar:write', context);
+    await requireOn(caller.principal, 'pillar:write', context);
     checkPlainValue(value);
-    const kept = isSecret ? await sealForStore(deps.kms, asked, context, value) : value;
-    const pillar = before.get(name);
+    const storedValue = isSecret ? await sealForStore(deps.kms, caller, context, value) : value;
+    const pillar = defaultsByName.get(name);
     if (pillar !== undefined && !pillar.isSecret) {
       const { pid, tick: expectTick } = pillar;
-      mutations.push({ kind: 'pillar.update', pid, expectTick, value: kept, isSecret });
+      mutations.push({ kind: 'pillar.update', pid, expectTick, value: storedValue, isSecret });
       continue;
     }
     if (pillar !== undefined) drop(pillar);
-    const record = { pid: randomUUID(), ...context, value: kept, isSecret };
-    before.set(name, record as unknown as PillarRecord);
+    const record = { pid: randomUUID(), ...context, value: storedValue, isSecret };
+    defaultsByName.set(name, record as unknown as PillarRecord);
     mutations.push({ kind: 'pillar.create', record });
   }
-  if (before.size <= LIMITS.pillarsPerTask) return mutations;
-  const why = `pillars: a template can have at most ${LIMITS.pillarsPerTask} defaults per user`;
-  throw new ColonnadeError('unprocessable', why, { field: 'pillars' });
+  if (defaultsByName.size <= LIMITS.pillarsPerTask) return mutations;
+  const reason = `pillars: a template can have at most ${LIMITS.pillarsPerTask} defaults per user`;
+  throw new ColonnadeError('unprocessable', reason, { field: 'pillars' });
 }
 
 /** Reports a conflict when another request saved defaults after this one read them. */
-export function asDefaultsRace(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError)) return thrown;
-  if (thrown.code !== 'precondition_failed' && thrown.code !== 'already_exists') return thrown;
+export function asDefaultsRace(error: unknown): unknown {
+  if (!(error instanceof ColonnadeError)) return error;
+  if (error.code !== 'precondition_failed' && error.code !== 'already_exists') return error;
   return new ColonnadeError('conflict', 'another request changed the defaults at the same time: try again', {
-    cause: thrown,
+    cause: error,
   });
 }

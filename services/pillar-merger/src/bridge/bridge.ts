@@ -34,8 +34,8 @@ type BridgeOptions = Answering & {
     statusFailed: HandleDeps['onStatusFailed'];
     claimed(entry: Entry): void;
     redisFault(error: Error): void;
-    streamFault(fault: StreamFault): void;
-    recordFailed(thrown: unknown): void;
+    streamFault(violation: StreamFault): void;
+    recordFailed(error: unknown): void;
   };
 };
 
@@ -66,10 +66,10 @@ export function createBridge(options: BridgeOptions): Bridge {
   const { budget, events, listMasters, standsDown } = options;
   const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
-  const recordStreamFault = createStreamFaultRecorder(options.recordRefusal, events.recordFailed);
-  const streams = createStreams((fault) => {
-    events.streamFault(fault);
-    recordStreamFault(fault);
+  const recordStreamViolation = createStreamFaultRecorder(options.recordRefusal, events.recordFailed);
+  const streams = createStreams((violation) => {
+    events.streamFault(violation);
+    recordStreamViolation(violation);
   });
   const session = createSession({
     commands,
@@ -132,8 +132,8 @@ export function createBridge(options: BridgeOptions): Bridge {
       await inFlight.whenIdle();
     },
     async [Symbol.asyncDispose]() {
-      const forget = streams.masters.map((master) => forgetConsumer(commands, master, consumer, 0));
-      await Promise.allSettled(forget);
+      const removals = streams.masters.map((master) => forgetConsumer(commands, master, consumer, 0));
+      await Promise.allSettled(removals);
       for (const connection of [commands, reader]) connection.disconnect();
     },
   };
@@ -163,9 +163,9 @@ function createHandleDeps(options: BridgeOptions, commands: Redis, session: Sess
     async storeReply(reply) {
       try {
         return await storeReply(reply);
-      } catch (thrown) {
-        if (isUnknownFunction(thrown)) session.invalidate();
-        throw fromRedisError(thrown);
+      } catch (error) {
+        if (isUnknownFunction(error)) session.invalidate();
+        throw fromRedisError(error);
       }
     },
   };

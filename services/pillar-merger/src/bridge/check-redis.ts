@@ -17,7 +17,7 @@ type CheckOptions = {
 };
 
 /** The Redis settings that keep plaintext off the disk and out of logs, and prevent requests from being evicted. */
-const REQUIRED: Readonly<Record<string, string>> = {
+const REQUIRED_SETTINGS: Readonly<Record<string, string>> = {
   save: '',
   appendonly: 'no',
   'maxmemory-policy': 'noeviction',
@@ -28,13 +28,13 @@ const REQUIRED: Readonly<Record<string, string>> = {
   'slowlog-log-slower-than': '-1',
 };
 /** Valkey 8.1 and later have these extra logs, which store the beginning of each argument. */
-const REQUIRED_WHERE_KNOWN: Readonly<Record<string, string>> = { 'commandlog-request-larger-than': '-1' };
-const LEAST_BYTES: Readonly<Record<string, number>> = {
+const REQUIRED_IF_SUPPORTED: Readonly<Record<string, string>> = { 'commandlog-request-larger-than': '-1' };
+const MIN_SIZE_SETTINGS: Readonly<Record<string, number>> = {
   'proto-max-bulk-len': LIMITS.redisBulkBytes,
   'client-query-buffer-limit': LIMITS.redisQueryBufferBytes,
 };
 /** Changing these can cost another application its data. */
-const RETENTION = ['save', 'appendonly', 'maxmemory-policy'];
+const RETENTION_SETTINGS = ['save', 'appendonly', 'maxmemory-policy'];
 const MIN_MAJOR = 7;
 
 /**
@@ -44,8 +44,8 @@ const MIN_MAJOR = 7;
 export async function checkRedis(redis: Redis, options: CheckOptions): Promise<RedisFindings> {
   const info = await unlessRefused(redis.info());
   const version = /redis_version:(\d+)/u.exec(info ?? '')?.[1];
-  const all = [checkMode(info)];
-  const collect = (key: keyof Findings) => all.flatMap((one) => one[key] ?? []);
+  const results = [checkMode(info)];
+  const collect = (key: keyof Findings) => results.flatMap((findings) => findings[key] ?? []);
   // An old server would fail all the other checks for that one reason.
   if (Number(version) < MIN_MAJOR)
     return {
@@ -53,13 +53,17 @@ export async function checkRedis(redis: Redis, options: CheckOptions): Promise<R
       warnings: [],
     };
   const settings = await readSettings(redis, info);
-  all.push(checkSettings(settings, options.requireSealed), checkSizes(settings), await checkLibraries(redis));
-  if (options.probesCommands) all.push(await checkCommands(redis, collect('faults').length === 0));
+  results.push(
+    checkSettings(settings, options.requireSealed),
+    checkSizes(settings),
+    await checkLibraries(redis),
+  );
+  if (options.probesCommands) results.push(await checkCommands(redis, collect('faults').length === 0));
   return { faults: collect('faults'), warnings: collect('warnings') };
 }
 
 function checkMode(info: string | undefined): Findings {
-  if (info === undefined) return { faults: [`it refuses to tell its version: ${allow(['info'])}`] };
+  if (info === undefined) return { faults: [`it refuses to tell its version: ${formatAclAdvice(['info'])}`] };
   // Valkey calls the field `server_mode`.
   const mode = /(?:redis|server)_mode:(\w+)/u.exec(info)?.[1];
   if (mode === 'sentinel') return { faults: ['it is a Sentinel: list it in REDIS_SENTINELS'] };
@@ -67,7 +71,7 @@ function checkMode(info: string | undefined): Findings {
 }
 
 async function readSettings(redis: Redis, info = ''): Promise<ReadonlyMap<string, string>> {
-  const names = Object.keys({ ...REQUIRED, ...REQUIRED_WHERE_KNOWN, ...LEAST_BYTES });
+  const names = Object.keys({ ...REQUIRED_SETTINGS, ...REQUIRED_IF_SUPPORTED, ...MIN_SIZE_SETTINGS });
   const flat = ((await unlessRefused(redis.config('GET', ...names))) ?? []) as string[];
   const settings = new Map<string, string>();
   // Managed services disable CONFIG, but INFO has this setting too.
@@ -78,50 +82,53 @@ async function readSettings(redis: Redis, info = ''): Promise<ReadonlyMap<string
 }
 
 function checkSettings(settings: ReadonlyMap<string, string>, requireSealed: boolean): Findings {
-  const faults = Object.entries({ ...REQUIRED, ...REQUIRED_WHERE_KNOWN }).flatMap(([name, wanted]) => {
-    const value = settings.get(name) ?? wanted;
-    return value === wanted ? [] : `${name} is "${value}" and must be "${wanted}"`;
-  });
-  if (RETENTION.some((name) => settings.has(name) && settings.get(name) !== REQUIRED[name]))
-    faults.unshift(
+  const problems = Object.entries({ ...REQUIRED_SETTINGS, ...REQUIRED_IF_SUPPORTED }).flatMap(
+    ([name, expected]) => {
+      const value = settings.get(name) ?? expected;
+      return value === expected ? [] : `${name} is "${value}" and must be "${expected}"`;
+    },
+  );
+  if (RETENTION_SETTINGS.some((name) => settings.has(name) && settings.get(name) !== REQUIRED_SETTINGS[name]))
+    problems.unshift(
       'if another application needs its persistence or eviction, give the bridge a separate Redis',
     );
-  const hidden = Object.keys(REQUIRED).filter((name) => !settings.has(name));
-  if (hidden.length === 0) return { faults };
-  const problem = `CONFIG GET does not show ${hidden.join(', ')}`;
+  const hiddenSettings = Object.keys(REQUIRED_SETTINGS).filter((name) => !settings.has(name));
+  if (hiddenSettings.length === 0) return { faults: problems };
+  const problem = `CONFIG GET does not show ${hiddenSettings.join(', ')}`;
   const risk = `${problem}, so secrets could reach its disk: allow +config|get, or encrypt the bridge and set BRIDGE_REQUIRE_SEALED=true`;
   const advice = `${problem}, which is accepted because the bridge is encrypted. Keep maxmemory-policy at "noeviction"`;
-  return requireSealed ? { faults, warnings: [advice] } : { faults: [...faults, risk] };
+  return requireSealed ? { faults: problems, warnings: [advice] } : { faults: [...problems, risk] };
 }
 
 function checkSizes(settings: ReadonlyMap<string, string>): Findings {
-  const warnings = Object.entries(LEAST_BYTES)
-    .filter(([name, least]) => Number(settings.get(name)) < least)
+  const warnings = Object.entries(MIN_SIZE_SETTINGS)
+    .filter(([name, minBytes]) => Number(settings.get(name)) < minBytes)
     .map(
-      ([name, least]) => `${name} is ${settings.get(name)}, so large pillars may fail: raise it to ${least}`,
+      ([name, minBytes]) =>
+        `${name} is ${settings.get(name)}, so large pillars may fail: raise it to ${minBytes}`,
     );
   return { warnings };
 }
 
 async function checkLibraries(redis: Redis): Promise<Findings> {
-  const faults = await unlessRefused(findLibraryConflicts(redis));
-  if (faults !== undefined) return { faults };
+  const problems = await unlessRefused(findLibraryConflicts(redis));
+  if (problems !== undefined) return { faults: problems };
   return {
     warnings: [
-      `it hides whether another application's functions have our names: ${allow(['function|list'])}`,
+      `it hides whether another application's functions have our names: ${formatAclAdvice(['function|list'])}`,
     ],
   };
 }
 
-async function checkCommands(redis: Redis, mayWrite: boolean): Promise<Findings> {
-  const { essential, occasional } = await findRefusedCommands(redis, mayWrite);
-  const describe = (what: string, names: readonly string[]) =>
-    names.length === 0 ? [] : [`it refuses commands that ${what}: ${allow(names)}`];
+async function checkCommands(redis: Redis, canWrite: boolean): Promise<Findings> {
+  const { essential, occasional } = await findRefusedCommands(redis, canWrite);
+  const describe = (purpose: string, names: readonly string[]) =>
+    names.length === 0 ? [] : [`it refuses commands that ${purpose}: ${formatAclAdvice(names)}`];
   return {
     faults: describe('the bridge needs', essential),
     warnings: describe('recovery and refreshes need', occasional),
   };
 }
 
-const allow = (commands: readonly string[]): string =>
+const formatAclAdvice = (commands: readonly string[]): string =>
   `allow ${commands.map((name) => `+${name}`).join(' ')} for REDIS_USER`;

@@ -18,7 +18,7 @@ const LIBRARIES = ['./replies.lua', './bridge-functions.lua'].map((file) =>
 const FN_FORGET = 'colonnade_bridge_forget';
 
 /** The library of each of our functions. */
-const OWNERS: ReadonlyMap<string, string> = new Map(
+const LIBRARY_BY_FUNCTION: ReadonlyMap<string, string> = new Map(
   LIBRARIES.flatMap((code) =>
     Array.from(
       code.matchAll(/(?<=function_name = ')\w+/gu),
@@ -27,7 +27,7 @@ const OWNERS: ReadonlyMap<string, string> = new Map(
   ),
 );
 
-const fieldOf = (flat: readonly unknown[], name: string): unknown => flat[flat.indexOf(name) + 1];
+const getField = (flat: readonly unknown[], name: string): unknown => flat[flat.indexOf(name) + 1];
 
 /**
  * Describes the libraries that ours would replace or collide with. One that has our name and any of our functions comes
@@ -36,13 +36,17 @@ const fieldOf = (flat: readonly unknown[], name: string): unknown => flat[flat.i
 export async function findLibraryConflicts(redis: Redis): Promise<string[]> {
   const fix = 'give the bridge a separate Redis, or ask its owner to rename it';
   return ((await redis.function('LIST')) as unknown[][]).flatMap((library) => {
-    const name = String(fieldOf(library, 'library_name'));
-    const ours = (fieldOf(library, 'functions') as unknown[][])
-      .map((one) => String(fieldOf(one, 'name')).toLowerCase())
-      .filter((one) => OWNERS.has(one));
-    if ([...OWNERS.values()].includes(name))
-      return ours.length > 0 ? [] : `the function library ${name} belongs to another application: ${fix}`;
-    return ours.map((one) => `the library ${name} already has a function ${one}: ${fix}`);
+    const name = String(getField(library, 'library_name'));
+    const matchingFunctions = (getField(library, 'functions') as unknown[][])
+      .map((fields) => String(getField(fields, 'name')).toLowerCase())
+      .filter((functionName) => LIBRARY_BY_FUNCTION.has(functionName));
+    if ([...LIBRARY_BY_FUNCTION.values()].includes(name))
+      return matchingFunctions.length > 0
+        ? []
+        : `the function library ${name} belongs to another application: ${fix}`;
+    return matchingFunctions.map(
+      (functionName) => `the library ${name} already has a function ${functionName}: ${fix}`,
+    );
   });
 }
 
@@ -78,20 +82,20 @@ export type StreamFault = {
 };
 
 /** Ids further than this in the future count as forged. The margin allows for a clock that was set back. */
-const ID_AHEAD_MS = 60_000;
+const MAX_ID_AHEAD_MS = 60_000;
 
 /** Creates a master's stream and its group if they are missing, and repairs damage caused by direct Redis commands. */
 export async function guardStream(redis: Redis, master: string): Promise<StreamFault | undefined> {
-  const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, ID_AHEAD_MS];
-  const answer = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);
-  const [kind, dropped] = answer as [StreamFault['kind'] | 'none', number];
+  const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, MAX_ID_AHEAD_MS];
+  const reply = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);
+  const [kind, dropped] = reply as [StreamFault['kind'] | 'none', number];
   return kind === 'none' ? undefined : { master, kind, dropped };
 }
 
 export type Refresh = { master: string; generation: string; minions: readonly string[] };
 
 /** An unused refresh stream expires after this long. The Salt engine would drop entries that old anyway. */
-const KEEP_MS = 86_400_000;
+const REFRESH_STREAM_TTL_MS = 86_400_000;
 
 /**
  * Adds an entry to a master's refresh stream. Only the latest entries are kept, whether or not they were read, because
@@ -104,9 +108,9 @@ export async function addRefresh(redis: Redis, { master, generation, minions }: 
   const data = Buffer.from(encode(zBridgeRefresh, { v: 1, generation, minions: [...minions] }));
   try {
     const id = await redis.xadd(key, 'MAXLEN', '~', LIMITS.refreshEntries, '*', 'data', data);
-    await redis.pexpire(key, KEEP_MS);
+    await redis.pexpire(key, REFRESH_STREAM_TTL_MS);
     return String(id);
-  } catch (thrown) {
-    throw fromRedisError(thrown);
+  } catch (error) {
+    throw fromRedisError(error);
   }
 }

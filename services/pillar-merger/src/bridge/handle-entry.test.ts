@@ -9,7 +9,7 @@ import type { StoredReply } from './replies.ts';
 const NOW_MS = 1_700_000_000_000;
 const DAY_MS = 86_400_000;
 
-function entryAt(startMs: number, ttlMs: number) {
+function buildEntry(startMs: number, ttlMs: number) {
   const request = {
     v: 1,
     event: BRIDGE_EVENT,
@@ -34,7 +34,7 @@ async function handle(
   const replies: StoredReply[] = [];
   const outcomes: EntryOutcome[] = [];
   await handleEntry(
-    { ...entryAt(startMs, ttlMs), deliveries },
+    { ...buildEntry(startMs, ttlMs), deliveries },
     {
       budget: createByteBudget(1),
       // Simulates a service that never responds.
@@ -54,12 +54,12 @@ async function handle(
   return { replies, outcomes };
 }
 
-for (const [what, startMs] of [
+for (const [description, startMs] of [
   ['now', NOW_MS],
   ['an hour ahead, as after a clock that was set back', NOW_MS + DAY_MS / 24],
   ['weeks ahead, as a master may choose it', NOW_MS + 40 * DAY_MS],
 ] as const) {
-  test(`an entry of ${what} holds its slot no longer than its ttl`, {
+  test(`an entry of ${description} holds its slot no longer than its ttl`, {
     timeout: 5000,
   }, async () => {
     const { replies, outcomes } = await handle(startMs, 200);
@@ -75,15 +75,15 @@ test('an expired entry gets an error immediately', async () => {
 });
 
 test('a request that was taken over is no failure of the minion if its first merger answered in time', async () => {
-  const noted = async (startMs: number, deliveries: number) => {
+  const collectCodes = async (startMs: number, deliveries: number) => {
     const codes: string[] = [];
     const outcomes: Partial<Outcomes> = { note: ({ code }) => void codes.push(code) };
-    const events = notingBridge({ outcome(_: EntryOutcome) {} }, outcomes as Outcomes);
-    for (const one of (await handle(startMs, 200, { deliveries, isStored: false })).outcomes)
-      events.outcome(one);
+    const telemetry = notingBridge({ outcome(_: EntryOutcome) {} }, outcomes as Outcomes);
+    for (const outcome of (await handle(startMs, 200, { deliveries, isStored: false })).outcomes)
+      telemetry.outcome(outcome);
     return codes;
   };
-  assert.deepEqual(await noted(NOW_MS, 2), []);
-  assert.deepEqual(await noted(NOW_MS - 300, 2), ['late'], 'the master has stopped waiting');
-  assert.deepEqual(await noted(NOW_MS, 1), ['late'], 'Redis has lost the request');
+  assert.deepEqual(await collectCodes(NOW_MS, 2), []);
+  assert.deepEqual(await collectCodes(NOW_MS - 300, 2), ['late'], 'the master has stopped waiting');
+  assert.deepEqual(await collectCodes(NOW_MS, 1), ['late'], 'Redis has lost the request');
 });

@@ -56,33 +56,38 @@ const KEEP_SLACK_MS = 250;
 /** Answers one entry, making exactly one attempt to store a reply. Never throws. */
 export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
   const startedMs = performance.now();
-  const read = await readEntry(entry, deps.openSeal);
-  if ('status' in read) return await handleStatus(entry, read, deps);
+  const parsed = await readEntry(entry, deps.openSeal);
+  if ('status' in parsed) return await handleStatus(entry, parsed, deps);
   const receivedAtMs = performance.timeOrigin + startedMs;
   const attributes = {
     'colonnade.master': entry.master,
-    'colonnade.minion': read.request?.minion_id,
+    'colonnade.minion': parsed.request?.minion_id,
     'colonnade.redis.wait_ms': deps.nowMs() - startOf(entry.id),
   };
   await inSpan(
     'merge',
-    { kind: 'server', traceparent: read.request?.traceparent, attributes },
+    { kind: 'server', traceparent: parsed.request?.traceparent, attributes },
     async () => {
-      const replied = await reply(entry, read, receivedAtMs, deps);
-      deps.onOutcome({ ...replied, entry, durationMs: performance.now() - startedMs, request: read.request });
-      return replied.code;
+      const outcome = await sendReply(entry, parsed, receivedAtMs, deps);
+      deps.onOutcome({
+        ...outcome,
+        entry,
+        durationMs: performance.now() - startedMs,
+        request: parsed.request,
+      });
+      return outcome.code;
     },
     (code) => (code === 'ok' ? undefined : code),
   );
 }
 
 /** An entry's request if it is readable, and any reason to refuse it. `seal` encrypts a sealed request's reply. */
-type ReadEntry = { request?: BridgeRequest; fault?: unknown; seal: Opened['seal'] };
+type ParsedEntry = { request?: BridgeRequest; fault?: unknown; seal: Opened['seal'] };
 
 async function readEntry(
   entry: Entry,
   openSeal: OpenSeal,
-): Promise<ReadEntry | { status: BridgeStatus; seal: Opened['seal'] }> {
+): Promise<ParsedEntry | { status: BridgeStatus; seal: Opened['seal'] }> {
   let opened: Opened | undefined;
   try {
     // Decrypt first, because a master that seals its requests doesn't trust a plain refusal.
@@ -92,14 +97,14 @@ async function readEntry(
     const [request, { seal }] = [parseRequest(entry, opened.json), opened];
     if (request.event === BRIDGE_STATUS_EVENT) return { status: request, seal };
     return { request, seal, fault: seal && findClockFault(request) };
-  } catch (fault) {
-    return { fault, seal: opened?.seal };
+  } catch (error) {
+    return { fault: error, seal: opened?.seal };
   }
 }
 
-async function reply(
+async function sendReply(
   entry: Entry,
-  { request, fault, seal }: ReadEntry,
+  { request, fault, seal }: ParsedEntry,
   receivedAtMs: number,
   deps: HandleDeps,
 ): Promise<Pick<EntryOutcome, 'code' | 'error' | 'answer' | 'wasAnswered'>> {
@@ -107,42 +112,42 @@ async function reply(
   let answer: MergeAnswer | undefined;
   const attempt = async (): Promise<string> => {
     if (request === undefined || fault !== undefined) throw fault;
-    answer = await answerInTime(entry, request, receivedAtMs, reservation, deps);
+    answer = await mergeBeforeDeadline(entry, request, receivedAtMs, reservation, deps);
     const text = successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
     reservation.correct(text.length);
     return text;
   };
   let error: ColonnadeError | undefined;
   try {
-    const text = await attempt().catch(async (thrown) => {
+    const text = await attempt().catch(async (cause) => {
       const { minion_id: minionId, pillarenv } = request ?? {};
-      const refused = { master: entry.master, minionId, pillarenv, receivedAtMs };
-      error = await onRecord(toColonnadeError(thrown), refused, deps);
+      const context = { master: entry.master, minionId, pillarenv, receivedAtMs };
+      error = await onRecord(toColonnadeError(cause), context, deps);
       return errorText(entry.id, error);
     });
     const stored = await inSpan('redis reply', { kind: 'client' }, () =>
-      deps.storeReply({ ...timesOf(entry, request, deps), text: seal?.(text) ?? text }),
+      deps.storeReply({ ...computeReplyTimes(entry, request, deps), text: seal?.(text) ?? text }),
     );
     if (!stored) {
-      const isInTime = leftOf(entry, ttlOf(request), deps.nowMs()) > 0;
+      const isInTime = getRemainingMs(entry, ttlOf(request), deps.nowMs()) > 0;
       return { code: 'late', error, wasAnswered: entry.deliveries > 1 && isInTime };
     }
     return { code: error === undefined ? 'ok' : toBridgeError(error).code, error, answer };
-  } catch (thrown) {
-    return { code: 'lost', error: toColonnadeError(thrown) };
+  } catch (error) {
+    return { code: 'lost', error: toColonnadeError(error) };
   }
 }
 
-async function answerInTime(
+async function mergeBeforeDeadline(
   entry: Entry,
   request: BridgeRequest,
   receivedAtMs: number,
   reservation: Reservation,
   deps: HandleDeps,
 ): Promise<MergeAnswer> {
-  const leftMs = leftOf(entry, ttlOf(request), deps.nowMs());
-  if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
-  const budgetMs = Math.max(leftMs / 2, leftMs - ERROR_MARGIN_MS - GUARD_MS);
+  const remainingMs = getRemainingMs(entry, ttlOf(request), deps.nowMs());
+  if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
+  const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - GUARD_MS);
   const { token, master, minion_id: minionId, pillarenv, register, inventory } = request;
   const call = startCall(budgetMs);
   return await within(
@@ -156,18 +161,18 @@ async function answerInTime(
  * Returns the milliseconds left to answer an entry, capped at its ttl. The cap is needed because the timestamp in an id
  * can be in the future, either because a master chose it or because Redis's clock was set back.
  */
-function leftOf(entry: Entry, ttlMs: number, nowMs: number): number {
+function getRemainingMs(entry: Entry, ttlMs: number, nowMs: number): number {
   return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
 }
 
 /** Computes a reply's time limits, so that it is kept only while the master may be waiting for it. */
-function timesOf(
+function computeReplyTimes(
   entry: Entry,
   request: BridgeRequest | undefined,
   deps: HandleDeps,
 ): Omit<StoredReply, 'text'> {
   const ttlMs = ttlOf(request);
-  const leftMs = startOf(entry.id) + ttlMs - deps.nowMs();
-  const keepMs = Math.ceil(Math.min(Math.max(leftMs, 0), ttlMs) + KEEP_SLACK_MS);
+  const remainingMs = startOf(entry.id) + ttlMs - deps.nowMs();
+  const keepMs = Math.ceil(Math.min(Math.max(remainingMs, 0), ttlMs) + KEEP_SLACK_MS);
   return { master: entry.master, entryId: entry.id, ttlMs, keepMs };
 }

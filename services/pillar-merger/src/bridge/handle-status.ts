@@ -23,23 +23,23 @@ export async function handleStatus(
   deps: StatusDeps,
 ): Promise<void> {
   const { master, id } = entry;
-  const text = await forward(entry, status, seal !== undefined, deps).catch(async (thrown) => {
-    const error = toColonnadeError(thrown);
+  const text = await forward(entry, status, seal !== undefined, deps).catch(async (cause) => {
+    const error = toColonnadeError(cause);
     deps.onStatusFailed(master, error);
-    const refused = { master, minionId: undefined, pillarenv: undefined };
-    return errorText(id, error.code === 'unauthorized' ? await onRecord(error, refused, deps) : error);
+    const context = { master, minionId: undefined, pillarenv: undefined };
+    return errorText(id, error.code === 'unauthorized' ? await onRecord(error, context, deps) : error);
   });
   await deps
     .storeReply({ master, entryId: id, ttlMs: TTL_MS, keepMs: TTL_MS, text: seal?.(text) ?? text })
-    .catch((thrown) => deps.onStatusFailed(master, toColonnadeError(thrown)));
+    .catch((error) => deps.onStatusFailed(master, toColonnadeError(error)));
 }
 
 async function forward({ id }: Entry, status: BridgeStatus, isSealed: boolean, deps: StatusDeps) {
   const waitedMs = Math.max(0, deps.nowMs() - startOf(id));
   // A report that waited through an outage is out of date, and would pass for a wrong clock.
   if (waitedMs > TTL_MS) throw new ColonnadeError('expired', "the report's deadline has passed");
-  const clockFault = isSealed ? findClockFault(status) : undefined;
-  const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockFault };
+  const clockError = isSealed ? findClockFault(status) : undefined;
+  const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockFault: clockError };
   return JSON.stringify({
     ...(await deps.forwardStatus(received, startCall(BUDGET_MS))),
     id,

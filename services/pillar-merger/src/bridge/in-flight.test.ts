@@ -3,28 +3,28 @@ import { test } from 'node:test';
 import { createInFlight } from './in-flight.ts';
 import type { Entry } from './messages.ts';
 
-const entry = (id: string, deliveries = 1): Entry => ({ master: 'm1', id, data: undefined, deliveries });
+const buildEntry = (id: string, deliveries = 1): Entry => ({ master: 'm1', id, data: undefined, deliveries });
 
 /** Creates a handler that runs until the test ends it. */
 function createHandler() {
   const started: string[] = [];
-  const ends = new Map<string, () => void>();
+  const finishers = new Map<string, () => void>();
   const handle = async ({ id }: Entry): Promise<void> => {
     started.push(id);
     const { promise, resolve } = Promise.withResolvers<void>();
-    ends.set(id, resolve);
+    finishers.set(id, resolve);
     await promise;
   };
-  return { started, handle, end: (id: string) => ends.get(id)?.() };
+  return { started, handle, end: (id: string) => finishers.get(id)?.() };
 }
 
 test('handles at most the limit at once, starts redelivered entries first, and holds up to twice the limit', async () => {
   const { started, handle, end } = createHandler();
   const inFlight = createInFlight(2, handle);
-  for (const id of ['1', '2', '3']) inFlight.add(entry(id));
-  inFlight.add(entry('1'));
+  for (const id of ['1', '2', '3']) inFlight.add(buildEntry(id));
+  inFlight.add(buildEntry('1'));
   assert.deepEqual([started, inFlight.free(), inFlight.roomForClaims()], [['1', '2'], 0, 1]);
-  inFlight.add(entry('0', 2));
+  inFlight.add(buildEntry('0', 2));
   assert.equal(inFlight.roomForClaims(), 0);
   end('1');
   while (started.length < 3) await new Promise(setImmediate);
@@ -42,13 +42,13 @@ test('handles at most the limit at once, starts redelivered entries first, and h
 test('each of several masters is limited to its share, but a lone master can use every slot', async () => {
   const { handle, end } = createHandler();
   const inFlight = createInFlight(4, handle);
-  for (const id of ['1', '2', '3']) inFlight.add(entry(id));
+  for (const id of ['1', '2', '3']) inFlight.add(buildEntry(id));
   assert.deepEqual(
     [inFlight.hasRoom('m1', 2), inFlight.hasRoom('m1', 1), inFlight.hasRoom('m2', 2)],
     [false, true, true],
   );
   assert.equal(inFlight.fullMs(), 0);
-  inFlight.add({ ...entry('4'), master: 'm2' });
+  inFlight.add({ ...buildEntry('4'), master: 'm2' });
   assert.equal(inFlight.hasRoom('m2', 2), false);
   await new Promise((resolve) => setTimeout(resolve, 5));
   assert.ok(inFlight.fullMs() > 0);

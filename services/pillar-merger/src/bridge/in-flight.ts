@@ -8,7 +8,7 @@ export type InFlight = {
   has(master: string, entryId: string): boolean;
   free(): number;
   /** Whether a slot is free and the master is below its share, which leaves room for other masters. */
-  hasRoom(master: string, masters: number): boolean;
+  hasRoom(master: string, masterCount: number): boolean;
   /** How long all slots have been occupied, in milliseconds. */
   fullMs(): number;
   /**
@@ -33,7 +33,7 @@ export type InFlight = {
  * The fraction of the slots that one master may use when there are several, so that its stuck requests cannot starve
  * the others.
  */
-const SHARE = 0.75;
+const MAX_MASTER_SHARE = 0.75;
 
 /** @param handle answers one entry; must not throw */
 export function createInFlight(limit: number, handle: (entry: Entry) => Promise<void>): InFlight {
@@ -41,49 +41,49 @@ export function createInFlight(limit: number, handle: (entry: Entry) => Promise<
   const counts = new Map<string, number>();
   let fullSinceMs: number | undefined;
   const waiting: Entry[] = [];
-  let working = 0;
+  let activeCount = 0;
   let freed = Promise.withResolvers<void>();
 
   const start = (entry: Entry): void => {
-    working += 1;
+    activeCount += 1;
     void handle(entry).finally(() => {
-      working -= 1;
-      entries.delete(keyOf(entry.master, entry.id));
-      count(entry.master, -1);
+      activeCount -= 1;
+      entries.delete(toEntryKey(entry.master, entry.id));
+      adjustCount(entry.master, -1);
       const next = waiting.shift();
       if (next !== undefined) start(next);
       freed.resolve();
       freed = Promise.withResolvers<void>();
     });
   };
-  const free = (): number => Math.max(0, limit - entries.size);
-  const count = (master: string, by: number): void => {
-    const now = (counts.get(master) ?? 0) + by;
-    if (now === 0) counts.delete(master);
-    else counts.set(master, now);
-    fullSinceMs = free() > 0 ? undefined : (fullSinceMs ?? performance.now());
+  const countFreeSlots = (): number => Math.max(0, limit - entries.size);
+  const adjustCount = (master: string, delta: number): void => {
+    const newCount = (counts.get(master) ?? 0) + delta;
+    if (newCount === 0) counts.delete(master);
+    else counts.set(master, newCount);
+    fullSinceMs = countFreeSlots() > 0 ? undefined : (fullSinceMs ?? performance.now());
   };
 
   return {
     add(entry) {
-      const key = keyOf(entry.master, entry.id);
+      const key = toEntryKey(entry.master, entry.id);
       if (entries.has(key)) return;
       entries.set(key, entry);
-      count(entry.master, 1);
-      if (working < limit) start(entry);
+      adjustCount(entry.master, 1);
+      if (activeCount < limit) start(entry);
       else if (entry.deliveries > 1) waiting.unshift(entry);
       else waiting.push(entry);
     },
-    has: (master, entryId) => entries.has(keyOf(master, entryId)),
-    free,
-    hasRoom(master, masters) {
-      const share = masters > 1 ? Math.max(1, Math.floor(limit * SHARE)) : limit;
-      return free() > 0 && (counts.get(master) ?? 0) < share;
+    has: (master, entryId) => entries.has(toEntryKey(master, entryId)),
+    free: countFreeSlots,
+    hasRoom(master, masterCount) {
+      const share = masterCount > 1 ? Math.max(1, Math.floor(limit * MAX_MASTER_SHARE)) : limit;
+      return countFreeSlots() > 0 && (counts.get(master) ?? 0) < share;
     },
     fullMs: () => (fullSinceMs === undefined ? 0 : performance.now() - fullSinceMs),
     roomForClaims: () => Math.max(0, 2 * limit - entries.size),
     async whenFree() {
-      while (free() === 0) {
+      while (countFreeSlots() === 0) {
         await freed.promise;
         // KMS responses arrive in groups, so wait one turn of the event loop and refill all the freed slots with a
         // single read.
@@ -105,7 +105,7 @@ export function createInFlight(limit: number, handle: (entry: Entry) => Promise<
 }
 
 /** The key is unambiguous because a master id cannot contain a space. */
-function keyOf(master: string, entryId: string): string {
+function toEntryKey(master: string, entryId: string): string {
   return `${master} ${entryId}`;
 }
 
@@ -121,21 +121,21 @@ const WINDOW_MS = 5000;
 /** @param now a monotonic clock, in milliseconds */
 export function createBacklog(now: () => number = () => performance.now()): Backlog {
   let window = { startMs: now(), oldestMs: 0 };
-  let before = 0;
-  const roll = (): void => {
-    const passed = now() - window.startMs;
-    if (passed < WINDOW_MS) return;
-    before = passed < 2 * WINDOW_MS ? window.oldestMs : 0;
+  let previousOldestMs = 0;
+  const rollWindow = (): void => {
+    const elapsedMs = now() - window.startMs;
+    if (elapsedMs < WINDOW_MS) return;
+    previousOldestMs = elapsedMs < 2 * WINDOW_MS ? window.oldestMs : 0;
     window = { startMs: now(), oldestMs: 0 };
   };
   return {
     noteAge(ageMs) {
-      roll();
+      rollWindow();
       window.oldestMs = Math.max(window.oldestMs, ageMs);
     },
     oldestMs() {
-      roll();
-      return Math.max(before, window.oldestMs);
+      rollWindow();
+      return Math.max(previousOldestMs, window.oldestMs);
     },
   };
 }

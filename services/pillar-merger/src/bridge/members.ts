@@ -8,7 +8,7 @@ type Sentinels = NonNullable<RedisAddress['sentinels']>;
 type Server = Readonly<Record<string, string | undefined>>;
 
 /** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
-type View = { primary: Server; replicas: Server[] | undefined };
+type SentinelView = { primary: Server; replicas: Server[] | undefined };
 
 export type MemberWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): Member[] };
 
@@ -24,31 +24,35 @@ export function createMemberWatch(address: RedisAddress): MemberWatch {
 }
 
 async function findMembers(address: RedisAddress, { hosts, name }: Sentinels): Promise<Member[]> {
-  const asked = await Promise.allSettled(
-    hosts.map((one) => withConnection(createSentinel(address, one), (sentinel) => readView(sentinel, name))),
+  const results = await Promise.allSettled(
+    hosts.map((host) =>
+      withConnection(createSentinel(address, host), (sentinel) => readView(sentinel, name)),
+    ),
   );
   const sentinels = hosts.map(({ host, port }, index): Member => {
-    const result = asked[index];
+    const result = results[index];
     const fault = result?.status === 'rejected' ? describeFailure(result.reason) : null;
     return { kind: 'Sentinel', address: `${host}:${port}`, fault };
   });
-  const views = asked.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-  const seen = views.flatMap(({ primary, replicas = [] }) => [primary, ...replicas].map(judgeServer));
+  const views = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  const reportedServers = views.flatMap(({ primary, replicas = [] }) => [primary, ...replicas].map(toMember));
   // A server works if any Sentinel sees it working, because a Sentinel can be cut off or list an address twice.
-  const servers = new Map(seen.filter(({ fault }) => fault !== null).map((one) => [one.address, one]));
-  for (const one of seen) if (one.fault === null) servers.set(one.address, one);
+  const servers = new Map(
+    reportedServers.filter(({ fault }) => fault !== null).map((server) => [server.address, server]),
+  );
+  for (const server of reportedServers) if (server.fault === null) servers.set(server.address, server);
   const isListed = views.length === 0 || views.some(({ replicas }) => replicas !== undefined);
-  return [...sentinels, ...servers.values(), ...(isListed ? [] : await countReplicas(address, views))];
+  return [...sentinels, ...servers.values(), ...(isListed ? [] : await inferReplicas(address, views))];
 }
 
-async function readView(sentinel: Redis, name: string): Promise<View> {
-  const askIfAllowed = (command: string) =>
-    sentinel.call('SENTINEL', command, name).catch((thrown: Error) => {
-      if (!thrown.message.startsWith('NOPERM')) throw thrown;
+async function readView(sentinel: Redis, name: string): Promise<SentinelView> {
+  const callIfAllowed = (command: string) =>
+    sentinel.call('SENTINEL', command, name).catch((error: Error) => {
+      if (!error.message.startsWith('NOPERM')) throw error;
     });
-  const described = (await askIfAllowed('MASTER')) as string[] | undefined;
-  const replicas = (await askIfAllowed('REPLICAS')) as string[][] | undefined;
-  const primary = described === undefined ? await locatePrimary(sentinel, name) : toServer(described);
+  const primaryFields = (await callIfAllowed('MASTER')) as string[] | undefined;
+  const replicas = (await callIfAllowed('REPLICAS')) as string[][] | undefined;
+  const primary = primaryFields === undefined ? await locatePrimary(sentinel, name) : toServer(primaryFields);
   return { primary, replicas: replicas?.map(toServer) };
 }
 
@@ -62,25 +66,25 @@ function toServer(flat: readonly string[]): Server {
   return Object.fromEntries(flat.flatMap((key, index) => (index % 2 === 0 ? [[key, flat[index + 1]]] : [])));
 }
 
-function judgeServer({ ip, port, flags = '', 'master-link-status': link = 'ok' }: Server): Member {
+function toMember({ ip, port, flags = '', 'master-link-status': link = 'ok' }: Server): Member {
   const member = { kind: 'Redis', address: `${ip}:${port}` };
   if (/s_down|disconnected/u.test(flags)) return { ...member, fault: 'does not answer' };
   return { ...member, fault: link === 'ok' ? null : 'is not in sync with the primary' };
 }
 
 /** Compares the primary's replicas with the number that the Sentinels know. The missing ones cannot be named. */
-async function countReplicas(address: RedisAddress, views: readonly View[]): Promise<Member[]> {
-  const known = Math.min(...views.map(({ primary }) => Number(primary['num-slaves'])));
+async function inferReplicas(address: RedisAddress, views: readonly SentinelView[]): Promise<Member[]> {
+  const expectedCount = Math.min(...views.map(({ primary }) => Number(primary['num-slaves'])));
   const info = await withConnection(createRedis(address, 'commands', 'health'), (redis) =>
     redis.info('replication'),
   ).catch(() => '');
   const online = Array.from(info.matchAll(/ip=([^,]+),port=(\d+),state=online/gu), ([, ip, port]) =>
-    judgeServer({ ip, port }),
+    toMember({ ip, port }),
   );
   const fault =
     'is not in sync with the primary (to see its address, allow +sentinel|replicas on the Sentinels)';
   const missing = Array.from(
-    { length: known - online.length },
+    { length: expectedCount - online.length },
     (_, index) => `replica ${online.length + index + 1}`,
   );
   return [...online, ...missing.map((name) => ({ kind: 'Redis', address: name, fault }))];

@@ -34,7 +34,7 @@ test('a reply is canonical if its values are sorted, for any names and for reuse
 test('a reply over the limit is too_large, counted in bytes', () => {
   const fits = 'x'.repeat(LIMITS.bridgeReplyBytes - 100);
   assert.ok(successText('1-2', { clock: 7, pillar: { a: fits } }).length > fits.length);
-  const isTooLarge = (thrown: unknown) => thrown instanceof ColonnadeError && thrown.code === 'too_large';
+  const isTooLarge = (error: unknown) => error instanceof ColonnadeError && error.code === 'too_large';
   assert.throws(
     () => successText('1-2', { clock: 7, pillar: { a: `${fits}${'x'.repeat(100)}` } }),
     isTooLarge,

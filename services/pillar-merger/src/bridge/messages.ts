@@ -39,12 +39,19 @@ export function toEntries(master: string, raw: unknown, deliveries: number): rea
   return (raw as (RawEntry | null)[]).flatMap((entry): readonly Entry[] => {
     const [id, fields] = entry ?? [];
     if (id === undefined || fields === undefined || fields === null) return [];
-    const isOurs = fields.length === 2 && fields[0]?.toString('latin1') === BRIDGE_FIELD;
-    return [{ master, id: id.toString('latin1'), data: isOurs ? bounded(fields[1]) : undefined, deliveries }];
+    const isWellFormed = fields.length === 2 && fields[0]?.toString('latin1') === BRIDGE_FIELD;
+    return [
+      {
+        master,
+        id: id.toString('latin1'),
+        data: isWellFormed ? limitSize(fields[1]) : undefined,
+        deliveries,
+      },
+    ];
   });
 }
 
-function bounded(data: Buffer | undefined): Entry['data'] {
+function limitSize(data: Buffer | undefined): Entry['data'] {
   return data !== undefined && data.length > LIMITS.bridgeRequestBytes ? 'too_long' : data;
 }
 
@@ -119,9 +126,9 @@ export function successText(
  * @throws ColonnadeError `too_large`
  */
 export function checkReplySize(text: string, sealBytes = 0): string {
-  const room = LIMITS.bridgeReplyBytes - sealBytes;
+  const maxBytes = LIMITS.bridgeReplyBytes - sealBytes;
   // A UTF-16 code unit takes at most three bytes, so most replies don't need to be measured.
-  if (3 * text.length <= room || Buffer.byteLength(text) <= room) return text;
+  if (3 * text.length <= maxBytes || Buffer.byteLength(text) <= maxBytes) return text;
   throw new ColonnadeError('too_large', `the merged pillar is over ${LIMITS.bridgeReplyBytes} bytes`);
 }
 
@@ -129,12 +136,12 @@ export function checkReplySize(text: string, sealBytes = 0): string {
  * Caches serialized values, because stored values never change and appear in many replies. A decrypted secret belongs
  * to one reply, so its text is freed with it.
  */
-const texts = new WeakMap<object, string>();
+const textCache = new WeakMap<object, string>();
 
-function textOf(value: Value): string {
+function serializeValue(value: Value): string {
   if (typeof value !== 'object' || value === null) return canonicalText(value);
-  const text = texts.get(value) ?? orderedText(value);
-  texts.set(value, text);
+  const text = textCache.get(value) ?? orderedText(value);
+  textCache.set(value, text);
   return text;
 }
 
@@ -146,7 +153,9 @@ export function pillarText(pillar: { readonly [name: string]: Value }): string {
     const sorted = canonicalMembers({ ...pillar }).map(({ name, text }) => `${canonicalText(name)}:${text}`);
     return `{${sorted.join(',')}}`;
   }
-  const members = names.sort().map((name) => `${canonicalText(name)}:${textOf(pillar[name] as Value)}`);
+  const members = names
+    .sort()
+    .map((name) => `${canonicalText(name)}:${serializeValue(pillar[name] as Value)}`);
   return `{${members.join(',')}}`;
 }
 
@@ -164,9 +173,9 @@ export function failureOf(error: ColonnadeError): { code: BridgeErrorCode; messa
 }
 
 /** Leaves room for a trace id within the 512 characters allowed for a reply's message. */
-const MAX_MESSAGE = 470;
+const MAX_MESSAGE_CHARS = 470;
 
-const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
+const BRIDGE_CODE_BY_ERROR: Partial<Record<ErrorCode, BridgeErrorCode>> = {
   bus_unavailable: 'unavailable',
   redis_unavailable: 'unavailable',
   value_invalid: 'bad_request',
@@ -180,7 +189,8 @@ const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
 
 /** Maps any error to a bridge error. Unknown errors become `internal`, and their message is withheld. */
 export function toBridgeError(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
-  const own = BRIDGE_ERROR_CODES.find((code) => code === error.code) ?? MEANT[error.code];
-  if (own === undefined) return { code: 'internal', message: 'an unexpected error' };
-  return { code: own, message: error.message.slice(0, MAX_MESSAGE).toWellFormed() };
+  const bridgeCode =
+    BRIDGE_ERROR_CODES.find((code) => code === error.code) ?? BRIDGE_CODE_BY_ERROR[error.code];
+  if (bridgeCode === undefined) return { code: 'internal', message: 'an unexpected error' };
+  return { code: bridgeCode, message: error.message.slice(0, MAX_MESSAGE_CHARS).toWellFormed() };
 }

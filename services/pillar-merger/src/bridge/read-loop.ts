@@ -28,7 +28,7 @@ const BLOCK_MS = 500;
 const STUCK_MS = BLOCK_MS + 2000;
 const PAUSE_MS = 100;
 /** The polling interval for the other masters' streams while one master has used up its share. */
-const CROWDED_MS = 20;
+const SATURATED_POLL_MS = 20;
 /**
  * With more streams than this, the loop makes fewer, larger reads. Each read makes Redis check every stream, and causes
  * another round trip to crypto-kms.
@@ -75,12 +75,12 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
 async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
   const { reader, session, streams } = options;
   try {
-    const mayRead = session.fault === undefined && reader.status === 'ready' && streams.masters.length > 0;
-    if (mayRead && !options.standsDown()) return await readFair(options);
+    const canRead = session.fault === undefined && reader.status === 'ready' && streams.masters.length > 0;
+    if (canRead && !options.standsDown()) return await readFair(options);
     await delay(PAUSE_MS);
-  } catch (thrown) {
-    if (isNoGroup(thrown)) session.invalidate();
-    else options.onFault(fromRedisError(thrown));
+  } catch (error) {
+    if (isNoGroup(error)) session.invalidate();
+    else options.onFault(fromRedisError(error));
     await delay(PAUSE_MS);
   }
   return [];
@@ -92,29 +92,31 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
  */
 async function readFair(options: ReadLoopOptions): Promise<readonly Entry[]> {
   const { streams, inFlight } = options;
-  const open = streams.masters.filter((master) => inFlight.hasRoom(master, streams.masters.length));
-  if (open.length === streams.masters.length) return readOnce(options, open, true);
-  const entries = open.length === 0 ? [] : await readOnce(options, open, false);
-  if (entries.length === 0) await Promise.race([inFlight.whenFreed(), delay(CROWDED_MS)]);
+  const eligibleMasters = streams.masters.filter((master) =>
+    inFlight.hasRoom(master, streams.masters.length),
+  );
+  if (eligibleMasters.length === streams.masters.length) return readOnce(options, eligibleMasters, true);
+  const entries = eligibleMasters.length === 0 ? [] : await readOnce(options, eligibleMasters, false);
+  if (entries.length === 0) await Promise.race([inFlight.whenFreed(), delay(SATURATED_POLL_MS)]);
   return entries;
 }
 
 async function readOnce(
   { reader, consumer, inFlight }: ReadLoopOptions,
   masters: readonly string[],
-  mayBlock: boolean,
+  canBlock: boolean,
 ): Promise<readonly Entry[]> {
   // COUNT applies to each stream, so every master gets an equal share of at least one entry. The share is small enough
   // that huge entries, written without the bridge's function, cannot exhaust memory. With many streams, most are empty
   // at any moment, so the share is based on all slots rather than the free ones. Any surplus waits in `inFlight`.
-  const places = inFlight.free() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
-  const share = Math.min(Math.floor(places / masters.length), inFlight.free());
+  const slots = inFlight.free() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
+  const share = Math.min(Math.floor(slots / masters.length), inFlight.free());
   const count = Math.min(Math.max(1, share), LIMITS.bridgeReadEntries);
   const reply = await within(
     reader.callBuffer(
       'XREADGROUP',
       ...['GROUP', BRIDGE_GROUP, consumer, 'COUNT', String(count)],
-      ...(mayBlock ? ['BLOCK', String(BLOCK_MS)] : []),
+      ...(canBlock ? ['BLOCK', String(BLOCK_MS)] : []),
       ...['STREAMS', ...masters.map(bridgeRequestKey), ...masters.map(() => '>')],
     ),
     STUCK_MS,
@@ -123,9 +125,9 @@ async function readOnce(
       return new Error('a read timed out');
     },
   );
-  const byStream = new Map(masters.map((master) => [bridgeRequestKey(master), master]));
+  const masterByStream = new Map(masters.map((master) => [bridgeRequestKey(master), master]));
   return ((reply ?? []) as [Buffer, unknown][]).flatMap(([key, raw]) => {
-    const master = byStream.get(key.toString('latin1'));
+    const master = masterByStream.get(key.toString('latin1'));
     return master === undefined ? [] : toEntries(master, raw, 1);
   });
 }

@@ -22,7 +22,7 @@ export type RecoveryOptions = {
   onClaimed: (entry: Entry) => void;
 };
 
-type Pending = { id: string; owner: string; deliveries: number };
+type PendingEntry = { id: string; owner: string; deliveries: number };
 
 /**
  * An entry's owner is presumed dead after this long without activity, or after twice `claimIdleMs` if that is longer.
@@ -31,15 +31,15 @@ type Pending = { id: string; owner: string; deliveries: number };
 const DEAD_AFTER_MS = 2500;
 
 /** Consumers are removed after being idle for this long. A live merger reads every stream twice a second. */
-const FORGET_AFTER_MS = 10 * 60_000;
+const REMOVE_AFTER_MS = 10 * 60_000;
 
 /** Repairs broken streams, because a single one makes the read of all streams fail. */
 export async function guardStreams({ commands, session, streams }: RecoveryOptions): Promise<void> {
   try {
     await streams.guard(commands);
-  } catch (thrown) {
-    if (isUnknownFunction(thrown)) session.invalidate();
-    else throw fromRedisError(thrown);
+  } catch (error) {
+    if (isUnknownFunction(error)) session.invalidate();
+    else throw fromRedisError(error);
   }
 }
 
@@ -50,14 +50,16 @@ export async function guardStreams({ commands, session, streams }: RecoveryOptio
 export async function claimAbandoned(options: RecoveryOptions): Promise<NextRound> {
   const { commands, session, streams, claimIdleMs } = options;
   if (options.isDraining()) return;
-  const look = async (master: string): Promise<boolean> => {
-    const [pending] = await commands.xpending(bridgeRequestKey(master), BRIDGE_GROUP);
-    if (pending === 0) return false;
-    await takeOver(master, options);
+  const claimIfPending = async (master: string): Promise<boolean> => {
+    const [pendingCount] = await commands.xpending(bridgeRequestKey(master), BRIDGE_GROUP);
+    if (pendingCount === 0) return false;
+    await claimIdleEntries(master, options);
     return true;
   };
-  const found = await Promise.all(streams.masters.map(look)).catch(noticeLostGroup(session));
-  if (found?.includes(true)) return { pauseMs: Math.ceil(claimIdleMs / 3) };
+  const pendingFlags = await Promise.all(streams.masters.map(claimIfPending)).catch(
+    createLostGroupHandler(session),
+  );
+  if (pendingFlags?.includes(true)) return { pauseMs: Math.ceil(claimIdleMs / 3) };
 }
 
 /**
@@ -69,29 +71,29 @@ export async function keepClaims({ commands, consumer, session, inFlight }: Reco
     [...inFlight.byMaster()].map(([master, ids]) =>
       commands.call('XCLAIM', bridgeRequestKey(master), BRIDGE_GROUP, consumer, '0', ...ids, 'JUSTID'),
     ),
-  ).catch(noticeLostGroup(session));
+  ).catch(createLostGroupHandler(session));
 }
 
-function noticeLostGroup(session: Session): (thrown: unknown) => undefined {
-  return (thrown) => {
-    if (!isNoGroup(thrown)) throw fromRedisError(thrown);
+function createLostGroupHandler(session: Session): (error: unknown) => undefined {
+  return (error) => {
+    if (!isNoGroup(error)) throw fromRedisError(error);
     session.invalidate();
   };
 }
 
-async function takeOver(master: string, options: RecoveryOptions): Promise<void> {
+async function claimIdleEntries(master: string, options: RecoveryOptions): Promise<void> {
   const { commands, consumer, inFlight, claimIdleMs } = options;
-  const room = inFlight.roomForClaims();
-  if (room === 0) return;
+  const capacity = inFlight.roomForClaims();
+  if (capacity === 0) return;
   const key = bridgeRequestKey(master);
-  const reply = await commands.call('XPENDING', key, BRIDGE_GROUP, 'IDLE', claimIdleMs, '-', '+', room);
-  const idle = toPending(reply).filter(({ id }) => !inFlight.has(master, id));
-  const mayClaim = createOwnerCheck(master, options);
-  const claim = async (pending: Pending): Promise<void> => {
+  const reply = await commands.call('XPENDING', key, BRIDGE_GROUP, 'IDLE', claimIdleMs, '-', '+', capacity);
+  const idleEntries = toPendingEntries(reply).filter(({ id }) => !inFlight.has(master, id));
+  const canClaim = createOwnerCheck(master, options);
+  const claim = async (pending: PendingEntry): Promise<void> => {
     const { id, owner, deliveries } = pending;
     // After two deliveries, the next merger answers `internal`, so claim the entry only if its owner is dead rather
     // than slow.
-    if (deliveries >= MAX_DELIVERIES && !(await mayClaim(owner))) return;
+    if (deliveries >= MAX_DELIVERIES && !(await canClaim(owner))) return;
     // If this merger already owns the entry, the delivery was lost with a connection rather than in a crash, so don't
     // count it.
     const isOwn = owner === consumer;
@@ -104,12 +106,12 @@ async function takeOver(master: string, options: RecoveryOptions): Promise<void>
     }
   };
   // Claim in small batches, as in the read loop, so that huge entries cannot exhaust memory.
-  for (let at = 0; at < idle.length; at += LIMITS.bridgeReadEntries) {
-    await Promise.all(idle.slice(at, at + LIMITS.bridgeReadEntries).map(claim));
+  for (let offset = 0; offset < idleEntries.length; offset += LIMITS.bridgeReadEntries) {
+    await Promise.all(idleEntries.slice(offset, offset + LIMITS.bridgeReadEntries).map(claim));
   }
 }
 
-function toPending(reply: unknown): readonly Pending[] {
+function toPendingEntries(reply: unknown): readonly PendingEntry[] {
   return (reply as [id: string, consumer: string, idleMs: number, deliveries: number][]).map(
     ([id, owner, , deliveries]) => ({ id, owner, deliveries }),
   );
@@ -136,13 +138,13 @@ function createOwnerCheck(master: string, options: RecoveryOptions) {
  */
 export async function removeDead(
   { commands, streams, consumer }: Pick<RecoveryOptions, 'commands' | 'streams' | 'consumer'>,
-  deadAfterMs = FORGET_AFTER_MS,
+  deadAfterMs = REMOVE_AFTER_MS,
 ): Promise<void> {
   await Promise.allSettled(
     streams.masters.map(async (master) => {
       const names = [...(await readIdleTimes(commands, master)).keys()];
-      const others = names.filter((name) => name !== consumer);
-      await Promise.all(others.map((name) => forgetConsumer(commands, master, name, deadAfterMs)));
+      const otherConsumers = names.filter((name) => name !== consumer);
+      await Promise.all(otherConsumers.map((name) => forgetConsumer(commands, master, name, deadAfterMs)));
     }),
   );
 }

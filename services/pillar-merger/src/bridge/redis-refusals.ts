@@ -11,7 +11,15 @@ type LogEntry = Readonly<Record<string, unknown>>;
 /** Redis's default for `acllog-max-len`. */
 const LOG_ENTRIES = 128;
 /** The commands that a request needs. Client libraries try others, such as CLIENT SETINFO, and work without them. */
-const NEEDED: ReadonlySet<unknown> = new Set(['fcall', 'xadd', 'xlen', 'exists', 'time', 'blpop', 'lpop']);
+const REQUIRED_COMMANDS: ReadonlySet<unknown> = new Set([
+  'fcall',
+  'xadd',
+  'xlen',
+  'exists',
+  'time',
+  'blpop',
+  'lpop',
+]);
 
 export function createRefusalWatch(
   address: RedisAddress,
@@ -20,13 +28,13 @@ export function createRefusalWatch(
   let refusals: RedisRefusal[] = [];
   return {
     async look({ signal }) {
-      const read = withConnection(createRedis(address, 'commands', 'health'), (redis) =>
+      const pendingRead = withConnection(createRedis(address, 'commands', 'health'), (redis) =>
         readRefusals(redis, listMasters()),
       );
       // The bridge reports an unusable Redis, and the user of an earlier release may not read the log.
       refusals =
         (await unlessAborted(
-          read.catch(() => []),
+          pendingRead.catch(() => []),
           signal,
         )) ?? refusals;
     },
@@ -38,22 +46,26 @@ export function createRefusalWatch(
 async function readRefusals(redis: Redis, masters: readonly string[]): Promise<RedisRefusal[]> {
   // A master can fill the log with huge key names, in which case Redis should drop this connection.
   await redis.call('CLIENT', 'NO-EVICT', 'OFF');
-  const askedAtMs = Date.now();
+  const requestedAtMs = Date.now();
   const log = ((await redis.call('ACL', 'LOG', LOG_ENTRIES)) as unknown[][]).map(toEntry);
   return masters.flatMap((master) => {
     // The log has the newest entry first.
-    const last = log.find((entry) => entry.username === masterRedisUser(master) && stopsRequests(entry));
-    if (last === undefined) return [];
-    const at_ms = askedAtMs - Math.round(1000 * Number(last['age-seconds']));
-    return { master, kind: last.reason === 'auth' ? 'password' : 'permission', at_ms };
+    const latestEntry = log.find(
+      (entry) => entry.username === masterRedisUser(master) && isBlockingRequests(entry),
+    );
+    if (latestEntry === undefined) return [];
+    const at_ms = requestedAtMs - Math.round(1000 * Number(latestEntry['age-seconds']));
+    return { master, kind: latestEntry.reason === 'auth' ? 'password' : 'permission', at_ms };
   });
 }
 
-function toEntry(flat: readonly unknown[]): LogEntry {
-  return Object.fromEntries(flat.flatMap((key, index) => (index % 2 === 0 ? [[key, flat[index + 1]]] : [])));
+function toEntry(fields: readonly unknown[]): LogEntry {
+  return Object.fromEntries(
+    fields.flatMap((key, index) => (index % 2 === 0 ? [[key, fields[index + 1]]] : [])),
+  );
 }
 
-function stopsRequests({ reason, object }: LogEntry): boolean {
+function isBlockingRequests({ reason, object }: LogEntry): boolean {
   if (reason === 'key') return !String(object).startsWith(bridgeRefreshKey(''));
-  return reason === 'auth' || (reason === 'command' && NEEDED.has(object));
+  return reason === 'auth' || (reason === 'command' && REQUIRED_COMMANDS.has(object));
 }

@@ -5,7 +5,7 @@ import { createVerdict } from '../verdict.ts';
 import { checkRedis } from './check-redis.ts';
 import { fromRedisError } from './redis.ts';
 
-const RIGHT = {
+const VALID_SETTINGS = {
   save: '',
   appendonly: 'no',
   'maxmemory-policy': 'noeviction',
@@ -16,7 +16,7 @@ const RIGHT = {
 };
 
 /** Mimics a server, which reports only the settings that it knows. */
-function serverWith(settings: Readonly<Record<string, string>>, mode = 'redis_mode:standalone'): Redis {
+function createFakeRedis(settings: Readonly<Record<string, string>>, mode = 'redis_mode:standalone'): Redis {
   return {
     info: async () => `redis_version:7.2.4\r\n${mode}\r\n`,
     function: async () => [],
@@ -27,46 +27,49 @@ function serverWith(settings: Readonly<Record<string, string>>, mode = 'redis_mo
   } as unknown as Redis;
 }
 
-const faultsOf = async (redis: Redis): Promise<string> =>
+const findProblems = async (redis: Redis): Promise<string> =>
   (await checkRedis(redis, { requireSealed: false, probesCommands: false })).faults.join();
 
 test('a fault counts as lasting only after 15 seconds without a success, whatever its reasons', (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
-  const verdict = createVerdict(() => {});
-  const after = (ms: number) => {
+  const status = createVerdict(() => {});
+  const advanceBy = (ms: number) => {
     nowMs += ms;
-    return verdict.lastingFault();
+    return status.lastingFault();
   };
-  assert.equal(after(14_000), undefined);
-  verdict.succeed();
-  assert.equal(after(60_000), undefined);
-  verdict.fail('not connected', () => {});
-  assert.equal(after(14_000), undefined);
-  verdict.fail('refused', () => {});
-  assert.equal(after(1000), 'refused');
-  verdict.succeed();
-  assert.equal(after(0), undefined);
+  assert.equal(advanceBy(14_000), undefined);
+  status.succeed();
+  assert.equal(advanceBy(60_000), undefined);
+  status.fail('not connected', () => {});
+  assert.equal(advanceBy(14_000), undefined);
+  status.fail('refused', () => {});
+  assert.equal(advanceBy(1000), 'refused');
+  status.succeed();
+  assert.equal(advanceBy(0), undefined);
 });
 
 test('rejects a Valkey that logs large commands, and accepts a Redis without that log', async () => {
   const log = 'commandlog-request-larger-than';
-  assert.equal(await faultsOf(serverWith(RIGHT)), '');
-  assert.equal(await faultsOf(serverWith({ ...RIGHT, [log]: '-1' })), '');
+  assert.equal(await findProblems(createFakeRedis(VALID_SETTINGS)), '');
+  assert.equal(await findProblems(createFakeRedis({ ...VALID_SETTINGS, [log]: '-1' })), '');
   assert.equal(
-    await faultsOf(serverWith({ ...RIGHT, [log]: '1048576' })),
+    await findProblems(createFakeRedis({ ...VALID_SETTINGS, [log]: '1048576' })),
     `${log} is "1048576" and must be "-1"`,
   );
 });
 
 test('rejects cluster mode, which Redis and Valkey report under different names', async () => {
   for (const mode of ['redis_mode:cluster', 'server_mode:cluster'])
-    assert.match(await faultsOf(serverWith(RIGHT, mode)), /cluster mode/u);
+    assert.match(await findProblems(createFakeRedis(VALID_SETTINGS, mode)), /cluster mode/u);
 });
 
 test('suggests a separate Redis before it asks to turn off persistence or eviction', async () => {
-  for (const theirs of [{ save: '60 1' }, { appendonly: 'yes' }, { 'maxmemory-policy': 'allkeys-lru' }])
-    assert.match(await faultsOf(serverWith({ ...RIGHT, ...theirs })), /separate Redis.*must be/u);
+  for (const overrides of [{ save: '60 1' }, { appendonly: 'yes' }, { 'maxmemory-policy': 'allkeys-lru' }])
+    assert.match(
+      await findProblems(createFakeRedis({ ...VALID_SETTINGS, ...overrides })),
+      /separate Redis.*must be/u,
+    );
 });
 
 test("explains OpenSSL's alert about a client certificate", () => {

@@ -45,15 +45,15 @@ export const ON_REPLICA_EVENT = 'replica';
  */
 export function createRedis(
   address: RedisAddress,
-  use: 'reader' | 'commands' | 'subscriber',
+  purpose: 'reader' | 'commands' | 'subscriber',
   name: string,
 ): Redis {
   let pauseMs = 0;
   const redis: Redis = new Redis({
-    ...whereIs(address),
+    ...toConnectionOptions(address),
     ...(address.user === undefined ? {} : { username: address.user }),
     ...(address.password === undefined ? {} : { password: address.password }),
-    connectionName: `${name}-${use}`,
+    connectionName: `${name}-${purpose}`,
     // Redis 7.0 doesn't support CLIENT SETINFO.
     disableClientInfo: true,
     // Use RESP2, so that replies have the same shape on every server.
@@ -64,8 +64,8 @@ export function createRedis(
     autoResubscribe: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
-    enableAutoPipelining: use === 'commands',
-    ...(use !== 'reader' && { commandTimeout: COMMAND_TIMEOUT_MS }),
+    enableAutoPipelining: purpose === 'commands',
+    ...(purpose !== 'reader' && { commandTimeout: COMMAND_TIMEOUT_MS }),
     // A command timeout leaves the socket open, and the client only looks for a new primary once the socket closes.
     socketTimeout: 2 * COMMAND_TIMEOUT_MS,
     // A demoted primary keeps its clients, but a new connection may lead to its successor.
@@ -89,10 +89,14 @@ export function createRedis(
 }
 
 /** Creates an unopened connection to one Sentinel, which does not reconnect. */
-export function createSentinel(address: RedisAddress, where: { host: string; port: number }): Redis {
-  const { sentinelUsername: username, sentinelPassword: password, sentinelTLS: tls } = whereIs(address);
+export function createSentinel(address: RedisAddress, endpoint: { host: string; port: number }): Redis {
+  const {
+    sentinelUsername: username,
+    sentinelPassword: password,
+    sentinelTLS: tls,
+  } = toConnectionOptions(address);
   return new Redis({
-    ...where,
+    ...endpoint,
     ...(username && { username }),
     ...(password && { password }),
     ...(tls && { tls }),
@@ -106,7 +110,7 @@ export function createSentinel(address: RedisAddress, where: { host: string; por
   });
 }
 
-function whereIs(address: RedisAddress): RedisOptions {
+function toConnectionOptions(address: RedisAddress): RedisOptions {
   const { url, sentinels, serverName } = address;
   const { hostname: host, port, protocol } = new URL(url);
   const isTls = protocol === 'rediss:';
@@ -114,10 +118,10 @@ function whereIs(address: RedisAddress): RedisOptions {
     return {
       host,
       port: Number(port || 6379),
-      ...(isTls ? { tls: tlsOptions(address, serverName ?? host) } : {}),
+      ...(isTls ? { tls: buildTlsOptions(address, serverName ?? host) } : {}),
     };
   }
-  const tls = tlsOptions(address);
+  const tls = buildTlsOptions(address);
   return {
     sentinels: [...sentinels.hosts],
     name: sentinels.name,
@@ -131,12 +135,12 @@ function whereIs(address: RedisAddress): RedisOptions {
 }
 
 /** An IP address cannot be sent as a server name, but the certificate is still checked against it. */
-function tlsOptions({ caFile, certFile, keyFile }: RedisAddress, host = ''): ConnectionOptions {
+function buildTlsOptions({ caFile, certFile, keyFile }: RedisAddress, host = ''): ConnectionOptions {
   const options: ConnectionOptions = host !== '' && isIP(host) === 0 ? { servername: host } : {};
-  const define = (name: keyof ConnectionOptions, get: () => Buffer) =>
+  const defineGetter = (name: keyof ConnectionOptions, get: () => Buffer) =>
     Object.defineProperty(options, name, { get, enumerable: true });
   if (caFile !== undefined)
-    define(
+    defineGetter(
       'ca',
       rereadOnUse(() => readFileSync(caFile)),
     );
@@ -144,11 +148,11 @@ function tlsOptions({ caFile, certFile, keyFile }: RedisAddress, host = ''): Con
   // The client reads `cert` first, so `key` always comes from the same pair.
   const readPair = rereadOnUse(() => readKeyPair(certFile, keyFile));
   let pair = readPair();
-  define('cert', () => {
+  defineGetter('cert', () => {
     pair = readPair();
     return pair.cert;
   });
-  return define('key', () => pair.key);
+  return defineGetter('key', () => pair.key);
 }
 
 /** @throws ColonnadeError `misconfigured` */
@@ -166,14 +170,14 @@ function readKeyPair(certFile: string, keyFile: string): { cert: Buffer; key: Bu
  * client.
  */
 function rereadOnUse<T>(read: () => T): () => T {
-  let last = read();
+  let lastValue = read();
   return () => {
     try {
-      last = read();
+      lastValue = read();
     } catch {
       // The previous content may still work.
     }
-    return last;
+    return lastValue;
   };
 }
 
@@ -181,28 +185,28 @@ function rereadOnUse<T>(read: () => T): () => T {
  * Converts a client error to a ColonnadeError. The original is dropped on purpose, because it carries the command's
  * arguments, which can include a reply's plaintext.
  */
-export function fromRedisError(thrown: unknown): ColonnadeError {
-  if (thrown instanceof ColonnadeError) return thrown;
+export function fromRedisError(error: unknown): ColonnadeError {
+  if (error instanceof ColonnadeError) return error;
   // A host name with several addresses fails with an AggregateError that has no message of its own.
-  const first: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown;
-  const message = first instanceof Error ? first.message : 'unknown error';
+  const firstError: unknown = error instanceof AggregateError ? error.errors[0] : error;
+  const message = firstError instanceof Error ? firstError.message : 'unknown error';
   const reason = /alert (?:certificate|bad certificate|unknown ca)/u.test(message)
     ? 'it requires a valid client certificate from a CA that it trusts: for the bridge, check REDIS_CERT_FILE and REDIS_KEY_FILE'
     : message.slice(0, 200);
   return new ColonnadeError('redis_unavailable', `Redis: ${reason}`);
 }
 
-export function isReplicaError(thrown: unknown): boolean {
-  return thrown instanceof Error && /^(?:READONLY|MASTERDOWN) /u.test(thrown.message);
+export function isReplicaError(error: unknown): boolean {
+  return error instanceof Error && /^(?:READONLY|MASTERDOWN) /u.test(error.message);
 }
 
-export function isNoGroup(thrown: unknown): boolean {
-  return thrown instanceof Error && thrown.message.startsWith('NOGROUP');
+export function isNoGroup(error: unknown): boolean {
+  return error instanceof Error && error.message.startsWith('NOGROUP');
 }
 
 /** True if Redis has lost the bridge's functions, after a restart or a flush. */
-export function isUnknownFunction(thrown: unknown): boolean {
-  return thrown instanceof Error && /Function not found/u.test(thrown.message);
+export function isUnknownFunction(error: unknown): boolean {
+  return error instanceof Error && /Function not found/u.test(error.message);
 }
 
 /**

@@ -18,25 +18,25 @@ export type StoredReply = {
  */
 export type StoreReply = (reply: StoredReply) => Promise<boolean>;
 
-type Waiting = { reply: StoredReply; stored: PromiseWithResolvers<boolean> };
+type QueuedReply = { reply: StoredReply; stored: PromiseWithResolvers<boolean> };
 
 /**
  * The maximum size of a group of replies. Redis limits the size of a command and blocks other clients while running it,
  * so a larger reply is sent on its own.
  */
-const GROUP_CHARS = 256 * 1024;
+const MAX_GROUP_CHARS = 256 * 1024;
 
 /** Creates a function that stores replies, sending those that are ready at the same time in a single call. */
 export function createReplyStore(redis: Redis): StoreReply {
-  let group: Waiting[] = [];
+  let group: QueuedReply[] = [];
   let chars = 0;
-  const leave = (): void => {
+  const flush = (): void => {
     if (group.length > 0) void storeGroup(redis, group);
     [group, chars] = [[], 0];
   };
   return (reply) => {
-    if (chars + reply.text.length > GROUP_CHARS) leave();
-    if (group.length === 0) process.nextTick(leave);
+    if (chars + reply.text.length > MAX_GROUP_CHARS) flush();
+    if (group.length === 0) process.nextTick(flush);
     const stored = Promise.withResolvers<boolean>();
     group.push({ reply, stored });
     chars += reply.text.length;
@@ -45,7 +45,7 @@ export function createReplyStore(redis: Redis): StoreReply {
 }
 
 /** Settles every reply's promise. Never throws. */
-async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void> {
+async function storeGroup(redis: Redis, group: readonly QueuedReply[]): Promise<void> {
   const keys: string[] = [];
   const args: (string | number | Buffer)[] = [BRIDGE_GROUP];
   for (const { reply } of group) {
@@ -54,10 +54,10 @@ async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void
   }
   try {
     // Bypass the client's automatic pipelining, which would wait for another turn of the event loop.
-    const call = new Command('fcall', ['colonnade_replies', keys.length, ...keys, ...args]);
-    const results = (await redis.sendCommand(call)) as number[];
+    const command = new Command('fcall', ['colonnade_replies', keys.length, ...keys, ...args]);
+    const results = (await redis.sendCommand(command)) as number[];
     for (const [i, { stored }] of group.entries()) stored.resolve(results[i] === 1);
-  } catch (thrown) {
-    for (const { stored } of group) stored.reject(thrown);
+  } catch (error) {
+    for (const { stored } of group) stored.reject(error);
   }
 }

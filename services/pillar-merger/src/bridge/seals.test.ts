@@ -22,7 +22,7 @@ function createPair() {
 const [key, oldKey] = [createPair(), createPair()];
 const seal = await setUpSender(key.publicKey, 'm1');
 
-function requestText(changes: object = {}): string {
+function buildRequestJson(overrides: object = {}): string {
   return JSON.stringify({
     v: 1,
     event: BRIDGE_EVENT,
@@ -32,15 +32,15 @@ function requestText(changes: object = {}): string {
     token: 't',
     ttl_ms: LIMITS.bridgeTtlMaxMs,
     sent_at_ms: Date.now(),
-    ...changes,
+    ...overrides,
   });
 }
 
 /** A merger with both keys. `ask` returns a reply's form and code, such as `sealed ok`. */
 function createMerger({ requireSealed = false, value = 'x' } = {}) {
-  const plainOf: string[] = [];
+  const plainMasters: string[] = [];
   const sizes: number[] = [];
-  const onPlain = (master: string) => void plainOf.push(master);
+  const onPlain = (master: string) => void plainMasters.push(master);
   const keyStates: string[] = [];
   const openSeal = createSealOpener({
     keys: [key, oldKey],
@@ -71,9 +71,9 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
     const opened = openReply(sender, data, reply);
     return `${opened ? 'sealed' : 'plain'} ${JSON.parse(String(opened ?? reply)).error?.code ?? 'ok'}`;
   };
-  const askWith = (sender: SenderSeal, changes?: object) =>
-    ask(sealRequest(sender, requestText(changes)), { sender });
-  return { ask, askWith, plainOf, keyStates, sizes };
+  const sendSealed = (sender: SenderSeal, overrides?: object) =>
+    ask(sealRequest(sender, buildRequestJson(overrides)), { sender });
+  return { ask, askWith: sendSealed, plainOf: plainMasters, keyStates, sizes };
 }
 
 test('a merger replies in the form of the request, accepts each of its keys, and counts plain requests', async () => {
@@ -81,7 +81,7 @@ test('a merger replies in the form of the request, accepts each of its keys, and
   assert.equal(await askWith(seal), 'sealed ok');
   assert.equal(await askWith(await setUpSender(oldKey.publicKey, 'm1')), 'sealed ok');
   assert.equal(await askWith(await setUpSender(createPair().publicKey, 'm1')), 'plain bad_request');
-  assert.equal(await ask(Buffer.from(requestText({ sent_at_ms: undefined }))), 'plain ok');
+  assert.equal(await ask(Buffer.from(buildRequestJson({ sent_at_ms: undefined }))), 'plain ok');
   assert.deepEqual(plainOf, ['m1']);
 });
 
@@ -97,7 +97,7 @@ test('a merger notes every use of an old or unknown key, but the current key onl
 
 test('where sealing is required, a plain request is refused and still counted', async () => {
   const { ask, askWith, plainOf } = createMerger({ requireSealed: true });
-  assert.equal(await ask(Buffer.from(requestText())), 'plain forbidden');
+  assert.equal(await ask(Buffer.from(buildRequestJson())), 'plain forbidden');
   assert.equal(await askWith(seal), 'sealed ok');
   assert.deepEqual(plainOf, ['m1']);
 });
@@ -106,7 +106,7 @@ test("a request cannot be decrypted on another master's stream, even after its k
   const { ask, askWith } = createMerger();
   assert.equal(await askWith(seal), 'sealed ok');
   assert.equal(
-    await ask(sealRequest(seal, requestText({ master: 'm2' })), { master: 'm2' }),
+    await ask(sealRequest(seal, buildRequestJson({ master: 'm2' })), { master: 'm2' }),
     'plain bad_request',
   );
 });
@@ -114,9 +114,9 @@ test("a request cannot be decrypted on another master's stream, even after its k
 test('a merger performs one key agreement per sender, and caches no keys from a damaged request', async (t) => {
   const { mock: agreements } = t.mock.method(BRIDGE_SUITE, 'createRecipientContext');
   const { ask, askWith } = createMerger();
-  assert.equal(await ask(sealRequest(seal, requestText()).subarray(0, -1)), 'plain bad_request');
+  assert.equal(await ask(sealRequest(seal, buildRequestJson()).subarray(0, -1)), 'plain bad_request');
   assert.equal(agreements.callCount(), 1);
-  for (let asked = 0; asked < 3; asked += 1) assert.equal(await askWith(seal), 'sealed ok');
+  for (let i = 0; i < 3; i += 1) assert.equal(await askWith(seal), 'sealed ok');
   assert.equal(agreements.callCount(), 2);
 });
 
@@ -128,7 +128,7 @@ test('refusals are sealed once the request has been decrypted', async () => {
   assert.equal(await askWith(seal, { sent_at_ms: undefined }), 'sealed bad_request');
   assert.equal(await askWith(seal, { master: 'm2' }), 'sealed forbidden');
   const deliveries = MAX_DELIVERIES + 1;
-  assert.equal(await ask(sealRequest(seal, requestText()), { deliveries }), 'sealed internal');
+  assert.equal(await ask(sealRequest(seal, buildRequestJson()), { deliveries }), 'sealed internal');
 });
 
 test('the size limit of a reply includes its seal', async () => {
@@ -141,12 +141,15 @@ test('the size limit of a reply includes its seal', async () => {
 
 test('fuzz: a damaged request is refused, and the next valid one is answered', async () => {
   const { ask, askWith } = createMerger();
-  const good = sealRequest(seal, requestText());
+  const validRequest = sealRequest(seal, buildRequestJson());
   // All zeros is a low-order point, which makes key agreement fail.
   const noise = fc.oneof(fc.uint8Array({ maxLength: 100, size: 'max' }), fc.constant(new Uint8Array(100)));
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(1, 9, 41, 53, 60), noise, async (kept, rest) => {
-      assert.equal(await ask(Buffer.concat([good.subarray(0, kept), rest])), 'plain bad_request');
+    fc.asyncProperty(fc.constantFrom(1, 9, 41, 53, 60), noise, async (prefixLength, rest) => {
+      assert.equal(
+        await ask(Buffer.concat([validRequest.subarray(0, prefixLength), rest])),
+        'plain bad_request',
+      );
     }),
     { numRuns: generatedCases(4000) },
   );

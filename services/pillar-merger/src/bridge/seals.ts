@@ -31,7 +31,7 @@ type SealOptions = {
   onKey?(use: BridgeKeyUse): void;
 };
 
-type Context = SealKeys & { isOld: boolean };
+type SealContext = SealKeys & { isOld: boolean };
 
 /** Each Salt worker creates one context an hour. Evicting one only costs another key agreement. */
 const MAX_CONTEXTS = 10_000;
@@ -47,9 +47,9 @@ export function readBridgeKeys(files: readonly string[]): BridgeKeyPair[] {
 export function createSealOpener({ keys, requireSealed, onPlain, onKey }: SealOptions): OpenSeal {
   const pairs = new Map(keys.map((pair) => [bridgeKeyId(pair.publicKey), pair]));
   const [currentId] = pairs.keys();
-  const contexts = new LRUCache<string, Context>({ max: MAX_CONTEXTS });
+  const contexts = new LRUCache<string, SealContext>({ max: MAX_CONTEXTS });
 
-  const agree = async (master: string, keyId: string, request: Buffer): Promise<Context> => {
+  const deriveContext = async (master: string, keyId: string, request: Buffer): Promise<SealContext> => {
     const pair = pairs.get(keyId);
     if (pair === undefined) {
       onKey?.({ master, key_id: keyId, state: 'unknown' });
@@ -58,10 +58,10 @@ export function createSealOpener({ keys, requireSealed, onPlain, onKey }: SealOp
         "this merger does not have the key that the request was sealed for: compare the master's bridge_key with BRIDGE_KEY_FILES",
       );
     }
-    const agreed = await setUpRecipient(pair, master, request).catch((cause) =>
-      Promise.reject(doesNotOpen(cause)),
+    const sealKeys = await setUpRecipient(pair, master, request).catch((cause) =>
+      Promise.reject(createDecryptionError(cause)),
     );
-    return { ...agreed, isOld: keyId !== currentId };
+    return { ...sealKeys, isOld: keyId !== currentId };
   };
 
   return async (master, request) => {
@@ -74,21 +74,21 @@ export function createSealOpener({ keys, requireSealed, onPlain, onKey }: SealOp
       );
     }
     const header = headerOf(request);
-    if (header === undefined) throw doesNotOpen();
-    const name = header.context + master;
-    const known = contexts.get(name);
-    const agreed = known ?? (await agree(master, header.keyId, request));
-    const json = openRequest(agreed, request);
-    if (json === undefined) throw doesNotOpen();
+    if (header === undefined) throw createDecryptionError();
+    const cacheKey = header.context + master;
+    const cachedContext = contexts.get(cacheKey);
+    const context = cachedContext ?? (await deriveContext(master, header.keyId, request));
+    const json = openRequest(context, request);
+    if (json === undefined) throw createDecryptionError();
     // Cache the keys only after decryption succeeds, so that damaged requests cannot fill the cache.
-    if (known === undefined) contexts.set(name, agreed);
-    if (known === undefined || agreed.isOld)
-      onKey?.({ master, key_id: header.keyId, state: agreed.isOld ? 'old' : 'current' });
-    return { json, seal: (reply) => sealReply(agreed, request, reply) };
+    if (cachedContext === undefined) contexts.set(cacheKey, context);
+    if (cachedContext === undefined || context.isOld)
+      onKey?.({ master, key_id: header.keyId, state: context.isOld ? 'old' : 'current' });
+    return { json, seal: (reply) => sealReply(context, request, reply) };
   };
 }
 
-function doesNotOpen(cause?: unknown): ColonnadeError {
+function createDecryptionError(cause?: unknown): ColonnadeError {
   const message =
     'the sealed request cannot be decrypted: it was altered in transit, or belongs to another master';
   return new ColonnadeError('bad_request', message, { cause });

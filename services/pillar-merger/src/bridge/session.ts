@@ -48,16 +48,16 @@ type SessionOptions = {
 };
 
 /** The alive key expires this long after the last heartbeat from any merger. */
-const ALIVE_MS = 5000;
+const ALIVE_TTL_MS = 5000;
 /** How often to recheck Redis's settings, which can be changed while it runs. */
 const RECHECK_MS = 30_000;
 /**
  * How long a merger that already knows its masters waits for a fresh list. The wait is short because a host failure may
  * take down the store's primary along with Redis.
  */
-const RELIST_MS = 1000;
+const RELIST_TIMEOUT_MS = 1000;
 
-const ON_REPLICA =
+const ON_REPLICA_REASON =
   'this Redis is a read-only replica: unless a failover is under way, point REDIS_URL at the primary, or check REDIS_SENTINELS';
 
 /**
@@ -66,22 +66,22 @@ const ON_REPLICA =
  */
 export function createSession(options: SessionOptions): Session {
   const { commands, events, wake, requireSealed } = options;
-  const warned = new Set<string>();
+  const loggedWarnings = new Set<string>();
   let isLeavingReplica = false;
-  const verdict = createVerdict(events.prepared);
+  const status = createVerdict(events.prepared);
   let checkedAtMs = Number.NEGATIVE_INFINITY;
   let clock = { redisMs: Date.now(), atMs: performance.now() };
 
-  const fail = (reason: string, tell: (reason: string) => void): void => {
-    verdict.fail(reason, tell);
+  const fail = (reason: string, notify: (reason: string) => void): void => {
+    status.fail(reason, notify);
     checkedAtMs = Number.NEGATIVE_INFINITY;
   };
-  const relist = () => within(options.listMasters(), RELIST_MS, () => new Error('the store is slow'));
+  const relist = () => within(options.listMasters(), RELIST_TIMEOUT_MS, () => new Error('the store is slow'));
   const prepare = async (): Promise<void> => {
-    const probesCommands = verdict.fault() !== undefined;
+    const probesCommands = status.fault() !== undefined;
     const { faults, warnings } = await checkRedis(commands, { requireSealed, probesCommands });
-    for (const warning of new Set(warnings).difference(warned)) {
-      warned.add(warning);
+    for (const warning of new Set(warnings).difference(loggedWarnings)) {
+      loggedWarnings.add(warning);
       events.warned(warning);
     }
     if (faults.length > 0)
@@ -90,44 +90,44 @@ export function createSession(options: SessionOptions): Session {
     await updateStreams(options.streams.masters.length === 0 ? options : { ...options, listMasters: relist });
     checkedAtMs = performance.now();
   };
-  const beat = async (): Promise<void> => {
+  const heartbeat = async (): Promise<void> => {
     if (commands.status !== 'ready') return;
     try {
       if (performance.now() - checkedAtMs > RECHECK_MS) await prepare();
-      clock = await showLife(options);
-      verdict.succeed();
-    } catch (thrown) {
+      clock = await refreshHeartbeat(options);
+      status.succeed();
+    } catch (error) {
       fail(
-        isLeavingReplica || isReplicaError(thrown) ? ON_REPLICA : fromRedisError(thrown).message,
+        isLeavingReplica || isReplicaError(error) ? ON_REPLICA_REASON : fromRedisError(error).message,
         events.refused,
       );
     }
   };
-  const closed = () => {
-    fail(isLeavingReplica ? ON_REPLICA : 'not connected', events.lost);
+  const onClose = () => {
+    fail(isLeavingReplica ? ON_REPLICA_REASON : 'not connected', events.lost);
     isLeavingReplica = false;
   };
   commands.on(ON_REPLICA_EVENT, () => {
     isLeavingReplica = true;
   });
   commands.on('ready', wake);
-  commands.on('close', closed);
+  commands.on('close', onClose);
 
   return {
-    beat,
+    beat: heartbeat,
     get fault() {
-      return verdict.fault();
+      return status.fault();
     },
-    lastingFault: verdict.lastingFault,
+    lastingFault: status.lastingFault,
     invalidate() {
       fail("Redis lost the bridge's functions or consumer groups", events.lost);
       wake();
     },
-    refreshMasters: () => updateStreams(options).catch((thrown) => Promise.reject(fromRedisError(thrown))),
+    refreshMasters: () => updateStreams(options).catch((error) => Promise.reject(fromRedisError(error))),
     nowMs: () => clock.redisMs + (performance.now() - clock.atMs),
     [Symbol.dispose]() {
       commands.off('ready', wake);
-      commands.off('close', closed);
+      commands.off('close', onClose);
     },
   };
 }
@@ -138,12 +138,15 @@ async function updateStreams({ streams, commands, listMasters }: SessionOptions)
 }
 
 /** Refreshes the alive key and reads Redis's clock. */
-async function showLife({ commands, consumer }: SessionOptions): Promise<{ redisMs: number; atMs: number }> {
-  const askedMs = performance.now();
+async function refreshHeartbeat({
+  commands,
+  consumer,
+}: SessionOptions): Promise<{ redisMs: number; atMs: number }> {
+  const sentAtMs = performance.now();
   const [[seconds, micros]] = await Promise.all([
     commands.time(),
-    commands.set(BRIDGE_ALIVE_KEY, consumer, 'PX', ALIVE_MS),
+    commands.set(BRIDGE_ALIVE_KEY, consumer, 'PX', ALIVE_TTL_MS),
   ]);
   const redisMs = Number(seconds) * 1000 + Math.floor(Number(micros) / 1000);
-  return { redisMs, atMs: (askedMs + performance.now()) / 2 };
+  return { redisMs, atMs: (sentAtMs + performance.now()) / 2 };
 }

@@ -17,59 +17,70 @@ export type Streams = {
 };
 
 /** A deleted master's stream is still read for at least this long, and after that until it is empty. */
-const GONE_KEEP_MS = 10 * 60_000;
+const DELETED_RETENTION_MS = 10 * 60_000;
 
-/** @param onFault called only on the merger that repaired the stream */
+/** @param onViolation called only on the merger that repaired the stream */
 export function createStreams(
-  onFault: (fault: StreamFault) => void,
-  goneKeepMs: number = GONE_KEEP_MS,
+  onViolation: (violation: StreamFault) => void,
+  deletedRetentionMs: number = DELETED_RETENTION_MS,
 ): Streams {
-  let known: readonly string[] = [];
+  let knownMasters: readonly string[] = [];
   /** The time at which each master's deletion was noticed. */
-  const goneSinceMs = new Map<string, number>();
-  const guardOne = async (redis: Redis, master: string): Promise<void> => {
-    const fault = await guardStream(redis, master);
-    if (fault !== undefined) onFault(fault);
+  const deletedSinceMs = new Map<string, number>();
+  const repairMasterStream = async (redis: Redis, master: string): Promise<void> => {
+    const violation = await guardStream(redis, master);
+    if (violation !== undefined) onViolation(violation);
   };
-  const guard = async (redis: Redis): Promise<void> => {
-    await Promise.all(known.map((master) => guardOne(redis, master)));
+  const repair = async (redis: Redis): Promise<void> => {
+    await Promise.all(knownMasters.map((master) => repairMasterStream(redis, master)));
   };
   /**
-   * Removes deleted masters from Redis once `goneKeepMs` has passed and their stream is empty. Returns the deleted
+   * Removes deleted masters from Redis once `deletedRetentionMs` has passed and their stream is empty. Returns the deleted
    * masters that must still be read.
    */
-  const dropGone = async (redis: Redis, masters: readonly string[], before: readonly string[]) => {
-    const isThere = new Set(masters);
-    const gone = before.filter((master) => !isThere.has(master));
-    for (const master of goneSinceMs.keys()) if (!gone.includes(master)) goneSinceMs.delete(master);
-    for (const master of gone) {
-      const sinceMs = goneSinceMs.get(master) ?? performance.now();
-      goneSinceMs.set(master, sinceMs);
-      if (performance.now() - sinceMs < goneKeepMs || (await redis.xlen(bridgeRequestKey(master))) > 0)
+  const pruneDeletedMasters = async (
+    redis: Redis,
+    masters: readonly string[],
+    previousMasters: readonly string[],
+  ) => {
+    const currentMasters = new Set(masters);
+    const deletedMasters = previousMasters.filter((master) => !currentMasters.has(master));
+    for (const master of deletedSinceMs.keys())
+      if (!deletedMasters.includes(master)) deletedSinceMs.delete(master);
+    for (const master of deletedMasters) {
+      const sinceMs = deletedSinceMs.get(master) ?? performance.now();
+      deletedSinceMs.set(master, sinceMs);
+      if (
+        performance.now() - sinceMs < deletedRetentionMs ||
+        (await redis.xlen(bridgeRequestKey(master))) > 0
+      )
         continue;
       await redis.hdel(BRIDGE_MASTERS_KEY, master);
-      goneSinceMs.delete(master);
+      deletedSinceMs.delete(master);
     }
-    return gone.filter((master) => goneSinceMs.has(master));
+    return deletedMasters.filter((master) => deletedSinceMs.has(master));
   };
   return {
     get masters() {
-      return known;
+      return knownMasters;
     },
     async update(redis, masters) {
-      const before = await redis.hkeys(BRIDGE_MASTERS_KEY);
-      const kept = masters === undefined ? [...before, ...known] : await dropGone(redis, masters, before);
-      known = [...new Set([...(masters ?? []), ...kept])].sort();
+      const previousMasters = await redis.hkeys(BRIDGE_MASTERS_KEY);
+      const retainedMasters =
+        masters === undefined
+          ? [...previousMasters, ...knownMasters]
+          : await pruneDeletedMasters(redis, masters, previousMasters);
+      knownMasters = [...new Set([...(masters ?? []), ...retainedMasters])].sort();
       if (masters !== undefined && masters.length > 0) {
         await redis.hset(BRIDGE_MASTERS_KEY, Object.fromEntries(masters.map((master) => [master, '1'])));
       }
-      await guard(redis);
+      await repair(redis);
     },
-    guard,
+    guard: repair,
   };
 }
 
-const RECORD_EVERY_MS = 60_000;
+const RECORD_INTERVAL_MS = 60_000;
 
 /**
  * Creates a function that audits a master for bypassing the bridge's function. It writes one record immediately, and
@@ -78,17 +89,17 @@ const RECORD_EVERY_MS = 60_000;
  */
 export function createStreamFaultRecorder(
   recordRefusal: (refusal: Refusal) => Promise<void>,
-  onFault: (thrown: unknown) => void,
+  onError: (error: unknown) => void,
   now: () => number = () => performance.now(),
-): (fault: StreamFault) => void {
-  const last = new Map<string, { atMs: number; dropped: number }>();
+): (violation: StreamFault) => void {
+  const stateByMaster = new Map<string, { atMs: number; dropped: number }>();
   return ({ master, kind, dropped }) => {
-    const known = last.get(master) ?? { atMs: Number.NEGATIVE_INFINITY, dropped: 0 };
-    known.dropped += dropped;
-    last.set(master, known);
-    if (now() - known.atMs < RECORD_EVERY_MS) return;
-    const reason = `the request stream exceeded its limits (${kind}); entries dropped: ${known.dropped}`;
-    Object.assign(known, { atMs: now(), dropped: 0 });
+    const state = stateByMaster.get(master) ?? { atMs: Number.NEGATIVE_INFINITY, dropped: 0 };
+    state.dropped += dropped;
+    stateByMaster.set(master, state);
+    if (now() - state.atMs < RECORD_INTERVAL_MS) return;
+    const reason = `the request stream exceeded its limits (${kind}); entries dropped: ${state.dropped}`;
+    Object.assign(state, { atMs: now(), dropped: 0 });
     const refusal = {
       code: 'overloaded',
       reason,
@@ -96,6 +107,6 @@ export function createStreamFaultRecorder(
       minionId: undefined,
       pillarenv: undefined,
     } as const;
-    recordRefusal(refusal).catch(onFault);
+    recordRefusal(refusal).catch(onError);
   };
 }

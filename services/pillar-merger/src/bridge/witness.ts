@@ -4,16 +4,17 @@ import type { Witness } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 
 /** Longer than the time between two checks, but shorter than a fault must last, in case all mergers share the fault. */
-const FIT_MS = 5000;
-const ANSWER_MS = 1000;
+const FITNESS_TTL_MS = 5000;
+const REPLY_TIMEOUT_MS = 1000;
 
 /** Lets a merger that has lost NATS learn through Redis that another merger can answer the masters. */
 export function createWitness(commands: Redis, consumer: string): Witness {
   // A Redis that doesn't answer proves nothing, and the bridge reports the outage.
-  const ask = (command: Promise<string | null>) =>
-    within(command, ANSWER_MS, () => new Error('Redis is slow')).catch(() => null);
+  const waitForReply = (command: Promise<string | null>) =>
+    within(command, REPLY_TIMEOUT_MS, () => new Error('Redis is slow')).catch(() => null);
   return {
-    vouch: async () => void (await ask(commands.set(BRIDGE_FIT_KEY, consumer, 'PX', FIT_MS))),
-    hasFitSibling: async () => ((await ask(commands.get(BRIDGE_FIT_KEY))) ?? consumer) !== consumer,
+    vouch: async () =>
+      void (await waitForReply(commands.set(BRIDGE_FIT_KEY, consumer, 'PX', FITNESS_TTL_MS))),
+    hasFitSibling: async () => ((await waitForReply(commands.get(BRIDGE_FIT_KEY))) ?? consumer) !== consumer,
   };
 }

@@ -15,55 +15,55 @@ export type BundleCache = {
    * Returns a part's bundles. There is only one unless the part is too large for a message.
    * @throws ColonnadeError from crypto-kms or the bus
    */
-  get(part: Part, who: OpenFor, call: Call): Promise<readonly Bundle[]>;
-  forget(part: Part): void;
+  get(group: Part, requester: OpenFor, call: Call): Promise<readonly Bundle[]>;
+  forget(group: Part): void;
 };
 
-type MakeBundle = (
+type RequestBundle = (
   request: z.output<typeof kmsBundle.request>,
   call: Call,
 ) => Promise<z.output<typeof kmsBundle.response>>;
 
 /** The overhead of a cache entry, in addition to its name and ciphertext. */
-const ENTRY_BYTES = 1024;
+const ENTRY_OVERHEAD_BYTES = 1024;
 
 /** Stored records are immutable, so the same object always has the same ciphertext. */
-const facts = new WeakMap<PillarRecord, { serial: number; place: string }>();
+const recordIdentities = new WeakMap<PillarRecord, { serial: number; place: string }>();
 let lastSerial = 0;
 
-function factsOf(record: PillarRecord): { serial: number; place: string } {
-  let known = facts.get(record);
-  if (known === undefined) {
+function getRecordIdentity(record: PillarRecord): { serial: number; place: string } {
+  let identity = recordIdentities.get(record);
+  if (identity === undefined) {
     const { context, enc } = itemOf(record);
     const kid = (enc as { $enc: { kid?: unknown } | null }).$enc?.kid;
-    known = {
+    identity = {
       serial: ++lastSerial,
       place: `${context.tgt_type}\n${context.tgt_id}\n${context.pillarenv}\n${kid}`,
     };
-    facts.set(record, known);
+    recordIdentities.set(record, identity);
   }
-  return known;
+  return identity;
 }
 
 /** Groups a merge's secrets into parts. Minions that get the same secrets from a scope share a part. */
 export function partsOf(secrets: readonly PillarRecord[]): Part[] {
-  const byPlace = Map.groupBy(secrets, (record) => factsOf(record).place);
-  return Array.from(byPlace.values(), (records) => ({
-    name: records.map((record) => factsOf(record).serial).join(),
+  const recordsByGroup = Map.groupBy(secrets, (record) => getRecordIdentity(record).place);
+  return Array.from(recordsByGroup.values(), (records) => ({
+    name: records.map((record) => getRecordIdentity(record).serial).join(),
     records,
   }));
 }
 
 /** Caches the most recently used bundles. Merges that need the same missing bundle share one request. */
-export function createBundleCache(make: MakeBundle, maxBytes: number): BundleCache {
-  const kept = new LRUCache<string, Promise<readonly Bundle[]>>({
+export function createBundleCache(requestBundle: RequestBundle, maxBytes: number): BundleCache {
+  const cache = new LRUCache<string, Promise<readonly Bundle[]>>({
     maxSize: Math.max(1, Math.floor(maxBytes)),
   });
-  const fetch = async ({ name, records }: Part, { token, master, minionId }: OpenFor, call: Call) => {
+  const fetchBundles = async ({ name, records }: Part, { token, master, minionId }: OpenFor, call: Call) => {
     const batches = splitBatches(records.map((record) => ({ item: itemOf(record) })));
     const bundles = await Promise.all(
       batches.map(async (batch) => {
-        const { label, sealed_b64 } = await make(
+        const { label, sealed_b64 } = await requestBundle(
           { token, master, minion_id: minionId, items: batch.map(({ item }) => item) },
           call,
         );
@@ -71,19 +71,19 @@ export function createBundleCache(make: MakeBundle, maxBytes: number): BundleCac
         return { label, sealed: Buffer.alloc(Buffer.byteLength(sealed_b64, 'base64'), sealed_b64, 'base64') };
       }),
     );
-    const size = bundles.reduce((sum, { sealed }) => sum + sealed.length, ENTRY_BYTES + name.length);
-    kept.set(name, Promise.resolve(bundles), { size });
+    const size = bundles.reduce((sum, { sealed }) => sum + sealed.length, ENTRY_OVERHEAD_BYTES + name.length);
+    cache.set(name, Promise.resolve(bundles), { size });
     return bundles;
   };
   return {
-    get(part, who, call) {
-      const known = kept.get(part.name);
-      if (known !== undefined) return known;
-      const coming = fetch(part, who, call);
-      kept.set(part.name, coming, { size: ENTRY_BYTES });
-      coming.catch(() => kept.delete(part.name));
-      return coming;
+    get(group, requester, call) {
+      const cachedBundles = cache.get(group.name);
+      if (cachedBundles !== undefined) return cachedBundles;
+      const pendingBundles = fetchBundles(group, requester, call);
+      cache.set(group.name, pendingBundles, { size: ENTRY_OVERHEAD_BYTES });
+      pendingBundles.catch(() => cache.delete(group.name));
+      return pendingBundles;
     },
-    forget: ({ name }) => void kept.delete(name),
+    forget: ({ name }) => void cache.delete(name),
   };
 }

@@ -23,9 +23,9 @@ export type MergeFacts = OpenFor & { pillarenv: string; clock: number };
  */
 export type OpenBundles = (merge: MergeFacts, bundles: readonly Bundle[], call: Call) => Promise<Value[]>;
 
-type Request = z.output<typeof kmsRelease.request>;
-type Release = (request: Request, call: Call) => Promise<z.output<typeof kmsRelease.response>>;
-type Member = {
+type ReleaseRequest = z.output<typeof kmsRelease.request>;
+type ReleaseKeys = (request: ReleaseRequest, call: Call) => Promise<z.output<typeof kmsRelease.response>>;
+type BatchMember = {
   merge: MergeFacts;
   bundles: readonly Bundle[];
   call: Call;
@@ -37,30 +37,30 @@ type Member = {
  * The longest that a group waits for the previous group's response, so that one slow response doesn't hold up other
  * merges.
  */
-const WAIT_MS = 10;
+const MAX_WAIT_MS = 10;
 const [NONCE_BYTES, TAG_BYTES] = [12, 16];
 
 /** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their group. */
-export function createGroups(release: Release): OpenBundles {
-  let members: Member[] = [];
+export function createGroups(release: ReleaseKeys): OpenBundles {
+  let members: BatchMember[] = [];
   let bundleCount = 0;
-  let underWay: Promise<void> | undefined;
+  let inFlight: Promise<void> | undefined;
   let timer: NodeJS.Timeout | undefined;
-  const leave = (): void => {
+  const flush = (): void => {
     if (members.length === 0) return;
     clearTimeout(timer);
-    const sent = answerGroup(members, release).then(() => {
-      if (underWay !== sent) return;
-      underWay = undefined;
-      leave();
+    const pendingBatch = sendBatch(members, release).then(() => {
+      if (inFlight !== pendingBatch) return;
+      inFlight = undefined;
+      flush();
     });
-    [members, bundleCount, underWay] = [[], 0, sent];
+    [members, bundleCount, inFlight] = [[], 0, pendingBatch];
   };
   return (merge, bundles, call) => {
-    if (bundleCount + bundles.length > LIMITS.kmsBatchItems) leave();
+    if (bundleCount + bundles.length > LIMITS.kmsBatchItems) flush();
     if (members.length === 0) {
-      if (underWay === undefined) process.nextTick(leave);
-      else timer = setTimeout(leave, WAIT_MS);
+      if (inFlight === undefined) process.nextTick(flush);
+      else timer = setTimeout(flush, MAX_WAIT_MS);
     }
     const opened = Promise.withResolvers<Value[]>();
     members.push({ merge, bundles, call, traceparent: currentTrace()?.traceparent, opened });
@@ -70,34 +70,34 @@ export function createGroups(release: Release): OpenBundles {
 }
 
 /** Settles every member's promise. Never throws. */
-async function answerGroup(members: readonly Member[], release: Release): Promise<void> {
+async function sendBatch(members: readonly BatchMember[], release: ReleaseKeys): Promise<void> {
   try {
     const bundles = [...new Set(members.flatMap((member) => member.bundles))];
     const { call } = members.reduce((a, b) => (a.call.deadlineMs > b.call.deadlineMs ? a : b));
-    const { merges, keys } = await release(requestOf(members, bundles), call);
+    const { merges, keys } = await release(buildReleaseRequest(members, bundles), call);
     const values = new Map(bundles.map((bundle, i) => [bundle, openBundle(bundle, keys[i])]));
-    for (const [i, { opened, bundles: own }] of members.entries()) {
-      const answer = merges[i];
-      if (answer?.ok === false)
-        opened.reject(new ColonnadeError(answer.error.code as ErrorCode, answer.error.message));
-      else if (answer?.ok && own.every((bundle) => values.get(bundle)))
-        opened.resolve(own.flatMap((bundle) => values.get(bundle) ?? []));
+    for (const [i, { opened, bundles: memberBundles }] of members.entries()) {
+      const result = merges[i];
+      if (result?.ok === false)
+        opened.reject(new ColonnadeError(result.error.code as ErrorCode, result.error.message));
+      else if (result?.ok && memberBundles.every((bundle) => values.get(bundle)))
+        opened.resolve(memberBundles.flatMap((bundle) => values.get(bundle) ?? []));
       else opened.reject(new ColonnadeError('decrypt_failed', 'a key does not match its bundle'));
     }
-  } catch (thrown) {
-    for (const { opened } of members) opened.reject(thrown);
+  } catch (error) {
+    for (const { opened } of members) opened.reject(error);
   }
 }
 
-function requestOf(members: readonly Member[], bundles: readonly Bundle[]): Request {
-  const askers: Request['askers'] = [];
+function buildReleaseRequest(members: readonly BatchMember[], bundles: readonly Bundle[]): ReleaseRequest {
+  const askers: ReleaseRequest['askers'] = [];
   const merges = members.map(
-    ({ merge: { token, master, minionId, pillarenv, clock }, bundles: own, traceparent }) => {
-      const known = askers.findIndex((asker) => asker.master === master && asker.token === token);
-      const asker = known >= 0 ? known : askers.push({ token, master }) - 1;
+    ({ merge: { token, master, minionId, pillarenv, clock }, bundles: memberBundles, traceparent }) => {
+      const existingIndex = askers.findIndex((asker) => asker.master === master && asker.token === token);
+      const asker = existingIndex >= 0 ? existingIndex : askers.push({ token, master }) - 1;
       return {
         asker,
-        bundles: own.map((bundle) => bundles.indexOf(bundle)),
+        bundles: memberBundles.map((bundle) => bundles.indexOf(bundle)),
         minion_id: minionId,
         pillarenv,
         clock,

@@ -27,7 +27,7 @@ export type OpenFromBundles = (
 /** During an upgrade, crypto-kms or the NATS permissions may not support bundles yet. Try again after this long. */
 const PAUSE_MS = 5000;
 /** A timer may fire slightly before its deadline. */
-const LEAST_LEFT_MS = 5;
+const MIN_REMAINING_MS = 5;
 
 /** @param maxBytes the size of the cache of encrypted bundles */
 export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number): OpenFromBundles {
@@ -36,20 +36,20 @@ export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number):
   let pausedUntilMs = 0;
   return async (secrets, merge, call) => {
     if (performance.now() < pausedUntilMs) return undefined;
-    let parts: Part[] = [];
+    let groups: Part[] = [];
     try {
-      parts = partsOf(secrets);
-      const bundles = await Promise.all(parts.map((part) => cache.get(part, merge, call)));
+      groups = partsOf(secrets);
+      const bundles = await Promise.all(groups.map((group) => cache.get(group, merge, call)));
       const values = await openBundles(merge, bundles.flat(), call);
       return new Map(
-        parts
+        groups
           .flatMap(({ records }) => records)
           .map((record, i) => [record, restoreOrder(values[i] as Value, record.value)]),
       );
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
-      if (remainingMs(call) < LEAST_LEFT_MS) throw kmsError(error);
-      if (error.code === 'decrypt_failed') parts.forEach(cache.forget);
+    } catch (cause) {
+      const error = toColonnadeError(cause);
+      if (remainingMs(call) < MIN_REMAINING_MS) throw kmsError(error);
+      if (error.code === 'decrypt_failed') groups.forEach(cache.forget);
       if (error.code === 'unavailable' || error.code === 'bus_unavailable')
         pausedUntilMs = performance.now() + PAUSE_MS;
       return undefined;

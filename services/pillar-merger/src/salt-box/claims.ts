@@ -15,9 +15,9 @@ export type Claims = {
 };
 
 /** Long enough that a stalled merger still learns that its requests were answered. */
-const ANSWERED_MS = 60_000;
+const ANSWERED_TTL_MS = 60_000;
 
-const CLAIM = `
+const CLAIM_SCRIPT = `
 local holder = redis.call('GET', KEYS[1])
 if holder == 'answered' then return 'answered' end
 if holder and holder ~= ARGV[1] then return 'held' end
@@ -25,22 +25,22 @@ redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 return 'mine'`;
 
 // This is atomic, so a merger cannot die between marking the request and publishing the reply.
-const PUBLISH = `
+const PUBLISH_SCRIPT = `
 if redis.call('GET', KEYS[1]) == 'answered' then return 'answered' end
-redis.call('SET', KEYS[1], 'answered', 'PX', ${ANSWERED_MS})
+redis.call('SET', KEYS[1], 'answered', 'PX', ${ANSWERED_TTL_MS})
 return redis.call('PUBLISH', ARGV[1], ARGV[2]) > 0 and 'heard' or 'unheard'`;
 
 /** @param leaseMs how long a claim lasts unless it is renewed */
 export function createClaims(redis: Redis, merger: string, leaseMs: number): Claims {
-  const run = async <T>(script: string, replyTo: string, ...args: (string | number)[]) => {
+  const runScript = async <T>(script: string, replyTo: string, ...args: (string | number)[]) => {
     try {
       return (await redis.eval(script, 1, `colonnade:salt-box:${replyTo}`, ...args)) as T;
-    } catch (thrown) {
-      throw fromRedisError(thrown);
+    } catch (error) {
+      throw fromRedisError(error);
     }
   };
   return {
-    claim: (replyTo) => run(CLAIM, replyTo, merger, leaseMs),
-    publish: (replyTo, text) => run(PUBLISH, replyTo, replyTo, text),
+    claim: (replyTo) => runScript(CLAIM_SCRIPT, replyTo, merger, leaseMs),
+    publish: (replyTo, text) => runScript(PUBLISH_SCRIPT, replyTo, replyTo, text),
   };
 }

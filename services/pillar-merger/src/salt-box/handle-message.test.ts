@@ -10,12 +10,12 @@ import { createPlaces } from './places.ts';
 mock.method(performance, 'now', () => 10_000);
 mock.timers.enable({ apis: ['setTimeout'] });
 
-let done: string[];
+let steps: string[];
 beforeEach(() => {
-  done = [];
+  steps = [];
 });
 
-const requestOf = (minionId: string): Request => ({
+const buildRequest = (minionId: string): Request => ({
   replyTo: minionId,
   correlationId: undefined,
   master: 'm1',
@@ -24,61 +24,67 @@ const requestOf = (minionId: string): Request => ({
   startedMs: performance.now(),
 });
 
-function depsOf(more: Partial<MessageDeps> = {}, claims: Claim[] = []): MessageDeps {
+function createDeps(overrides: Partial<MessageDeps> = {}, claims: Claim[] = []): MessageDeps {
   return {
     budget: createByteBudget(1),
     async answer({ minionId }) {
-      done.push(`merge ${minionId}`);
+      steps.push(`merge ${minionId}`);
       return { clock: 1, pillar: {} };
     },
-    recordRefusal: async ({ code }) => void done.push(`record ${code}`),
+    recordRefusal: async ({ code }) => void steps.push(`record ${code}`),
     claims: {
       claim: async () => claims.shift() ?? 'mine',
       async publish(replyTo, text) {
-        done.push(`publish ${replyTo} ${JSON.parse(JSON.parse(text).data).error?.split(':')[0] ?? 'ok'}`);
+        steps.push(`publish ${replyTo} ${JSON.parse(JSON.parse(text).data).error?.split(':')[0] ?? 'ok'}`);
         return 'heard';
       },
     },
     places: createPlaces(1),
     claimed: new Set(),
     lookEveryMs: 200,
-    onTakenOver: () => void done.push('taken over'),
-    ...more,
+    onTakenOver: () => void steps.push('taken over'),
+    ...overrides,
   };
 }
 
-async function afterMs<T>(ms: number, running: Promise<T>): Promise<T> {
+async function advanceAndWait<T>(ms: number, promise: Promise<T>): Promise<T> {
   await nextTurn();
   mock.timers.tick(ms);
-  return await running;
+  return await promise;
 }
 
 test('requests get a slot in the order in which they arrived', async () => {
-  const deps = depsOf();
-  await Promise.all(['a', 'b', 'c'].map((id) => handleMessage(requestOf(id), deps)));
-  assert.deepEqual(done, ['merge a', 'publish a ok', 'merge b', 'publish b ok', 'merge c', 'publish c ok']);
+  const deps = createDeps();
+  await Promise.all(['a', 'b', 'c'].map((id) => handleMessage(buildRequest(id), deps)));
+  assert.deepEqual(steps, ['merge a', 'publish a ok', 'merge b', 'publish b ok', 'merge c', 'publish c ok']);
   assert.equal(deps.claimed.size, 0);
 });
 
 test('a request that gets no slot is audited and then refused in time', async () => {
-  const outcome = await afterMs(2000, handleMessage(requestOf('a'), depsOf({ places: createPlaces(0) })));
+  const outcome = await advanceAndWait(
+    2000,
+    handleMessage(buildRequest('a'), createDeps({ places: createPlaces(0) })),
+  );
   assert.equal(outcome.code, 'overloaded');
-  assert.deepEqual(done, ['record overloaded', 'publish a overloaded']);
+  assert.deepEqual(steps, ['record overloaded', 'publish a overloaded']);
 });
 
 test('a merger neither merges nor audits a request that another merger answers', async () => {
-  const outcome = await afterMs(200, handleMessage(requestOf('a'), depsOf({}, ['held', 'answered'])));
-  assert.deepEqual([outcome, done], [{ code: 'other_merger' }, []]);
+  const outcome = await advanceAndWait(
+    200,
+    handleMessage(buildRequest('a'), createDeps({}, ['held', 'answered'])),
+  );
+  assert.deepEqual([outcome, steps], [{ code: 'other_merger' }, []]);
 });
 
 test('an expired claim is taken over', async () => {
-  await afterMs(200, handleMessage(requestOf('a'), depsOf({}, ['held', 'mine'])));
-  assert.deepEqual(done, ['taken over', 'merge a', 'publish a ok']);
+  await advanceAndWait(200, handleMessage(buildRequest('a'), createDeps({}, ['held', 'mine'])));
+  assert.deepEqual(steps, ['taken over', 'merge a', 'publish a ok']);
 });
 
 test('a Redis failure loses the request but frees its slot', async () => {
-  const deps = depsOf();
+  const deps = createDeps();
   const claim = () => Promise.reject(new ColonnadeError('redis_unavailable', 'Redis: gone'));
-  const lost = await handleMessage(requestOf('a'), { ...deps, claims: { ...deps.claims, claim } });
-  assert.deepEqual([lost.code, (await handleMessage(requestOf('b'), deps)).code], ['lost', 'ok']);
+  const lost = await handleMessage(buildRequest('a'), { ...deps, claims: { ...deps.claims, claim } });
+  assert.deepEqual([lost.code, (await handleMessage(buildRequest('b'), deps)).code], ['lost', 'ok']);
 });

@@ -34,7 +34,7 @@ export type MessageDeps = Answering & {
 /** Salt.Box's master waits three seconds and doesn't retry, so this leaves half a second for the round trip. */
 const BUDGET_MS = 2500;
 /** A request that can't get a slot within this time is refused, while the master is still listening. */
-const QUEUE_MS = 2000;
+const QUEUE_TIMEOUT_MS = 2000;
 
 /** Answers a request, or watches it until another merger has answered. Never throws. */
 export async function handleMessage(request: Request, deps: MessageDeps): Promise<Outcome> {
@@ -42,33 +42,36 @@ export async function handleMessage(request: Request, deps: MessageDeps): Promis
   try {
     for (let wasHeld = false; ageMs() < BUDGET_MS; wasHeld = true) {
       // Take a slot before claiming, so that a busy merger leaves the request to an idle one.
-      const hasPlace = await deps.places.take(QUEUE_MS - ageMs());
+      const hasSlot = await deps.places.take(QUEUE_TIMEOUT_MS - ageMs());
       try {
         const claim = await deps.claims.claim(request.replyTo);
         if (claim === 'answered') break;
         if (claim === 'mine') {
           if (wasHeld) deps.onTakenOver(request);
-          return await replyInSpan(request, hasPlace, deps);
+          return await replyInSpan(request, hasSlot, deps);
         }
       } finally {
-        if (hasPlace) deps.places.giveBack();
+        if (hasSlot) deps.places.giveBack();
       }
       await pause(deps.lookEveryMs, undefined);
     }
     return { code: 'other_merger' };
-  } catch (thrown) {
-    return { code: 'lost', error: toColonnadeError(thrown) };
+  } catch (error) {
+    return { code: 'lost', error: toColonnadeError(error) };
   }
 }
 
-async function replyInSpan(request: Request, hasPlace: boolean, deps: MessageDeps): Promise<Outcome> {
-  const attributes = { 'colonnade.master': request.master, 'colonnade.minion': askedOf(request)?.minionId };
+async function replyInSpan(request: Request, hasSlot: boolean, deps: MessageDeps): Promise<Outcome> {
+  const attributes = {
+    'colonnade.master': request.master,
+    'colonnade.minion': getValidQuery(request)?.minionId,
+  };
   deps.claimed.add(request.replyTo);
   try {
     return await inSpan(
       'merge',
       { kind: 'server', attributes },
-      () => reply(request, hasPlace, deps),
+      () => reply(request, hasSlot, deps),
       ({ code }) => (code === 'ok' ? undefined : code),
     );
   } finally {
@@ -76,42 +79,42 @@ async function replyInSpan(request: Request, hasPlace: boolean, deps: MessageDep
   }
 }
 
-async function reply(request: Request, hasPlace: boolean, deps: MessageDeps): Promise<Outcome> {
+async function reply(request: Request, hasSlot: boolean, deps: MessageDeps): Promise<Outcome> {
   const receivedAtMs = performance.timeOrigin + request.startedMs;
   using reservation = deps.budget.open();
   let error: ColonnadeError | undefined;
-  const { text, answer } = await merge(request, hasPlace, receivedAtMs, reservation, deps).catch(
-    async (thrown) => {
-      const { minionId, pillarenv } = askedOf(request) ?? {};
-      const refused = { master: request.master, minionId, pillarenv, receivedAtMs };
-      error = await onRecord(toColonnadeError(thrown), refused, deps);
+  const { text, answer } = await merge(request, hasSlot, receivedAtMs, reservation, deps).catch(
+    async (cause) => {
+      const { minionId, pillarenv } = getValidQuery(request) ?? {};
+      const refusal = { master: request.master, minionId, pillarenv, receivedAtMs };
+      error = await onRecord(toColonnadeError(cause), refusal, deps);
       return { text: errorText(request, error), answer: undefined };
     },
   );
-  const published = await deps.claims.publish(request.replyTo, text);
-  if (published === 'answered') return { code: 'other_merger' };
-  if (published === 'unheard') return { code: 'late', error };
+  const publishResult = await deps.claims.publish(request.replyTo, text);
+  if (publishResult === 'answered') return { code: 'other_merger' };
+  if (publishResult === 'unheard') return { code: 'late', error };
   return { code: error === undefined ? 'ok' : toBridgeError(error).code, error, answer };
 }
 
 async function merge(
   request: Request,
-  hasPlace: boolean,
+  hasSlot: boolean,
   receivedAtMs: number,
   reservation: Reservation,
   deps: MessageDeps,
 ) {
   const { asked, token, master, startedMs } = request;
   if (asked instanceof ColonnadeError) throw asked;
-  if (!hasPlace)
+  if (!hasSlot)
     throw new ColonnadeError('overloaded', 'the mergers are busy: add one, or raise MERGER_CONCURRENCY');
-  const leftMs = startedMs + BUDGET_MS - performance.now();
-  if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
+  const remainingMs = startedMs + BUDGET_MS - performance.now();
+  if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   // Don't register the minion, because the request doesn't say whether the master has accepted its key.
-  const wanted = { ...asked, token, master, register: false, receivedAtMs };
+  const mergeRequest = { ...asked, token, master, register: false, receivedAtMs };
   const answer = await within(
-    deps.answer(wanted, startCall(leftMs), reservation),
-    leftMs + GUARD_MS,
+    deps.answer(mergeRequest, startCall(remainingMs), reservation),
+    remainingMs + GUARD_MS,
     outOfTime,
   );
   const text = successText(request, answer);
@@ -119,6 +122,6 @@ async function merge(
   return { text, answer };
 }
 
-function askedOf({ asked }: Message) {
+function getValidQuery({ asked }: Message) {
   return asked instanceof ColonnadeError ? undefined : asked;
 }

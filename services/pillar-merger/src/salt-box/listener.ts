@@ -22,7 +22,7 @@ type ListenerOptions = Answering & {
   /** While this is true, the listener leaves new messages to the other mergers, which receive them too. */
   standsDown(): boolean;
   events: SubscriptionEvents & {
-    dropped(why: Dropped, facts: { master?: string; reason?: string }): void;
+    dropped(reason: Dropped, facts: { master?: string; reason?: string }): void;
     takenOver(request: Pick<Request, 'master'>): void;
     ended(request: Pick<Request, 'master' | 'startedMs' | 'asked'>, outcome: Outcome): void;
   };
@@ -61,19 +61,19 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
     lookEveryMs: Math.ceil(leaseMs / 3),
     onTakenOver: events.takenOver,
   };
-  const open = new Map<string, Promise<void>>();
+  const inFlight = new Map<string, Promise<void>>();
 
   subscriber.on('messageBuffer', (_channel: Buffer, bytes: Buffer) => {
     if (options.standsDown()) return;
-    if (open.size >= LIMITS.saltBoxOpenRequests) return events.dropped('overloaded', {});
+    if (inFlight.size >= LIMITS.saltBoxOpenRequests) return events.dropped('overloaded', {});
     const request = readRequest(bytes, options);
-    if (request === undefined || open.has(request.replyTo)) return;
-    const handled = handleMessage(request, deps).then((outcome) => {
-      open.delete(request.replyTo);
+    if (request === undefined || inFlight.has(request.replyTo)) return;
+    const task = handleMessage(request, deps).then((outcome) => {
+      inFlight.delete(request.replyTo);
       if (outcome.code === 'lost') subscription.fail(outcome.error);
       events.ended(request, outcome);
     });
-    open.set(request.replyTo, handled);
+    inFlight.set(request.replyTo, task);
   });
 
   return {
@@ -84,13 +84,13 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
       await Promise.all(Array.from(deps.claimed, claims.claim)).catch(subscription.fail);
     },
     async check() {
-      const fault = subscription.fault();
-      if (fault !== undefined) throw new Error(fault);
+      const failure = subscription.fault();
+      if (failure !== undefined) throw new Error(failure);
       await commands.ping();
     },
     async drain() {
       subscription[Symbol.dispose]();
-      while (open.size > 0) await Promise.all(open.values());
+      while (inFlight.size > 0) await Promise.all(inFlight.values());
     },
     [Symbol.dispose]() {
       subscription[Symbol.dispose]();
@@ -110,7 +110,7 @@ function readRequest(bytes: Buffer, { tokensDir, events }: ListenerOptions): Req
   const { master } = message;
   try {
     return { ...message, token: readToken(tokensDir, master), startedMs };
-  } catch (thrown) {
-    return void events.dropped('no_token', { master, reason: toColonnadeError(thrown).message });
+  } catch (error) {
+    return void events.dropped('no_token', { master, reason: toColonnadeError(error).message });
   }
 }

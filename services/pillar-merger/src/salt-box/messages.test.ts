@@ -18,7 +18,7 @@ function read(body: object, headers: object = {}) {
   return readMessage(Buffer.from(JSON.stringify(envelope)));
 }
 
-const dataOf = (json: string) =>
+const buildReplyData = (json: string) =>
   JSON.parse(successText(MESSAGE, { clock: 1, pillar: { a: parseValue(json) }, marked: ['a'] })).data;
 
 test('spaces are trimmed from a pillarenv, and an empty one means base', () => {
@@ -42,10 +42,10 @@ test('a message is unreadable if it could select an arbitrary file or channel, o
 
 test('an invalid minion id or pillarenv gets an error reply', () => {
   for (const body of [{ minion_id: 'a;b' }, { minion_id: undefined }, { pillarenv: ['base'] }]) {
-    const asked = read(body)?.asked;
-    assert.ok(asked instanceof ColonnadeError);
+    const query = read(body)?.asked;
+    assert.ok(query instanceof ColonnadeError);
     assert.match(
-      JSON.parse(JSON.parse(errorText(MESSAGE, asked)).data).error,
+      JSON.parse(JSON.parse(errorText(MESSAGE, query)).data).error,
       /^bad_request: .*(minion_id|pillarenv)/u,
     );
   }
@@ -53,17 +53,17 @@ test('an invalid minion id or pillarenv gets an error reply', () => {
 
 test('large integers arrive as integers, even alongside keys that look like markers', () => {
   assert.equal(
-    dataOf('{"z":[{"!int":"18446744073709551615"},3.0],"!!int":"1","2":{}}'),
+    buildReplyData('{"z":[{"!int":"18446744073709551615"},3.0],"!!int":"1","2":{}}'),
     '{"master":"m1","pillars":{"a":{"z":[18446744073709551615,3.0],"!int":"1","2":{}}},"error":null}',
   );
 });
 
 test('number keys and bytes cause an error that names the pillar, instead of changing type', () => {
-  assert.throws(() => dataOf('[{"!int 80":"x"}]'), {
+  assert.throws(() => buildReplyData('[{"!int 80":"x"}]'), {
     code: 'bad_request',
     message: /pillar a has a number key/u,
   });
-  assert.throws(() => dataOf('{"k":{"!binary":"i/8="}}'), {
+  assert.throws(() => buildReplyData('{"k":{"!binary":"i/8="}}'), {
     code: 'bad_request',
     message: /pillar a has bytes/u,
   });

@@ -36,7 +36,10 @@ const zEnvelope = z.object({
 });
 /** The id is used as a file name, which is safe because it cannot contain a slash or begin with a dot. */
 const zSender = z.object({ master: zMasterId });
-const zAsked = z.object({ minion_id: zMinionId, pillarenv: z.literal('').or(zPillarenvRequest).nullish() });
+const zPillarQuery = z.object({
+  minion_id: zMinionId,
+  pillarenv: z.literal('').or(zPillarenvRequest).nullish(),
+});
 
 /** Returns undefined if the message is too long, or lacks a valid master or reply channel. */
 export function readMessage(bytes: Buffer): Message | undefined {
@@ -49,38 +52,38 @@ export function readMessage(bytes: Buffer): Message | undefined {
       replyTo: headers.reply_to,
       correlationId: headers.correlation_id,
       master,
-      asked: readAsked(body),
+      asked: parseQuery(body),
     };
   } catch {
     return undefined;
   }
 }
 
-function readAsked(body: unknown): Message['asked'] {
+function parseQuery(body: unknown): Message['asked'] {
   try {
-    const { minion_id: minionId, pillarenv } = decodeTree(zAsked, body);
+    const { minion_id: minionId, pillarenv } = decodeTree(zPillarQuery, body);
     const envs = (pillarenv ?? '').split(',').map((env) => env.trim());
     return { minionId, pillarenv: envs.filter((env) => env !== '').join(',') || BASE_ENV };
-  } catch (thrown) {
-    if (thrown instanceof ColonnadeError) return thrown;
-    throw thrown;
+  } catch (error) {
+    if (error instanceof ColonnadeError) return error;
+    throw error;
   }
 }
 
 /** @throws ColonnadeError `too_large`, or `bad_request` for number keys and bytes */
 export function successText(message: Message, { pillar, marked = [] }: MergeAnswer): string {
   const plain = { ...pillar };
-  for (const name of marked) plain[name] = keepJson({}, plainJson(name, pillar[name] ?? null));
-  return envelopeText(message, checkReplySize(pillarText(plain)), null);
+  for (const name of marked) plain[name] = keepJson({}, toPlainJson(name, pillar[name] ?? null));
+  return formatEnvelope(message, checkReplySize(pillarText(plain)), null);
 }
 
 /** The master raises an exception if `error` is not empty. */
 export function errorText(message: Message, error: ColonnadeError): string {
   const { code, message: reason } = failureOf(error);
-  return envelopeText(message, '{}', `${code}: ${reason}`);
+  return formatEnvelope(message, '{}', `${code}: ${reason}`);
 }
 
-function envelopeText({ master, correlationId }: Message, pillars: string, error: string | null): string {
+function formatEnvelope({ master, correlationId }: Message, pillars: string, error: string | null): string {
   return JSON.stringify({
     data: `{"master":${JSON.stringify(master)},"pillars":${pillars},"error":${JSON.stringify(error)}}`,
     headers: { correlation_id: correlationId, 'content-type': 'application/json' },
@@ -88,23 +91,23 @@ function envelopeText({ master, correlationId }: Message, pillars: string, error
 }
 
 /** Serializes a resolved outline. Python reads integers of any size, but JSON has no number keys or bytes. */
-function plainJson(name: string, outline: Value): string {
-  if (Array.isArray(outline)) return `[${outline.map((item) => plainJson(name, item)).join(',')}]`;
+function toPlainJson(name: string, outline: Value): string {
+  if (Array.isArray(outline)) return `[${outline.map((item) => toPlainJson(name, item)).join(',')}]`;
   if (!isMapping(outline)) return orderedText(outline);
   const tag = tagOf(outline);
   if (tag === '!int') return String(contentOf(outline));
-  if (tag !== undefined) throw notJson(name, 'bytes');
-  const members = entriesOf(outline).map(([written, value]) => {
-    const key = readKey(written);
-    if (typeof key !== 'string') throw notJson(name, 'a number key');
-    return `${orderedText(key)}:${plainJson(name, value)}`;
+  if (tag !== undefined) throw createNotJsonError(name, 'bytes');
+  const members = entriesOf(outline).map(([rawKey, value]) => {
+    const key = readKey(rawKey);
+    if (typeof key !== 'string') throw createNotJsonError(name, 'a number key');
+    return `${orderedText(key)}:${toPlainJson(name, value)}`;
   });
   return `{${members.join(',')}}`;
 }
 
-function notJson(name: string, what: string): ColonnadeError {
+function createNotJsonError(name: string, description: string): ColonnadeError {
   return new ColonnadeError(
     'bad_request',
-    `the pillar ${name} has ${what}, which Salt.Box's module cannot receive: use text, or Colonnade's Salt module`,
+    `the pillar ${name} has ${description}, which Salt.Box's module cannot receive: use text, or Colonnade's Salt module`,
   );
 }

@@ -6,27 +6,27 @@ export type Places = {
 };
 
 export function createPlaces(count: number): Places {
-  let free = count;
-  const waiting = new Set<(hasPlace: boolean) => void>();
+  let freeSlots = count;
+  const waiters = new Set<(hasSlot: boolean) => void>();
   return {
     async take(waitMs) {
-      if (free > 0) {
-        free -= 1;
+      if (freeSlots > 0) {
+        freeSlots -= 1;
         return true;
       }
       return await new Promise((resolve) => {
-        const timer = setTimeout(end, Math.max(0, waitMs), false);
-        waiting.add(end);
-        function end(hasPlace: boolean): void {
+        const timer = setTimeout(settle, Math.max(0, waitMs), false);
+        waiters.add(settle);
+        function settle(hasSlot: boolean): void {
           clearTimeout(timer);
-          waiting.delete(end);
-          resolve(hasPlace);
+          waiters.delete(settle);
+          resolve(hasSlot);
         }
       });
     },
     giveBack() {
-      const [next] = waiting;
-      if (next === undefined) free += 1;
+      const [next] = waiters;
+      if (next === undefined) freeSlots += 1;
       else next(true);
     },
   };

@@ -14,7 +14,7 @@ export type Subscription = Disposable & {
   /** The fault, or else the channel's number of subscribers at the last beat. */
   vitals(): OwnVitals;
   /** Reports a failed command, so that the next beat checks the permissions again. */
-  fail(thrown: unknown): void;
+  fail(error: unknown): void;
 };
 
 export type SubscriptionEvents = {
@@ -35,28 +35,28 @@ type SubscriptionOptions = {
 /** Opens both connections without waiting, because Redis may start later. Disposing closes only the subscriber. */
 export function openSubscription(options: SubscriptionOptions): Subscription {
   const { commands, subscriber, claims, events, wake } = options;
-  const verdict = createVerdict(events.subscribed);
+  const status = createVerdict(events.subscribed);
   let isOpen = true;
-  const fail = (thrown: unknown): void => {
-    if (isOpen) verdict.fail(fromRedisError(thrown).message, events.unusable);
+  const fail = (error: unknown): void => {
+    if (isOpen) status.fail(fromRedisError(error).message, events.unusable);
   };
-  const counting = createVerdict(() => {});
+  const countStatus = createVerdict(() => {});
   let subscribers: number | undefined;
   // A Redis user that was set up before 0.4.0 may not count, which must not keep the merger from answering.
-  const count = async (): Promise<void> => {
+  const countSubscribers = async (): Promise<void> => {
     try {
       subscribers = Number((await commands.pubsub('NUMSUB', BRIDGE_EVENT))[1]);
-      counting.succeed();
-    } catch (thrown) {
+      countStatus.succeed();
+    } catch (error) {
       subscribers = undefined;
-      if (isOpen) counting.fail(fromRedisError(thrown).message, events.uncounted);
+      if (isOpen) countStatus.fail(fromRedisError(error).message, events.uncounted);
     }
   };
   const connections = [commands, subscriber];
   for (const connection of connections) {
     connection.on('error', fail);
     // Keep an earlier error, which is more informative.
-    connection.on('close', () => verdict.fault() ?? fail(new Error('not connected')));
+    connection.on('close', () => status.fault() ?? fail(new Error('not connected')));
     connection.on('ready', wake);
     connection.connect().catch(() => {});
   }
@@ -73,7 +73,7 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
       try {
         // Test the permissions by publishing an empty reply to a random channel, which needs the same permissions as a
         // real reply.
-        if (verdict.fault() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
+        if (status.fault() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
         if (wasOnReplica) {
           await tryWriting();
           wasOnReplica = false;
@@ -81,16 +81,16 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
         }
         // Subscribing again changes nothing, and so serves as a ping.
         await Promise.all([tryWriting(), subscriber.subscribe(BRIDGE_EVENT)]);
-        verdict.succeed();
-        await count();
-      } catch (thrown) {
-        fail(thrown);
+        status.succeed();
+        await countSubscribers();
+      } catch (error) {
+        fail(error);
       }
     },
-    fault: verdict.fault,
+    fault: status.fault,
     vitals() {
-      const fault = verdict.fault();
-      if (fault !== undefined) return { salt_box_fault: fault };
+      const failure = status.fault();
+      if (failure !== undefined) return { salt_box_fault: failure };
       return subscribers === undefined ? {} : { salt_box_subscribers: subscribers };
     },
     fail,

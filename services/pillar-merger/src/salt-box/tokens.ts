@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { readPrivateText } from '@colonnade/service-kit';
 
 const SETTING = 'SALT_BOX_TOKENS_DIR';
-const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+$/u;
+const TOKEN_PATTERN = /^[\w-]+\.[\w-]+\.[\w-]+$/u;
 
 /**
  * Reads a master's token. Each request reads the file again, so a new token needs no restart.
@@ -14,6 +14,6 @@ export function readToken(dir: string, master: string): string {
   const file = path.join(dir, master);
   const token = readPrivateText(file, SETTING).trim();
   // Check the format, because the caller chooses the file name and the folder may hold other secrets.
-  if (TOKEN.test(token)) return token;
+  if (TOKEN_PATTERN.test(token)) return token;
   throw new ColonnadeError('misconfigured', `${SETTING}: ${file} does not contain a master's token`);
 }

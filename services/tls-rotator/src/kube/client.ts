@@ -30,7 +30,7 @@ export type KubeClient = Disposable & {
   credentials(): Promise<{ ca: Buffer | string | undefined; authorization: string | undefined }>;
 };
 
-const CODES: Readonly<Record<number, ErrorCode>> = {
+const ERROR_CODE_BY_STATUS: Readonly<Record<number, ErrorCode>> = {
   400: 'bad_request',
   401: 'unauthorized',
   403: 'forbidden',
@@ -45,10 +45,10 @@ const CODES: Readonly<Record<number, ErrorCode>> = {
 export const FIELD_MANAGER = 'colonnade-tls-rotator';
 const REQUEST_TIMEOUT_MS = 15_000;
 /** How often to reload credentials, because Kubernetes renews a Pod's token on disk. */
-const CREDENTIALS_MS = 30_000;
-const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
+const CREDENTIALS_TTL_MS = 30_000;
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 
-type Access = { options: https.RequestOptions; agent: https.Agent; sign: string; atMs: number };
+type ClusterAccess = { options: https.RequestOptions; agent: https.Agent; sign: string; atMs: number };
 
 /**
  * Creates a client that uses a kubeconfig's credentials, or the Pod's if no kubeconfig is given. It makes its own
@@ -67,41 +67,43 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
   const server = config.getCurrentCluster()?.server;
   if (server === undefined)
     throw new ColonnadeError('misconfigured', 'the kubeconfig does not specify a cluster');
-  let access: Access | undefined;
-  const current = async (): Promise<Access> => {
-    if (access !== undefined && performance.now() - access.atMs < CREDENTIALS_MS) return access;
+  let access: ClusterAccess | undefined;
+  const getAccess = async (): Promise<ClusterAccess> => {
+    if (access !== undefined && performance.now() - access.atMs < CREDENTIALS_TTL_MS) return access;
     const options: https.RequestOptions = {};
     await config.applyToHTTPSOptions(options);
     const { ca, cert, key, servername, rejectUnauthorized } = options;
     const tls = { ca, cert, key, servername, rejectUnauthorized };
-    const sign = JSON.stringify(tls);
+    const tlsSignature = JSON.stringify(tls);
     // The CA or certificate was replaced on disk, and open connections still use the old one.
-    if (access?.sign !== sign) access?.agent.destroy();
+    if (access?.sign !== tlsSignature) access?.agent.destroy();
     const agent =
-      access?.sign === sign ? access.agent : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls });
-    access = { options, agent, sign, atMs: performance.now() };
+      access?.sign === tlsSignature
+        ? access.agent
+        : new https.Agent({ keepAlive: true, maxSockets: 64, ...tls });
+    access = { options, agent, sign: tlsSignature, atMs: performance.now() };
     return access;
   };
-  const open = async (method: string, path: string, how: KubeRequest) =>
-    send(await current(), `${server}${path}`, method, how);
+  const open = async (method: string, path: string, requestOptions: KubeRequest) =>
+    send(await getAccess(), `${server}${path}`, method, requestOptions);
   return {
-    async request<T>(method: string, path: string, how: KubeRequest = {}): Promise<T> {
-      const response = await open(method, path, how);
+    async request<T>(method: string, path: string, requestOptions: KubeRequest = {}): Promise<T> {
+      const response = await open(method, path, requestOptions);
       const text = await readText(response, path);
       const status = response.statusCode ?? 0;
       // Make the next request reload the token.
       if (status === 401 && access !== undefined) access.atMs = 0;
-      if (status >= 300) throw statusError(method, path, status, text);
-      return parseAnswer<T>(text, path);
+      if (status >= 300) throw parseErrorResponse(method, path, status, text);
+      return parseResponse<T>(text, path);
     },
     async watch(path, query, onLine, signal) {
       const response = await open('GET', path, { query: { ...query, watch: 'true' }, signal, timeoutMs: 0 });
       if (response.statusCode !== 200)
-        throw statusError('GET', path, response.statusCode ?? 0, await readText(response, path));
+        throw parseErrorResponse('GET', path, response.statusCode ?? 0, await readText(response, path));
       await readLines(response, path, onLine);
     },
     async credentials() {
-      const { options } = await current();
+      const { options } = await getAccess();
       const { authorization, Authorization } = (options.headers ?? {}) as Record<string, string | undefined>;
       return { ca: options.ca as Buffer | string | undefined, authorization: authorization ?? Authorization };
     },
@@ -111,8 +113,13 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
 
 type Response = import('node:http').IncomingMessage;
 
-function send({ options, agent }: Access, url: string, method: string, how: KubeRequest): Promise<Response> {
-  const { query, body, type = 'application/json', signal, timeoutMs = REQUEST_TIMEOUT_MS } = how;
+function send(
+  { options, agent }: ClusterAccess,
+  url: string,
+  method: string,
+  requestOptions: KubeRequest,
+): Promise<Response> {
+  const { query, body, type = 'application/json', signal, timeoutMs = REQUEST_TIMEOUT_MS } = requestOptions;
   const parameters = new URLSearchParams(query);
   if (method === 'POST' || method === 'PATCH') parameters.set('fieldManager', FIELD_MANAGER);
   const search = parameters.size === 0 ? '' : `?${parameters}`;
@@ -140,28 +147,28 @@ function send({ options, agent }: Access, url: string, method: string, how: Kube
 }
 
 async function readText(response: Response, path: string): Promise<string> {
-  const parts: Buffer[] = [];
+  const chunks: Buffer[] = [];
   let bytes = 0;
   try {
-    for await (const part of response as AsyncIterable<Buffer>) {
-      bytes += part.length;
-      if (bytes > MAX_ANSWER_BYTES)
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      bytes += chunk.length;
+      if (bytes > MAX_RESPONSE_BYTES)
         throw new ColonnadeError('too_large', `${path}: the response is too large`);
-      parts.push(part);
+      chunks.push(chunk);
     }
   } catch (cause) {
     if (cause instanceof ColonnadeError) throw cause;
     throw new ColonnadeError('unavailable', `${path}: the response was cut off`, { cause });
   }
-  return Buffer.concat(parts).toString('utf8');
+  return Buffer.concat(chunks).toString('utf8');
 }
 
 async function readLines(response: Response, path: string, onLine: (line: string) => void): Promise<void> {
   response.setEncoding('utf8');
   let rest = '';
   try {
-    for await (const part of response as AsyncIterable<string>) {
-      const lines = (rest + part).split('\n');
+    for await (const chunk of response as AsyncIterable<string>) {
+      const lines = (rest + chunk).split('\n');
       rest = lines.pop() ?? '';
       for (const line of lines) if (line !== '') onLine(line);
     }
@@ -170,7 +177,7 @@ async function readLines(response: Response, path: string, onLine: (line: string
   }
 }
 
-function parseAnswer<T>(text: string, path: string): T {
+function parseResponse<T>(text: string, path: string): T {
   try {
     return JSON.parse(text) as T;
   } catch (cause) {
@@ -185,14 +192,14 @@ export type KubeStatus = {
   details?: { causes?: readonly { field?: string; reason?: string }[] };
 };
 
-function statusError(method: string, path: string, status: number, text: string): ColonnadeError {
-  let answer: KubeStatus = {};
+function parseErrorResponse(method: string, path: string, status: number, text: string): ColonnadeError {
+  let kubeStatus: KubeStatus = {};
   try {
-    answer = JSON.parse(text) as KubeStatus;
+    kubeStatus = JSON.parse(text) as KubeStatus;
   } catch {
     // A body that is not JSON comes from a load balancer, so only the status is known.
   }
-  return kubeError(`${method} ${path}`, status, answer);
+  return kubeError(`${method} ${path}`, status, kubeStatus);
 }
 
 /** Matches the forms in which an admission message might quote a key: PEM, base64 and byte lists. */
@@ -203,7 +210,7 @@ const KEY_MATERIAL =
  * Explains why a request for a Secret was refused. Validation errors can quote any value, so only their field names and
  * reasons are kept.
  */
-function secretRefusal(status: number, { message = '', details }: KubeStatus): string {
+function describeSecretRefusal(status: number, { message = '', details }: KubeStatus): string {
   const isPolicy = status === 403 || /denied (?:the )?request|failed calling webhook/u.test(message);
   if (isPolicy) return message.replaceAll(KEY_MATERIAL, '*******');
   const causes = (details?.causes ?? []).map(({ field = '', reason = '' }) => `${field} ${reason}`.trim());
@@ -211,19 +218,18 @@ function secretRefusal(status: number, { message = '', details }: KubeStatus): s
 }
 
 /** Converts an API server's error status and reason into a ColonnadeError. */
-export function kubeError(what: string, status: number, answer: KubeStatus): ColonnadeError {
-  const code = CODES[status] ?? 'unavailable';
-  const told = (what.includes('/secrets') ? secretRefusal(status, answer) : (answer.message ?? '')).slice(
-    0,
-    300,
-  );
-  const detail = [answer.reason, told].filter((part) => part !== undefined && part !== '').join(': ');
-  return new ColonnadeError(code, `${what}: ${status}${detail === '' ? '' : ` ${detail}`}`);
+export function kubeError(operation: string, status: number, kubeStatus: KubeStatus): ColonnadeError {
+  const code = ERROR_CODE_BY_STATUS[status] ?? 'unavailable';
+  const message = (
+    operation.includes('/secrets') ? describeSecretRefusal(status, kubeStatus) : (kubeStatus.message ?? '')
+  ).slice(0, 300);
+  const detail = [kubeStatus.reason, message].filter((part) => part !== undefined && part !== '').join(': ');
+  return new ColonnadeError(code, `${operation}: ${status}${detail === '' ? '' : ` ${detail}`}`);
 }
 
 /** A `catch` handler that turns `not_found` into undefined and rethrows everything else. */
-export function undefinedIfNotFound(thrown: unknown): undefined {
-  if (toColonnadeError(thrown).code !== 'not_found') throw thrown;
+export function undefinedIfNotFound(error: unknown): undefined {
+  if (toColonnadeError(error).code !== 'not_found') throw error;
 }
 
 export const MERGE_PATCH = 'application/merge-patch+json';

@@ -4,7 +4,7 @@ import { INGRESS_TLS_PATH, type KubeClient, type KubeList } from './client.ts';
 import type { Reflector } from './reflector.ts';
 
 /** Leaves time to answer from the cache before the caller gives up. */
-const LIST_MS = 2000;
+const LIST_TIMEOUT_MS = 2000;
 
 /**
  * Reads every IngressTLS from the API server, because a watch can fall behind for minutes without any error.
@@ -15,13 +15,13 @@ export async function readCurrentIngresses(
   cache: Pick<Reflector<IngressTls>, 'entries'>,
 ): Promise<{ ingresses: readonly IngressTls[]; outdated?: string }> {
   try {
-    const signal = AbortSignal.timeout(LIST_MS);
+    const signal = AbortSignal.timeout(LIST_TIMEOUT_MS);
     return {
       ingresses: (await client.request<KubeList<IngressTls>>('GET', INGRESS_TLS_PATH, { signal })).items,
     };
-  } catch (thrown) {
-    const { code, message } = toColonnadeError(thrown);
-    if (code === 'internal') throw thrown;
+  } catch (error) {
+    const { code, message } = toColonnadeError(error);
+    if (code === 'internal') throw error;
     const ingresses = [...cache.entries()].map(([, ingress]) => ingress);
     return { ingresses, outdated: `tls-rotator cannot read the current state from Kubernetes (${message})` };
   }

@@ -7,7 +7,7 @@ import { createLeadership } from './lease.ts';
 /** A fake API server with one Lease, whose responses can be delayed. */
 function createSlowServer() {
   let lease: { metadata: { resourceVersion: string }; spec: Record<string, unknown> } | undefined;
-  let held: Promise<void> | undefined;
+  let gate: Promise<void> | undefined;
   let version = 0;
   const client = {
     async request(
@@ -15,7 +15,7 @@ function createSlowServer() {
       _path: string,
       { body }: { body?: { spec: Record<string, unknown> } } = {},
     ) {
-      await held;
+      await gate;
       if (method === 'GET' && lease === undefined) throw new ColonnadeError('not_found', 'no Lease');
       if (body !== undefined) {
         version += 1;
@@ -28,10 +28,10 @@ function createSlowServer() {
     client,
     hold(): Disposable {
       const { promise, resolve } = Promise.withResolvers<void>();
-      held = promise;
+      gate = promise;
       return {
         [Symbol.dispose]: () => {
-          held = undefined;
+          gate = undefined;
           resolve();
         },
       };
@@ -41,7 +41,7 @@ function createSlowServer() {
 
 test('reports leadership as lost and regained if it lapsed during a slow response', async (t) => {
   const server = createSlowServer();
-  const told: string[] = [];
+  const transitions: string[] = [];
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   const leadership = createLeadership(server.client, {
@@ -49,8 +49,8 @@ test('reports leadership as lost and regained if it lapsed during a slow respons
     name: 'l',
     identity: 'me',
     durationMs: 200,
-    onGained: () => void told.push('gained'),
-    onLost: () => void told.push('lost'),
+    onGained: () => void transitions.push('gained'),
+    onLost: () => void transitions.push('lost'),
   });
   await leadership.renew();
   nowMs = 100;
@@ -61,5 +61,5 @@ test('reports leadership as lost and regained if it lapsed during a slow respons
   slow[Symbol.dispose]();
   await renewing;
   assert.equal(leadership.isLeader(), true);
-  assert.deepEqual(told, ['gained', 'lost', 'gained']);
+  assert.deepEqual(transitions, ['gained', 'lost', 'gained']);
 });

@@ -48,36 +48,36 @@ type Lease = {
 export function createLeadership(client: KubeClient, options: LeaseOptions): Leadership {
   const base = `/apis/coordination.k8s.io/v1/namespaces/${encodeURIComponent(options.namespace)}/leases`;
   const path = `${base}/${encodeURIComponent(options.name)}`;
-  let seen = { version: '', atMs: 0 };
+  let lastObserved = { version: '', atMs: 0 };
   let leaderUntilMs = 0;
   let wasLeader = false;
   let holder: string | undefined;
 
-  const spec = (lease?: Lease) => ({
+  const buildSpec = (lease?: Lease) => ({
     holderIdentity: options.identity,
     leaseDurationSeconds: Math.ceil(options.durationMs / 1000),
     renewTime: new Date().toISOString().replace('Z', '000Z'),
     leaseTransitions:
       (lease?.spec?.leaseTransitions ?? 0) + (lease?.spec?.holderIdentity === options.identity ? 0 : 1),
   });
-  const mayTake = (lease: Lease): boolean => {
+  const canAcquire = (lease: Lease): boolean => {
     const { holderIdentity, leaseDurationSeconds = 15 } = lease.spec ?? {};
     if (!holderIdentity || holderIdentity === options.identity) return true;
     const version = lease.metadata.resourceVersion;
-    if (version !== seen.version) seen = { version, atMs: performance.now() };
-    return performance.now() - seen.atMs > leaseDurationSeconds * 1000;
+    if (version !== lastObserved.version) lastObserved = { version, atMs: performance.now() };
+    return performance.now() - lastObserved.atMs > leaseDurationSeconds * 1000;
   };
-  const tryOnce = async () => {
+  const tryAcquire = async () => {
     const startMs = performance.now();
     const timeoutMs = options.durationMs / 3;
     const lease = await client.request<Lease>('GET', path, { timeoutMs }).catch(undefinedIfNotFound);
     if (lease === undefined) {
       const metadata = { name: options.name, namespace: options.namespace };
-      await client.request('POST', base, { body: { metadata, spec: spec() }, timeoutMs });
-    } else if (mayTake(lease)) {
+      await client.request('POST', base, { body: { metadata, spec: buildSpec() }, timeoutMs });
+    } else if (canAcquire(lease)) {
       const metadata = { resourceVersion: lease.metadata.resourceVersion };
       await client.request('PATCH', path, {
-        body: { metadata, spec: spec(lease) },
+        body: { metadata, spec: buildSpec(lease) },
         type: MERGE_PATCH,
         timeoutMs,
       });
@@ -93,20 +93,20 @@ export function createLeadership(client: KubeClient, options: LeaseOptions): Lea
     leaderUntilMs = startMs + options.durationMs * 0.8;
   };
   const reportChange = () => {
-    const is = performance.now() < leaderUntilMs;
-    if (is === wasLeader) return;
-    wasLeader = is;
-    (is ? options.onGained : options.onLost)();
+    const isLeader = performance.now() < leaderUntilMs;
+    if (isLeader === wasLeader) return;
+    wasLeader = isLeader;
+    (isLeader ? options.onGained : options.onLost)();
   };
   return {
     isLeader: () => performance.now() < leaderUntilMs,
     holder: () => holder,
     async renew() {
       try {
-        await tryOnce();
-      } catch (thrown) {
+        await tryAcquire();
+      } catch (error) {
         // A conflict means that another process got there first.
-        if (toColonnadeError(thrown).code !== 'conflict') throw thrown;
+        if (toColonnadeError(error).code !== 'conflict') throw error;
       } finally {
         reportChange();
       }

@@ -3,57 +3,57 @@ import { test } from 'node:test';
 import type { KubeObject } from './client.ts';
 import { createObjectCache } from './object-cache.ts';
 
-const at = (version: number, name = 'a'): KubeObject => ({
+const buildObject = (version: number, name = 'a'): KubeObject => ({
   metadata: { name, uid: 'u', resourceVersion: String(version) },
 });
-const copy = () => {
-  const changed: string[] = [];
-  const made = createObjectCache<string>({
+const createTestCache = () => {
+  const changedKeys: string[] = [];
+  const cache = createObjectCache<string>({
     keep: ({ metadata }) => metadata.resourceVersion,
-    onChange: (key) => void changed.push(key),
+    onChange: (key) => void changedKeys.push(key),
   });
-  return { ...made, changed };
+  return { ...cache, changed: changedKeys };
 };
 
 test('a late write response does not undo a newer change from the watch', () => {
-  const { put, pass, note, get } = copy();
-  put(at(101));
+  const { put, pass, note, get } = createTestCache();
+  put(buildObject(101));
   pass('101');
-  note(at(100));
+  note(buildObject(100));
   assert.equal(get('a'), '101');
 });
 
 test('a late write response does not bring back a deleted object', () => {
-  const { put, drop, pass, note, get } = copy();
-  put(at(9));
-  drop(at(101));
+  const { put, drop, pass, note, get } = createTestCache();
+  put(buildObject(9));
+  drop(buildObject(101));
   pass('101');
-  note(at(100));
+  note(buildObject(100));
   assert.equal(get('a'), undefined);
 });
 
 test('a write response that is ahead of the watch is kept until the watch catches up', () => {
-  const { put, drop, pass, note, get, changed } = copy();
-  put(at(98));
+  const { put, drop, pass, note, get, changed } = createTestCache();
+  put(buildObject(98));
   pass('98');
-  note(at(100));
-  const told = changed.length;
-  put(at(99));
-  drop(at(99));
+  note(buildObject(100));
+  const changeCount = changed.length;
+  put(buildObject(99));
+  drop(buildObject(99));
   assert.equal(get('a'), '100');
-  assert.equal(changed.length, told);
-  put(at(101));
+  assert.equal(changed.length, changeCount);
+  put(buildObject(101));
   assert.equal(get('a'), '101');
-  drop(at(102));
+  drop(buildObject(102));
   assert.equal(get('a'), undefined);
 });
 
 test('a list removes deleted objects, but not ones created after it', () => {
-  const { replace, note, entries } = copy();
-  replace([at(1, 'old'), at(2, 'stays')], '10');
-  note(at(21, 'made'));
-  note(at(22, 'stays'));
-  replace([at(2, 'stays')], '20');
+  const { replace, note, entries } = createTestCache();
+  replace([buildObject(1, 'old'), buildObject(2, 'stays')], '10');
+  note(buildObject(21, 'made'));
+  note(buildObject(22, 'stays'));
+  replace([buildObject(2, 'stays')], '20');
   assert.deepEqual([...entries()].sort(), [
     ['made', '21'],
     ['stays', '22'],
@@ -61,9 +61,9 @@ test('a list removes deleted objects, but not ones created after it', () => {
 });
 
 test('a list with lower versions is accepted after the store is restored from a backup', () => {
-  const { put, pass, replace, entries } = copy();
-  put(at(500));
+  const { put, pass, replace, entries } = createTestCache();
+  put(buildObject(500));
   pass('500');
-  replace([at(3)], '100');
+  replace([buildObject(3)], '100');
   assert.deepEqual([...entries()], [['a', '3']]);
 });

@@ -16,7 +16,7 @@ type ObjectCache<T> = {
   note(object: KubeObject): void;
 };
 
-type CopyOptions<T> = { keep: (object: KubeObject) => T; onChange: (key: string) => void };
+type ObjectCacheOptions<T> = { keep: (object: KubeObject) => T; onChange: (key: string) => void };
 
 /** `ahead` is true if the entry came from a write response that the watch has not reached yet. */
 type Entry<T> = { kept: T; version: string; ahead: boolean };
@@ -26,11 +26,11 @@ type Entry<T> = { kept: T; version: string; ahead: boolean };
  * but the response to one of our writes can arrive after the watch has reported a later change. Applying it would
  * permanently hide that change.
  */
-export function createObjectCache<T>({ keep, onChange }: CopyOptions<T>): ObjectCache<T> {
+export function createObjectCache<T>({ keep, onChange }: ObjectCacheOptions<T>): ObjectCache<T> {
   const store = new Map<string, Entry<T>>();
-  let passed = '0';
+  let watchedVersion = '0';
   const set = (object: KubeObject, ahead = false) => {
-    const key = keyOf(object);
+    const key = getObjectKey(object);
     store.set(key, { kept: keep(object), version: object.metadata.resourceVersion, ahead });
     onChange(key);
   };
@@ -41,44 +41,46 @@ export function createObjectCache<T>({ keep, onChange }: CopyOptions<T>): Object
       for (const [key, { kept }] of store) yield [key, kept];
     },
     put(object) {
-      if (!isOutdated(keyOf(object), object.metadata.resourceVersion)) set(object);
+      if (!isOutdated(getObjectKey(object), object.metadata.resourceVersion)) set(object);
     },
     drop(object) {
-      const key = keyOf(object);
+      const key = getObjectKey(object);
       if (isOutdated(key, object.metadata.resourceVersion)) return;
       if (store.delete(key)) onChange(key);
     },
     pass(version) {
-      passed = version;
+      watchedVersion = version;
     },
     replace(objects, version) {
       // The list replaces every entry except writes that we made after it. Versions alone can't decide this, because
       // they go backward when the store is restored.
-      const stays = (key: string) => {
+      const shouldKeep = (key: string) => {
         const entry = store.get(key);
         return entry?.ahead === true && isNewer(entry.version, version);
       };
-      const keys = new Set(objects.map(keyOf));
-      passed = version;
-      for (const object of objects) if (!stays(keyOf(object))) set(object);
+      const keys = new Set(objects.map(getObjectKey));
+      watchedVersion = version;
+      for (const object of objects) if (!shouldKeep(getObjectKey(object))) set(object);
       for (const key of [...store.keys()]) {
-        if (keys.has(key) || stays(key)) continue;
+        if (keys.has(key) || shouldKeep(key)) continue;
         store.delete(key);
         onChange(key);
       }
       for (const entry of store.values()) entry.ahead = false;
     },
     note(object) {
-      if (isNewer(object.metadata.resourceVersion, passed)) set(object, true);
+      if (isNewer(object.metadata.resourceVersion, watchedVersion)) set(object, true);
     },
   };
 }
 
-function keyOf({ metadata }: KubeObject): string {
+function getObjectKey({ metadata }: KubeObject): string {
   return metadata.namespace === undefined ? metadata.name : `${metadata.namespace}/${metadata.name}`;
 }
 
 /** A resource's versions are increasing integers of arbitrary length. */
-function isNewer(version: string, than: string): boolean {
-  return version.length === than.length ? version > than : version.length > than.length;
+function isNewer(version: string, otherVersion: string): boolean {
+  return version.length === otherVersion.length
+    ? version > otherVersion
+    : version.length > otherVersion.length;
 }

@@ -7,7 +7,7 @@ import { startReflector } from './reflector.ts';
 test('reopens an idle watch without relisting or raising an alarm', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
-  const told: string[] = [];
+  const calls: string[] = [];
   const third = Promise.withResolvers<void>();
   const client = {
     request: async () => ({ metadata: { resourceVersion: '7' }, items: [] }),
@@ -18,8 +18,8 @@ test('reopens an idle watch without relisting or raising an alarm', async (t) =>
       _onLine: unknown,
       signal: AbortSignal,
     ) => {
-      told.push(`watch from ${resourceVersion}`);
-      if (told.length <= 3) return t.mock.timers.tick(Number(timeoutSeconds) * 1000);
+      calls.push(`watch from ${resourceVersion}`);
+      if (calls.length <= 3) return t.mock.timers.tick(Number(timeoutSeconds) * 1000);
       third.resolve();
       await once(signal, 'abort');
     },
@@ -31,11 +31,11 @@ test('reopens an idle watch without relisting or raising an alarm', async (t) =>
     relistMs: 60_000,
     silenceMs: 2000,
     watcher: {
-      relisted: () => told.push('list'),
-      watchSilent: () => told.push('silent'),
-      watchFailed: (_path, { message }) => told.push(message),
+      relisted: () => calls.push('list'),
+      watchSilent: () => calls.push('silent'),
+      watchFailed: (_path, { message }) => calls.push(message),
     },
   });
   await third.promise;
-  assert.deepEqual(told, ['list', 'watch from 7', 'watch from 7', 'watch from 7']);
+  assert.deepEqual(calls, ['list', 'watch from 7', 'watch from 7', 'watch from 7']);
 });

@@ -38,55 +38,55 @@ export type Reflector<T> = AsyncDisposable & {
   note(object: KubeObject): void;
 };
 
-const PAGE = '500';
-const WATCH_SECONDS = 290;
+const PAGE_SIZE = '500';
+const MAX_WATCH_SECONDS = 290;
 /**
  * The watch timeout as a fraction of `silenceMs`, so that the API server closes an idle watch before we consider it
  * dead.
  */
-const PART_OF_SILENCE = 0.8;
-const SHORT_MS = 1000;
+const WATCH_TIMEOUT_RATIO = 0.8;
+const SHORT_WATCH_MS = 1000;
 
 /**
  * Lists and watches until disposed. It recovers from a 410, a broken connection, or the 429 that follows the creation
  * of a CRD.
  */
 export function startReflector<T>(client: KubeClient, options: ReflectorOptions<T>): Reflector<T> {
-  const copy = createObjectCache(options);
+  const cache = createObjectCache(options);
   const stopped = new AbortController();
-  const first = Promise.withResolvers<void>();
+  const firstList = Promise.withResolvers<void>();
   // Avoid an unhandled rejection if nothing awaits this promise.
-  first.promise.catch(() => undefined);
+  firstList.promise.catch(() => undefined);
   const refused = Promise.withResolvers<never>();
   refused.promise.catch(() => undefined);
   let synced = false;
   const sink: Sink = {
-    ...copy,
+    ...cache,
     replace(objects, version) {
-      copy.replace(objects, version);
+      cache.replace(objects, version);
       synced = true;
-      first.resolve();
+      firstList.resolve();
     },
   };
-  const watcher: ReflectorWatcher = {
+  const telemetry: ReflectorWatcher = {
     ...options.watcher,
     watchFailed(path, error) {
       options.watcher.watchFailed(path, error);
       if (error.code === 'forbidden') refused.reject(error);
     },
   };
-  const done = run(client, { ...options, watcher }, sink, stopped.signal);
+  const done = listAndWatch(client, { ...options, watcher: telemetry }, sink, stopped.signal);
   return {
-    get: copy.get,
-    entries: copy.entries,
-    synced: first.promise,
+    get: cache.get,
+    entries: cache.entries,
+    synced: firstList.promise,
     isSynced: () => synced,
-    listed: () => Promise.race([first.promise, refused.promise]),
-    note: copy.note,
+    listed: () => Promise.race([firstList.promise, refused.promise]),
+    note: cache.note,
     async [Symbol.asyncDispose]() {
       stopped.abort();
       // Otherwise a pass that is waiting for the first list would block its IngressTLS forever.
-      first.reject(new ColonnadeError('unavailable', `${options.path} is no longer being watched`));
+      firstList.reject(new ColonnadeError('unavailable', `${options.path} is no longer being watched`));
       await done;
     },
   };
@@ -100,7 +100,7 @@ type Sink = {
   replace(objects: readonly KubeObject[], version: string): void;
 };
 
-async function run<T>(
+async function listAndWatch<T>(
   client: KubeClient,
   options: ReflectorOptions<T>,
   sink: Sink,
@@ -113,13 +113,11 @@ async function run<T>(
       options.watcher.relisted(options.path);
       failures = 0;
       await watchFrom(client, options, sink, version, stop);
-    } catch (thrown) {
+    } catch (cause) {
       if (stop.aborted) return;
       failures += 1;
       const error =
-        thrown instanceof ColonnadeError
-          ? thrown
-          : new ColonnadeError('internal', 'a watch failed', { cause: thrown });
+        cause instanceof ColonnadeError ? cause : new ColonnadeError('internal', 'a watch failed', { cause });
       // After a 410 Gone, list again immediately.
       if (error.code === 'expired') continue;
       options.watcher.watchFailed(options.path, error);
@@ -135,7 +133,7 @@ async function listAll<T>(
 ): Promise<{ version: string; objects: readonly KubeObject[] }> {
   const objects: KubeObject[] = [];
   const query: Record<string, string> = {
-    limit: PAGE,
+    limit: PAGE_SIZE,
     ...(fieldSelector === undefined ? {} : { fieldSelector }),
   };
   for (;;) {
@@ -156,11 +154,11 @@ async function watchFrom<T>(
   client: KubeClient,
   options: ReflectorOptions<T>,
   sink: Sink,
-  from: string,
+  startVersion: string,
   stop: AbortSignal,
 ): Promise<void> {
   const relistAt = performance.now() + options.relistMs * (0.9 + Math.random() / 5);
-  let version = from;
+  let version = startVersion;
   const onEvent = ({ type, object }: WatchEvent) => {
     if (type === 'ERROR') throw kubeError(`watch ${options.path}`, object.code ?? 500, object);
     version = object.metadata.resourceVersion;
@@ -168,22 +166,24 @@ async function watchFrom<T>(
     else if (type !== 'BOOKMARK') sink.put(object);
     sink.pass(version);
   };
-  for (let short = 0; !stop.aborted && performance.now() < relistAt; ) {
-    const [startMs, began] = [performance.now(), version];
-    const ended = await watchOnce(client, options, { version, onEvent, untilMs: relistAt }, stop);
-    if (ended === 'silent') {
+  for (let shortWatches = 0; !stop.aborted && performance.now() < relistAt; ) {
+    const [startMs, previousVersion] = [performance.now(), version];
+    const endReason = await watchOnce(client, options, { version, onEvent, untilMs: relistAt }, stop);
+    if (endReason === 'silent') {
       options.watcher.watchSilent(options.path);
       return;
     }
     // A watch that keeps closing immediately without events suggests a load balancer with no API server behind it.
-    short = version === began && performance.now() - startMs < SHORT_MS ? short + 1 : 0;
-    if (short > 0) await pause(backoffMs(short, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
+    shortWatches =
+      version === previousVersion && performance.now() - startMs < SHORT_WATCH_MS ? shortWatches + 1 : 0;
+    if (shortWatches > 0)
+      await pause(backoffMs(shortWatches, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
   }
 }
 
-function watchSeconds(silenceMs: number): number {
-  const seconds = Math.floor((silenceMs * PART_OF_SILENCE) / 1000);
-  return Math.min(Math.max(seconds, 1), WATCH_SECONDS);
+function computeWatchSeconds(silenceMs: number): number {
+  const seconds = Math.floor((silenceMs * WATCH_TIMEOUT_RATIO) / 1000);
+  return Math.min(Math.max(seconds, 1), MAX_WATCH_SECONDS);
 }
 
 /**
@@ -195,15 +195,15 @@ async function watchOnce<T>(
   { version, onEvent, untilMs }: { version: string; onEvent: (event: WatchEvent) => void; untilMs: number },
   stop: AbortSignal,
 ): Promise<'ended' | 'silent'> {
-  const give = new AbortController();
-  let lastMs = performance.now();
+  const controller = new AbortController();
+  let lastEventMs = performance.now();
   let silent = false;
-  let fault: unknown;
+  let handlerError: unknown;
   const timer = setInterval(
     () => {
       const now = performance.now();
-      silent = now - lastMs >= silenceMs;
-      if (silent || now >= untilMs) give.abort();
+      silent = now - lastEventMs >= silenceMs;
+      if (silent || now >= untilMs) controller.abort();
     },
     Math.max(10, Math.min(silenceMs / 4, 1000)),
   );
@@ -211,25 +211,25 @@ async function watchOnce<T>(
     const query = {
       resourceVersion: version,
       allowWatchBookmarks: 'true',
-      timeoutSeconds: String(watchSeconds(silenceMs)),
+      timeoutSeconds: String(computeWatchSeconds(silenceMs)),
       ...(fieldSelector === undefined ? {} : { fieldSelector }),
     };
     const onLine = (line: string) => {
-      lastMs = performance.now();
+      lastEventMs = performance.now();
       try {
         onEvent(JSON.parse(line) as WatchEvent);
-      } catch (thrown) {
-        fault = thrown;
-        give.abort();
+      } catch (error) {
+        handlerError = error;
+        controller.abort();
       }
     };
-    await client.watch(path, query, onLine, AbortSignal.any([stop, give.signal]));
-  } catch (thrown) {
-    if (fault !== undefined) throw fault;
-    if (!give.signal.aborted && !stop.aborted) throw thrown;
+    await client.watch(path, query, onLine, AbortSignal.any([stop, controller.signal]));
+  } catch (error) {
+    if (handlerError !== undefined) throw handlerError;
+    if (!controller.signal.aborted && !stop.aborted) throw error;
   } finally {
     clearInterval(timer);
   }
-  if (fault !== undefined) throw fault;
+  if (handlerError !== undefined) throw handlerError;
   return silent ? 'silent' : 'ended';
 }

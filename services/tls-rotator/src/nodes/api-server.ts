@@ -16,12 +16,12 @@ export type ReadyProbe = {
   authorization: string | undefined;
 };
 
-const PROBE_MS = 5000;
+const PROBE_TIMEOUT_MS = 5000;
 /**
  * The timeout for reading metrics. A large cluster has tens of megabytes of them, but they are sorted by name and the
  * one we need comes early.
  */
-const METRICS_MS = 20_000;
+const METRICS_TIMEOUT_MS = 20_000;
 const MAX_LINE = 64 * 1024;
 
 export type ApiServerState = {
@@ -39,22 +39,24 @@ export type ApiServerState = {
  * balancer. The token is sent only to a server whose certificate was issued by the cluster's CA.
  */
 export function inspectApiServer(ssh: Ssh, probe: ReadyProbe): Promise<ApiServerState> {
-  const where = joinHostPort(probe.host, probe.port);
+  const address = joinHostPort(probe.host, probe.port);
   const read = async ({ statusCode }: IncomingMessage, fingerprint: string) => ({
     ready: statusCode === 200,
-    probeError: statusCode === 200 ? undefined : `${where}: /readyz returned ${statusCode}`,
+    probeError: statusCode === 200 ? undefined : `${address}: /readyz returned ${statusCode}`,
     fingerprint,
   });
-  return ask(ssh, probe, { path: '/readyz', timeoutMs: PROBE_MS, read }).catch((error: TlsError) => ({
-    ready: false,
-    probeError: `${where}: ${error.message}`,
-    obstacle: obstacleOf(error, ssh, probe),
-  }));
+  return queryApiServer(ssh, probe, { path: '/readyz', timeoutMs: PROBE_TIMEOUT_MS, read }).catch(
+    (error: TlsError) => ({
+      ready: false,
+      probeError: `${address}: ${error.message}`,
+      obstacle: findProbeObstacle(error, ssh, probe),
+    }),
+  );
 }
 
 type TlsError = Error & { code?: string; cert?: { subjectaltname?: string } };
 
-function obstacleOf(
+function findProbeObstacle(
   { code = '', cert, message }: TlsError,
   ssh: Ssh,
   { host, port, serverName }: ReadyProbe,
@@ -82,40 +84,44 @@ function obstacleOf(
  * @returns undefined if the server does not respond, denies access or reports no hash
  */
 export function loadedConfig(ssh: Ssh, probe: ReadyProbe): Promise<string | undefined> {
-  return ask(ssh, probe, { path: '/metrics', timeoutMs: METRICS_MS, read: findHash }).catch(() => undefined);
+  return queryApiServer(ssh, probe, {
+    path: '/metrics',
+    timeoutMs: METRICS_TIMEOUT_MS,
+    read: findHash,
+  }).catch(() => undefined);
 }
 
 async function findHash(response: IncomingMessage): Promise<string | undefined> {
   if (response.statusCode !== 200) return undefined;
   response.setEncoding('utf8');
   let rest = '';
-  for await (const part of response as AsyncIterable<string>) {
-    const lines = (rest + part).split('\n');
+  for await (const chunk of response as AsyncIterable<string>) {
+    const lines = (rest + chunk).split('\n');
     rest = (lines.pop() ?? '').slice(0, MAX_LINE);
     for (const line of lines) {
-      const found = readLoadedHash(line);
-      if (found !== undefined) return found;
+      const hash = readLoadedHash(line);
+      if (hash !== undefined) return hash;
     }
   }
   return undefined;
 }
 
-type Question<T> = {
+type ApiServerRequest<T> = {
   path: string;
   timeoutMs: number;
   read: (response: IncomingMessage, fingerprint: string) => Promise<T>;
 };
 
 /** @throws Error if the connection fails, or if the response times out or is cut off */
-async function ask<T>(
+async function queryApiServer<T>(
   ssh: Ssh,
   { host, port, ca, serverName, authorization }: ReadyProbe,
-  { path, timeoutMs, read }: Question<T>,
+  { path, timeoutMs, read }: ApiServerRequest<T>,
 ): Promise<T> {
   let socket: TLSSocket | undefined;
   const { promise, reject } = Promise.withResolvers<never>();
   const timer = setTimeout(() => reject(new Error('the request timed out')), timeoutMs);
-  const answer = async () => {
+  const runRequest = async () => {
     const channel = await ssh.forward(host, port);
     socket = connectTls({ socket: channel, servername: serverName, ...(ca === undefined ? {} : { ca }) });
     let fingerprint = '';
@@ -126,7 +132,7 @@ async function ask<T>(
     return await read(response, fingerprint);
   };
   try {
-    return await Promise.race([answer(), promise]);
+    return await Promise.race([runRequest(), promise]);
   } finally {
     clearTimeout(timer);
     socket?.destroy();
@@ -142,18 +148,18 @@ function send(
   }: { path: string; serverName: string; authorization: string | undefined },
 ): Promise<IncomingMessage> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-  const closed = () => reject(new Error('the connection was closed'));
+  const onClose = () => reject(new Error('the connection was closed'));
   socket.on('error', reject);
-  socket.on('close', closed);
+  socket.on('close', onClose);
   socket.on('secureConnect', () => {
     const headers = {
       host: serverName,
       connection: 'close',
       ...(authorization === undefined ? {} : { authorization }),
     };
-    const asked = request({ createConnection: () => socket, path, headers }, resolve);
-    asked.on('error', reject);
-    asked.end();
+    const clientRequest = request({ createConnection: () => socket, path, headers }, resolve);
+    clientRequest.on('error', reject);
+    clientRequest.end();
   });
   return promise;
 }

@@ -18,16 +18,16 @@ const JOURNAL: Journal = {
 const OIDC = {
   restart: { minimumWaitSeconds: 20, stopTimeoutSeconds: 120, readyTimeoutSeconds: 300 },
 } as OidcSpec;
-const away = () => new ColonnadeError('unavailable', 'the node does not answer');
+const createUnreachableError = () => new ColonnadeError('unavailable', 'the node does not answer');
 
-const facts = (changes: Partial<NodeFacts> = {}): NodeFacts => ({
+const buildFacts = (overrides: Partial<NodeFacts> = {}): NodeFacts => ({
   ca: { hash: 'new', ageMs: 5000 },
   keyHash: undefined,
   manifest: { where: 'in-place', ageMs: 4000 },
   processes: [],
   armed: true,
   journal: JOURNAL,
-  ...changes,
+  ...overrides,
 });
 
 describe('work on a node', () => {
@@ -39,14 +39,14 @@ describe('work on a node', () => {
   afterEach(() => mock.restoreAll());
 
   /** Each inspection advances the mocked clock by one second. */
-  const job = (look: () => NodeFacts, changes: Partial<DriveJob> = {}) => {
+  const createJob = (inspect: () => NodeFacts, overrides: Partial<DriveJob> = {}) => {
     const steps: string[] = [];
     const tooLong = new AbortController();
     const session = {
       async look() {
         nowMs += 1000;
         if (nowMs > 1_000_000) tooLong.abort();
-        return look();
+        return inspect();
       },
       inspect: async () => ({ ready: false }),
       run: async (_: unknown, { verb }: { verb: string }) => void steps.push(verb),
@@ -73,68 +73,72 @@ describe('work on a node', () => {
       onStep: async () => {},
       onStepFailed: async () => {},
     };
-    return { steps, job: { ...base, ...changes } };
+    return { steps, job: { ...base, ...overrides } };
   };
 
   test('stops waiting for an API server only when the source changes', async () => {
-    let looks = 0;
-    const starting = job(
+    let inspections = 0;
+    const starting = createJob(
       () => {
-        looks += 1;
-        return facts();
+        inspections += 1;
+        return buildFacts();
       },
-      { isOutdated: () => looks === 5 },
+      { isOutdated: () => inspections === 5 },
     );
-    const end = await driveNode(starting.job);
-    assert.deepEqual(end, { end: 'waiting', message: 'the API server is not ready yet' });
-    assert.equal(looks, 5);
+    const result = await driveNode(starting.job);
+    assert.deepEqual(result, { end: 'waiting', message: 'the API server is not ready yet' });
+    assert.equal(inspections, 5);
     assert.deepEqual(starting.steps, []);
   });
 
   test('is not interrupted by a new source while the manifest is parked or during a rollback', async () => {
     const path = [
-      facts({ manifest: { where: 'parked', ageMs: 1000 } }),
-      facts({ manifest: { where: 'parked', ageMs: 30_000 } }),
+      buildFacts({ manifest: { where: 'parked', ageMs: 1000 } }),
+      buildFacts({ manifest: { where: 'parked', ageMs: 30_000 } }),
     ];
-    const parked = job(() => path.shift() ?? facts(), { isOutdated: () => true });
+    const parked = createJob(() => path.shift() ?? buildFacts(), { isOutdated: () => true });
     assert.equal((await driveNode(parked.job)).end, 'waiting');
     assert.deepEqual(parked.steps, ['unpark']);
-    let looks = 0;
+    let inspections = 0;
     const failure = { step: 'start', output: 'x' };
-    const back = facts({
+    const rollbackFacts = buildFacts({
       ca: { hash: 'old', ageMs: 1000 },
       journal: { ...JOURNAL, phase: 'back', failure, attempt: 'first', annotated: true },
     });
     const stop = new AbortController();
-    const said = new Set<string>();
-    const returning = job(
+    const messages = new Set<string>();
+    const rollingBack = createJob(
       () => {
-        looks += 1;
-        if (looks === 3) stop.abort();
-        return back;
+        inspections += 1;
+        if (inspections === 3) stop.abort();
+        return rollbackFacts;
       },
-      { isOutdated: () => true, stop: stop.signal, onPhase: async (_, message) => void said.add(message) },
+      {
+        isOutdated: () => true,
+        stop: stop.signal,
+        onPhase: async (_, message) => void messages.add(message),
+      },
     );
-    const end = await driveNode(returning.job);
-    assert.match(end.end === 'waiting' ? end.message : '', /tls-rotator is stopping/u);
-    assert.equal(looks, 3);
+    const result = await driveNode(rollingBack.job);
+    assert.match(result.end === 'waiting' ? result.message : '', /tls-rotator is stopping/u);
+    assert.equal(inspections, 3);
     assert.match(
-      [...said].join(),
+      [...messages].join(),
       /^start: x\. The old CA is being restored\. .* see its log in \/var\/log/u,
     );
   });
 
   test('continues while the manifest is parked, but only until the node would have restored it', async () => {
-    let looks = 0;
-    const parked = job(() => {
-      looks += 1;
-      if (looks > 1) throw away();
-      return facts({ manifest: { where: 'parked', ageMs: 1000 } });
+    let inspections = 0;
+    const parked = createJob(() => {
+      inspections += 1;
+      if (inspections > 1) throw createUnreachableError();
+      return buildFacts({ manifest: { where: 'parked', ageMs: 1000 } });
     });
-    const end = await driveNode(parked.job);
-    assert.deepEqual(end, { end: 'waiting', message: 'the node does not answer' });
-    assert.ok(looks * 1000 >= restoreMs(OIDC) - 1000, `${looks} looks`);
-    assert.ok(looks * 1000 < restoreMs(OIDC) + 10_000, `${looks} looks`);
+    const result = await driveNode(parked.job);
+    assert.deepEqual(result, { end: 'waiting', message: 'the node does not answer' });
+    assert.ok(inspections * 1000 >= restoreMs(OIDC) - 1000, `${inspections} looks`);
+    assert.ok(inspections * 1000 < restoreMs(OIDC) + 10_000, `${inspections} looks`);
   });
 
   test('reports a rollback that the next leader has finished, but starts nothing new', async () => {
@@ -143,16 +147,16 @@ describe('work on a node', () => {
       ['first', 'stopped', 'RolledBack'],
       ['earlier', 'waiting', 'Waiting'],
     ] as const) {
-      const finished = facts({
+      const finished = buildFacts({
         ca: { hash: 'old', ageMs: 5000 },
         processes: [{ id: 'q', ageMs: 1000 }],
         journal: undefined,
         lastJournal: { ...JOURNAL, phase: 'back', failure, attempt },
       });
       const phases: string[] = [];
-      const late = job(() => finished, {
+      const late = createJob(() => finished, {
         mayBegin: () => false,
-        onPhase: async (is) => void phases.push(is),
+        onPhase: async (reportedPhase) => void phases.push(reportedPhase),
       });
       late.job.session.inspect = async () => ({ ready: true });
       assert.deepEqual([(await driveNode(late.job)).end, phases, late.steps], [end, [phase], []]);
@@ -160,7 +164,7 @@ describe('work on a node', () => {
   });
 
   test("reports the node's own error when the manifest cannot be restored", async () => {
-    const parked = job(() => facts({ manifest: { where: 'parked', ageMs: restoreMs(OIDC) } }));
+    const parked = createJob(() => buildFacts({ manifest: { where: 'parked', ageMs: restoreMs(OIDC) } }));
     parked.job.session.run = async () => {
       throw new ColonnadeError('unprocessable', 'unpark: exit code 1: mv: Read-only file system');
     };

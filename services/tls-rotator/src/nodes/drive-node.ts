@@ -48,7 +48,7 @@ export type DriveResult =
   | { end: 'stopped'; step: string; output: string; unfinished: boolean };
 
 /** This is low because retries only help with a bad connection, not with a full or read-only disk. */
-const HELPER_TRIES = 3;
+const MAX_HELPER_ATTEMPTS = 3;
 
 /**
  * Works on one node until it is done, has to wait for other nodes, or needs an operator. While the manifest is parked,
@@ -56,22 +56,23 @@ const HELPER_TRIES = 3;
  */
 export async function driveNode(job: DriveJob): Promise<DriveResult> {
   const failures = new Map<Action['do'], number>();
-  const seen: Seen = { facts: undefined, awayUntilMs: 0, starts: NO_STARTS };
+  const state: NodeState = { facts: undefined, awayUntilMs: 0, starts: NO_STARTS };
   for (;;) {
     let action: Action = { do: 'nothing' };
     try {
-      const facts = await look(job, seen);
-      action = await decide(job, facts, seen.starts);
+      const facts = await refreshNodeState(job, state);
+      action = await decideNextAction(job, facts, state.starts);
       failures.delete('nothing');
-      const end = await step(job, action, seen, facts);
-      if (end !== undefined) return end;
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
+      const result = await runStep(job, action, state, facts);
+      if (result !== undefined) return result;
+    } catch (cause) {
+      const error = toColonnadeError(cause);
       const count = (failures.get(action.do) ?? 0) + 1;
       failures.set(action.do, count);
       await job.onStepFailed(action.do, error);
-      const isAway = performance.now() < seen.awayUntilMs && (action.do !== 'park' || error.retryable);
-      if (!isAway && count >= HELPER_TRIES) return giveUp(error, action, seen.facts);
+      const isPossiblyParked =
+        performance.now() < state.awayUntilMs && (action.do !== 'park' || error.retryable);
+      if (!isPossiblyParked && count >= MAX_HELPER_ATTEMPTS) return giveUp(error, action, state.facts);
       await pause(backoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: JITTER }), job.stop);
     }
     if (job.stop.aborted)
@@ -83,22 +84,22 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
  * The node's last known state. Its manifest may be parked until `awayUntilMs`, after which the node restores it on its
  * own.
  */
-type Seen = { facts: NodeFacts | undefined; awayUntilMs: number; starts: Starts };
+type NodeState = { facts: NodeFacts | undefined; awayUntilMs: number; starts: Starts };
 
-async function look(job: DriveJob, seen: Seen): Promise<NodeFacts> {
+async function refreshNodeState(job: DriveJob, state: NodeState): Promise<NodeFacts> {
   const facts = await job.session.look(job.access);
   const { where, ageMs } = facts.manifest;
-  seen.facts = facts;
-  seen.starts = addStarts(seen.starts, facts);
-  seen.awayUntilMs = where === 'parked' ? performance.now() + restoreMs(job.oidc) - ageMs : 0;
+  state.facts = facts;
+  state.starts = addStarts(state.starts, facts);
+  state.awayUntilMs = where === 'parked' ? performance.now() + restoreMs(job.oidc) - ageMs : 0;
   return facts;
 }
 
 /** @returns undefined if there is more to do */
-async function step(
+async function runStep(
   job: DriveJob,
   action: Action,
-  seen: Seen,
+  state: NodeState,
   facts: NodeFacts,
 ): Promise<DriveResult | undefined> {
   if (isNewWork(action, facts) && !job.mayBegin()) {
@@ -106,18 +107,19 @@ async function step(
     await job.onPhase('Waiting', message, facts);
     return { end: 'waiting', message };
   }
-  await job.onPhase(phaseOf(action, facts.journal), messageOf(action, facts.journal), facts);
+  await job.onPhase(toNodePhase(action, facts.journal), describeAction(action, facts.journal), facts);
   if (action.do === 'nothing') return { end: 'done' };
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: isUnfinished(facts) };
   if (action.do === 'wait') {
-    if (mayLeave(facts, action) || isOvertaken(job, facts)) return { end: 'waiting', message: action.reason };
+    if (canLeaveNode(facts, action) || isSuperseded(job, facts))
+      return { end: 'waiting', message: action.reason };
     await pause(job.pollMs, job.stop);
     return undefined;
   }
-  if (action.do === 'park') seen.awayUntilMs = performance.now() + restoreMs(job.oidc);
-  await change(job, action);
-  seen.starts = NO_STARTS;
+  if (action.do === 'park') state.awayUntilMs = performance.now() + restoreMs(job.oidc);
+  await applyChange(job, action);
+  state.starts = NO_STARTS;
   if (action.do !== 'finish' || facts.journal?.phase !== 'back') return undefined;
   // The plan was made for the work that has just been undone, so leave a new attempt to the next pass.
   return action.failure === undefined
@@ -150,12 +152,12 @@ function giveUp(error: ColonnadeError, action: Action, facts: NodeFacts | undefi
   };
 }
 
-async function decide(job: DriveJob, facts: NodeFacts, starts: Starts): Promise<Action> {
+async function decideNextAction(job: DriveJob, facts: NodeFacts, starts: Starts): Promise<Action> {
   if (facts.manifest.where !== 'in-place')
     return nextAction(facts, job.plan, { ready: false, gate: undefined });
   const { ready, probeError } = await job.session.inspect(job.access);
-  const asked = job.plan.reload !== undefined || facts.journal?.apply === 'reload';
-  const loaded = ready && asked ? await job.session.loaded(job.access) : undefined;
+  const usesReload = job.plan.reload !== undefined || facts.journal?.apply === 'reload';
+  const loaded = ready && usesReload ? await job.session.loaded(job.access) : undefined;
   const server = { ready, probeError, loaded, isCrashLoop: isCrashLoop(starts, facts) };
   return nextAction(facts, job.plan, { ...server, ...(await job.gate()) });
 }
@@ -164,7 +166,7 @@ async function decide(job: DriveJob, facts: NodeFacts, starts: Starts): Promise<
  * Whether the rotator may move on from this node. It must never do so while the node's API server is stopping or
  * starting.
  */
-function mayLeave(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): boolean {
+function canLeaveNode(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): boolean {
   return action.phase === 'Waiting' || !isUnfinished(facts);
 }
 
@@ -172,17 +174,17 @@ function mayLeave(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): bo
  * Whether the node's work is based on an outdated source or spec, so the next pass should replace it. A rollback is
  * never replaced, because it has to report the failure that caused it.
  */
-function isOvertaken({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts): boolean {
+function isSuperseded({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts): boolean {
   return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
 }
 
-async function change(job: DriveJob, action: Change): Promise<void> {
+async function applyChange(job: DriveJob, action: MutatingAction): Promise<void> {
   const startMs = performance.now();
-  await perform(job, action);
+  await performAction(job, action);
   await job.onStep(action.do, performance.now() - startMs);
 }
 
-function messageOf(action: Action, journal: Journal | undefined): string {
+function describeAction(action: Action, journal: Journal | undefined): string {
   if (action.do === 'fail') return `${action.step}: ${action.reason}`;
   if (action.do === 'finish') return action.failure ? `${action.failure.step}: ${action.failure.output}` : '';
   if (action.do === 'wait' && action.phase === 'Waiting') return action.reason;
@@ -192,7 +194,7 @@ function messageOf(action: Action, journal: Journal | undefined): string {
 }
 
 /** The actions that modify the node. */
-type Change = Exclude<Action, { do: 'nothing' | 'wait' | 'fail' }>;
+type MutatingAction = Exclude<Action, { do: 'nothing' | 'wait' | 'fail' }>;
 
 type Payload = { bundle: string; key: string | undefined };
 
@@ -205,7 +207,7 @@ export function restoreMs({ restart }: Pick<OidcSpec, 'restart'>): number {
 }
 
 /** @throws ColonnadeError from the session's `run`. The next inspection shows how far the step got. */
-async function perform(job: DriveJob, action: Change): Promise<void> {
+async function performAction(job: DriveJob, action: MutatingAction): Promise<void> {
   const { session, access, payload, oidc } = job;
   const deadline = String(restoreMs(oidc));
   switch (action.do) {
@@ -213,7 +215,7 @@ async function perform(job: DriveJob, action: Change): Promise<void> {
       return session.run(access, {
         verb: 'begin',
         args: [hashOf(payload.bundle)],
-        input: `${journalLine(action.journal)}${payload.bundle}`,
+        input: `${formatJournalLine(action.journal)}${payload.bundle}`,
       });
     case 'write':
       return session.run(access, { verb: action.which === 'target' ? 'write' : 'write-previous' });
@@ -222,45 +224,49 @@ async function perform(job: DriveJob, action: Change): Promise<void> {
     case 'arm':
       return session.run(access, { verb: 'arm', args: [deadline] });
     case 'park':
-      return session.run(access, { verb: 'park', args: [deadline], input: journalLine(action.journal) });
+      return session.run(access, {
+        verb: 'park',
+        args: [deadline],
+        input: formatJournalLine(action.journal),
+      });
     case 'roll-back':
-      return session.run(access, { verb: 'roll-back', input: journalLine(action.journal) });
+      return session.run(access, { verb: 'roll-back', input: formatJournalLine(action.journal) });
     case 'resume':
-      return session.run(access, { verb: 'note', input: journalLine(action.journal) });
+      return session.run(access, { verb: 'note', input: formatJournalLine(action.journal) });
     case 'annotate': {
       const journal = { ...action.journal, annotated: await annotateManifest(job) };
-      return session.run(access, { verb: 'note', input: journalLine(journal) });
+      return session.run(access, { verb: 'note', input: formatJournalLine(journal) });
     }
     default:
       return session.run(access, { verb: action.do });
   }
 }
 
-const ROLLED_BACK_AT = 'tls.dropapp.ru/rolled-back-at';
+const ROLLED_BACK_AT_ANNOTATION = 'tls.dropapp.ru/rolled-back-at';
 
 /** @returns false if the manifest cannot be annotated, which only makes the rollback slower */
 async function annotateManifest({ session, access, onStepFailed }: DriveJob): Promise<boolean> {
   try {
     const before = await session.readManifest(access);
-    const after = annotate(before, ROLLED_BACK_AT, new Date().toISOString());
+    const after = annotate(before, ROLLED_BACK_AT_ANNOTATION, new Date().toISOString());
     if (after === undefined)
       throw new ColonnadeError('unprocessable', `no annotation can be added to ${access.paths.manifest}`);
     await session.run(access, { verb: 'annotate', args: [hashOf(before), hashOf(after)], input: after });
     return true;
-  } catch (thrown) {
-    const error = toColonnadeError(thrown);
+  } catch (cause) {
+    const error = toColonnadeError(cause);
     if (error.retryable) throw error;
     await onStepFailed('annotate', error);
     return false;
   }
 }
 
-function journalLine(journal: Journal): string {
+function formatJournalLine(journal: Journal): string {
   return `${JSON.stringify(journal)}\n`;
 }
 
 /** Returns the status phase of a node that is about to perform this action. */
-function phaseOf(action: Action, journal: Journal | undefined): NodePhase {
+function toNodePhase(action: Action, journal: Journal | undefined): NodePhase {
   if (action.do === 'nothing') return 'Done';
   if (action.do === 'fail') return action.isRolledBack ? 'RolledBack' : 'Failed';
   if (action.do === 'finish') return journal?.phase === 'back' ? 'RolledBack' : 'Done';

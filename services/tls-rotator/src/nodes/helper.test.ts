@@ -28,14 +28,14 @@ test('parses the output of look, and rejects truncated output', () => {
     journal,
     journalAgeMs: 40,
   });
-  for (const bad of [
+  for (const invalidText of [
     '',
     text.slice(0, -5),
     'end\n',
     text.replace('1500', '1798311152123456789'),
     text.replace('1500', ''),
   ])
-    assert.throws(() => parseLook(bad, '/ca'), { code: 'unprocessable' });
+    assert.throws(() => parseLook(invalidText, '/ca'), { code: 'unprocessable' });
 });
 
 test('reads the manifest verbatim, or as empty if it is not in its folder', async () => {
@@ -74,32 +74,41 @@ test('computes correct ages when date ignores field widths or prints no fraction
     ['%N', 0],
   ] as const) {
     const date = `date() { echo "$1" | sed 's/^+%s/${now}/; s/%3*N/${fraction}/'; }\n`;
-    const look = runTool('/bin/sh', '-c', date + helper, 'colonnade', 'look', manifest, '/none', '-');
-    assert.equal(parseLook(look, '/none').manifest.ageMs, now * 1000 + ms - changedMs);
+    const output = runTool('/bin/sh', '-c', date + helper, 'colonnade', 'look', manifest, '/none', '-');
+    assert.equal(parseLook(output, '/none').manifest.ageMs, now * 1000 + ms - changedMs);
   }
 });
 
 test('judges a process by its own flags, and listens where it does', () => {
-  const look = (flags: string, same = '-') =>
-    parseLook(`manifest in-place 1\nprocess p 2 ${btoa(flags.replaceAll(' ', '\n'))} ${same}\nend\n`, '/ca');
-  const right = look('kube-apiserver --oidc-ca-file=/ca --bind-address=192.0.2.7');
-  assert.deepEqual([right.processes[0]?.unread, right.words.at(-1)], [undefined, '--bind-address=192.0.2.7']);
-  assert.match(look('--oidc-ca-file=/other').processes[0]?.unread ?? '', /has --oidc-ca-file=\/other/u);
-  assert.equal(look('--oidc-ca-file=/link', 'same-file').processes[0]?.unread, undefined);
+  const parseWithFlags = (flags: string, sameFile = '-') =>
+    parseLook(
+      `manifest in-place 1\nprocess p 2 ${btoa(flags.replaceAll(' ', '\n'))} ${sameFile}\nend\n`,
+      '/ca',
+    );
+  const matchingFacts = parseWithFlags('kube-apiserver --oidc-ca-file=/ca --bind-address=192.0.2.7');
+  assert.deepEqual(
+    [matchingFacts.processes[0]?.unread, matchingFacts.words.at(-1)],
+    [undefined, '--bind-address=192.0.2.7'],
+  );
+  assert.match(
+    parseWithFlags('--oidc-ca-file=/other').processes[0]?.unread ?? '',
+    /has --oidc-ca-file=\/other/u,
+  );
+  assert.equal(parseWithFlags('--oidc-ca-file=/link', 'same-file').processes[0]?.unread, undefined);
 });
 
 test('finds every other file that defines the same pod, except dotfiles', async () => {
   await using dir = await tempDir('helper');
-  const pod = (name: string, namespace = 'kube-system') =>
+  const buildPodYaml = (name: string, namespace = 'kube-system') =>
     `kind: Pod\nmetadata: {name: ${name}, namespace: ${namespace}}\nspec: {} # kube-apiserver\n`;
-  const same = pod('kube-apiserver');
+  const samePod = buildPodYaml('kube-apiserver');
   const files = {
-    'kube-apiserver.yaml': same,
-    'kube-apiserver.yaml~': same,
-    'my copy': `${same}---\nkind: Other\n`,
-    '.kube-apiserver.yaml.swp': same,
-    'proxy.yaml': pod('kube-apiserver-proxy'),
-    'tenant.yaml': pod('kube-apiserver', 'tenant'),
+    'kube-apiserver.yaml': samePod,
+    'kube-apiserver.yaml~': samePod,
+    'my copy': `${samePod}---\nkind: Other\n`,
+    '.kube-apiserver.yaml.swp': samePod,
+    'proxy.yaml': buildPodYaml('kube-apiserver-proxy'),
+    'tenant.yaml': buildPodYaml('kube-apiserver', 'tenant'),
     'notes.txt': 'kube-apiserver: [',
     'alias.yaml': 'kube-apiserver: *nothing',
     'backup.tar': `kube-apiserver${'\0'.repeat(2_000_000)}`,
@@ -107,15 +116,15 @@ test('finds every other file that defines the same pod, except dotfiles', async 
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(dir.path, name), text);
   mkdirSync(path.join(dir.path, 'old'));
   const manifest = path.join(dir.path, 'kube-apiserver.yaml');
-  const look = runTool('/bin/sh', '-c', helper, 'colonnade', 'look', manifest, '/none', '-');
-  assert.deepEqual(parseLook(look, '/none').rivals, [`${manifest}~`, path.join(dir.path, 'my copy')]);
+  const output = runTool('/bin/sh', '-c', helper, 'colonnade', 'look', manifest, '/none', '-');
+  assert.deepEqual(parseLook(output, '/none').rivals, [`${manifest}~`, path.join(dir.path, 'my copy')]);
 });
 
 test('annotates only a manifest that is unchanged and in place, and only with a complete text', async () => {
   await using dir = await tempDir('helper');
   const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
   const manifest = path.join(folder, 'kube-apiserver.yaml');
-  for (const one of [folder, home]) mkdirSync(one);
+  for (const directory of [folder, home]) mkdirSync(directory);
   writeFileSync(manifest, 'before', { mode: 0o640 });
   const annotate = (before: string, input: string) => {
     const args = ['annotate', manifest, '/none', '-', hashOf(before), hashOf('after')];
@@ -134,7 +143,7 @@ test('a second rotator that annotates at the same moment cannot empty the manife
   await using dir = await tempDir('helper');
   const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
   const manifest = path.join(folder, 'kube-apiserver.yaml');
-  for (const one of [folder, home]) mkdirSync(one);
+  for (const directory of [folder, home]) mkdirSync(directory);
   writeFileSync(manifest, 'before');
   const args = ['colonnade', 'annotate', manifest, '/none', '-', hashOf('before'), hashOf('after')];
   // The second one loses its connection just as the first, whose checks have passed, starts its draft.

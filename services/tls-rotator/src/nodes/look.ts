@@ -25,14 +25,14 @@ import { type Access, type NodeAddress, type NodeSession, pathsOf } from './sess
  * them
  */
 async function findNodes(client: KubeClient, { nodes }: OidcSpec, allowed: Allowed): Promise<NodeAddress[]> {
-  const found = nodes.list ?? (await labelled(client, nodes.matchLabels ?? {}));
-  if (found.length === 0)
+  const addresses = nodes.list ?? (await listNodesByLabels(client, nodes.matchLabels ?? {}));
+  if (addresses.length === 0)
     throw new ColonnadeError('not_found', 'no node matches the labels in spec.apiServerOIDC.nodes');
-  for (const { address } of found) requireAddress(address, allowed);
-  return [...found].sort((a, b) => (a.name < b.name ? -1 : 1));
+  for (const { address } of addresses) requireAddress(address, allowed);
+  return [...addresses].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-async function labelled(
+async function listNodesByLabels(
   client: KubeClient,
   labels: Readonly<Record<string, string>>,
 ): Promise<NodeAddress[]> {
@@ -63,19 +63,19 @@ async function readSshAccess(
 ): Promise<Omit<SshTarget, 'host'>> {
   if (ssh === undefined) throw new ColonnadeError('unprocessable', 'spec.apiServerOIDC.ssh is missing');
   const { keySecretRef: key, knownHostsSecretRef: hosts } = ssh;
-  const create = (name: string, field: string) =>
+  const formatCreateCommand = (name: string, field: string) =>
     `kubectl -n ${namespace} create secret generic ${name} --from-file=${field}=FILE`;
-  const privateKey = await readField(client, namespace, key, create(key.name, key.key));
-  const known = await readField(
+  const privateKey = await readSecretField(client, namespace, key, formatCreateCommand(key.name, key.key));
+  const knownHostsText = await readSecretField(
     client,
     namespace,
     hosts,
-    `ssh-keyscan -p ${ssh.port} NODES > FILE, verify the keys, then ${create(hosts.name, hosts.key)}`,
+    `ssh-keyscan -p ${ssh.port} NODES > FILE, verify the keys, then ${formatCreateCommand(hosts.name, hosts.key)}`,
   );
-  return { port: ssh.port, user: ssh.user, privateKey, knownHosts: parseKnownHosts(known) };
+  return { port: ssh.port, user: ssh.user, privateKey, knownHosts: parseKnownHosts(knownHostsText) };
 }
 
-async function readField(
+async function readSecretField(
   client: KubeClient,
   namespace: string,
   { name, key }: { name: string; key: string },
@@ -104,7 +104,7 @@ export type NodeInspection = ApiServerState & {
   loaded: string | undefined;
 };
 
-type Seen = NodeSeen & ApiServerState & Pick<NodeInspection, 'access'>;
+type InspectedState = NodeSeen & ApiServerState & Pick<NodeInspection, 'access'>;
 
 /**
  * Inspects one node. Work in progress continues on the file that it started with, even if the spec has changed, because
@@ -112,49 +112,51 @@ type Seen = NodeSeen & ApiServerState & Pick<NodeInspection, 'access'>;
  */
 async function inspectNode(
   session: NodeSession,
-  asked: Access,
+  requestedAccess: Access,
   { reload }: OidcSpec,
   allowed: Allowed,
-): Promise<Seen> {
-  let access = asked;
+): Promise<InspectedState> {
+  let access = requestedAccess;
   let facts = await session.look(access);
   const { file, apply } = facts.journal ?? {};
-  const begunWith = file === undefined || file === access.paths.ca ? undefined : file;
-  if (begunWith !== undefined) {
-    if (!isAllowedFile(begunWith, allowed))
+  const originalFile = file === undefined || file === access.paths.ca ? undefined : file;
+  if (originalFile !== undefined) {
+    if (!isAllowedFile(originalFile, allowed))
       throw new ColonnadeError(
         'forbidden',
-        `work on ${begunWith} has already started, but ALLOWED_NODE_PATHS does not allow that path`,
+        `work on ${originalFile} has already started, but ALLOWED_NODE_PATHS does not allow that path`,
       );
-    access = { ...asked, paths: { ...asked.paths, ca: begunWith } };
+    access = { ...requestedAccess, paths: { ...requestedAccess.paths, ca: originalFile } };
     facts = await session.look(access);
   }
-  const present = facts.ca === undefined ? '' : await session.readCa(access);
-  if (facts.ca !== undefined && hashOf(present) !== facts.ca.hash)
+  const currentText = facts.ca === undefined ? '' : await session.readCa(access);
+  if (facts.ca !== undefined && hashOf(currentText) !== facts.ca.hash)
     throw new ColonnadeError(
       'unavailable',
       `${access.paths.ca} changed while it was being read, or is too large to read`,
     );
   const trusted =
-    facts.journal === undefined ? present : await trustedBefore(session, access, facts.journal, present);
+    facts.journal === undefined
+      ? currentText
+      : await readPreviouslyTrusted(session, access, facts.journal, currentText);
   const server = await session.inspect(access);
   const loaded =
     server.ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
-  return { access, facts, present, trusted, ...server, loaded, begunWith };
+  return { access, facts, present: currentText, trusted, ...server, loaded, begunWith: originalFile };
 }
 
 /**
  * Returns the CAs that the node trusted before work started, which cover every certificate being served. CAs added
  * since then are left out, because the API server may be rejecting one of them.
  */
-async function trustedBefore(
+async function readPreviouslyTrusted(
   session: NodeSession,
   access: Access,
   { previous }: Journal,
-  present: string,
+  currentText: string,
 ): Promise<string> {
-  const kept = await session.readPrevious(access);
-  return previous === NO_FILE || hashOf(kept) === previous ? kept : present;
+  const backup = await session.readPrevious(access);
+  return previous === NO_FILE || hashOf(backup) === previous ? backup : currentText;
 }
 
 /**
@@ -165,29 +167,36 @@ async function trustedBefore(
 export async function inspectNodes(
   { client, allowed, namespace }: { client: KubeClient; allowed: Allowed; namespace: string },
   job: PlanJob,
-  sessionOf: (node: NodeAddress) => NodeSession,
+  getSession: (node: NodeAddress) => NodeSession,
 ): Promise<NodeInspection[]> {
   const { oidc } = job;
   const nodes = await findNodes(client, oidc, allowed);
   const ssh = await readSshAccess(client, oidc, namespace);
   const { ca, authorization } = await client.credentials();
   const access: Access = { ssh, paths: pathsOf(oidc), probe: { ...oidc.apiServer, ca, authorization } };
-  const look = async (session: NodeSession): Promise<NodeInspection> => {
+  const inspect = async (session: NodeSession): Promise<NodeInspection> => {
     const { node } = session;
     try {
-      const seen = await inspectNode(session, access, oidc, allowed);
-      return { node, session, ...seen, fault: undefined, plan: planFor(job, seen) };
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
-      const nothing = { facts: undefined, ready: false, loaded: undefined, plan: undefined };
-      return { node, session, access, fault: error.message, obstacle: obstacleOf(error), ...nothing };
+      const snapshot = await inspectNode(session, access, oidc, allowed);
+      return { node, session, ...snapshot, fault: undefined, plan: planFor(job, snapshot) };
+    } catch (cause) {
+      const error = toColonnadeError(cause);
+      const emptyState = { facts: undefined, ready: false, loaded: undefined, plan: undefined };
+      return {
+        node,
+        session,
+        access,
+        fault: error.message,
+        obstacle: classifyInspectionError(error),
+        ...emptyState,
+      };
     }
   };
-  return Promise.all(nodes.map(sessionOf).map(look));
+  return Promise.all(nodes.map(getSession).map(inspect));
 }
 
 /** Classifies an inspection error that needs an operator. Returns undefined if the error may be temporary. */
-function obstacleOf({ code, message, retryable }: ColonnadeError): Refusal | undefined {
+function classifyInspectionError({ code, message, retryable }: ColonnadeError): Refusal | undefined {
   if (retryable || code === 'internal') return undefined;
   if (code === 'unauthorized' || message.includes('SSH key')) return { reason: 'SSHKeyRefused', message };
   const isHostKey = code === 'forbidden' && /host (?:key|certificate)|pinned/u.test(message);

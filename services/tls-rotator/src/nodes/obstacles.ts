@@ -10,24 +10,24 @@ import type { RollResult } from './plan-node.ts';
  * @param downSince when each node was first seen down, on the monotonic clock. This function updates the map.
  */
 export function findObstacle(
-  looks: readonly NodeInspection[],
+  inspections: readonly NodeInspection[],
   downSince: Map<string, number>,
   graceMs: number,
 ): Refusal | undefined {
-  const found = looks.flatMap((look) => {
-    const { node, facts, plan, fault, obstacle } = look;
+  const obstacles = inspections.flatMap((inspection) => {
+    const { node, facts, plan, fault, obstacle } = inspection;
     const { name } = node;
-    const down =
-      fault ?? whyDown(facts ?? { processes: [] }, look, plan && !plan.reload ? 'restart' : undefined);
+    const downReason =
+      fault ?? whyDown(facts ?? { processes: [] }, inspection, plan && !plan.reload ? 'restart' : undefined);
     const isOurRestart = facts !== undefined && isUnfinished(facts);
     const sinceMs = downSince.get(name) ?? performance.now();
-    if (down === undefined || isOurRestart) downSince.delete(name);
+    if (downReason === undefined || isOurRestart) downSince.delete(name);
     else downSince.set(name, sinceMs);
     if (obstacle !== undefined) return { ...obstacle, message: `${name}: ${obstacle.message}` };
     if (!downSince.has(name) || performance.now() - sinceMs < graceMs) return [];
-    return { reason: 'NodeDown', message: `${name}: ${down}` };
+    return { reason: 'NodeDown', message: `${name}: ${downReason}` };
   });
-  return found[0];
+  return obstacles[0];
 }
 
 /** Marks a rollout that cannot make progress until an operator steps in. */

@@ -21,7 +21,7 @@ type Node = { ready?: boolean; serverAgeMs?: number; loaded?: string; journal?: 
 describe('a CA on a node that Go cannot parse', { skip }, () => {
   let dir: TempDir;
   let source: Source;
-  let [odd, newer] = ['', ''];
+  let [unparsableCa, newerCa] = ['', ''];
   before(async () => {
     dir = await tempDir('plan-node');
     const ca = makeCa(dir.path, 'newer');
@@ -29,12 +29,12 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
     const verdict = checkSource({ crt, key, ca: ca.cert }, Date.now());
     assert.ok(verdict.ok);
     source = { facts: verdict.facts, data: { 'tls.crt': '', 'tls.key': '' }, caKey: undefined };
-    [odd, newer] = [makeCa(dir.path, 'odd', '-5').cert, ca.cert];
+    [unparsableCa, newerCa] = [makeCa(dir.path, 'odd', '-5').cert, ca.cert];
   });
   after(() => dir[Symbol.asyncDispose]());
 
   /** By default, the API server is ready and started after the file was written. */
-  function plan(present: string, { ready = true, serverAgeMs = 1, loaded, journal }: Node = {}): string {
+  function plan(currentText: string, { ready = true, serverAgeMs = 1, loaded, journal }: Node = {}): string {
     const ssh = { keySecretRef: { name: 'k' }, knownHostsSecretRef: { name: 'h' } };
     const reload = { enabled: loaded !== undefined, issuerURL: ISSUER };
     const ingress = {
@@ -47,39 +47,46 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
     };
     const oidc = parseSpec(ingress).apiServerOIDC;
     const facts = {
-      ca: { hash: hashOf(present), ageMs: FILE_AGE_MS },
+      ca: { hash: hashOf(currentText), ageMs: FILE_AGE_MS },
       keyHash: undefined,
       manifest: { where: 'in-place', ageMs: FILE_AGE_MS },
       processes: [{ id: '1', ageMs: serverAgeMs }],
       armed: false,
       journal,
     } as const;
-    const seen = { present, trusted: present, facts, ready, loaded, begunWith: undefined };
-    return planFor({ ingress, oidc, source, servedSinceMs: undefined, status: {} }, seen).bundle;
+    const snapshot = {
+      present: currentText,
+      trusted: currentText,
+      facts,
+      ready,
+      loaded,
+      begunWith: undefined,
+    };
+    return planFor({ ingress, oidc, source, servedSinceMs: undefined, status: {} }, snapshot).bundle;
   }
 
   test('is removed if the API server has not loaded it, even from a file that has the new CA', () => {
     for (const node of [{ ready: false }, { serverAgeMs: 2 * FILE_AGE_MS }]) {
-      assert.equal(plan(odd, node), newer);
-      assert.equal(plan(newer + odd, node).trim(), newer.trim());
+      assert.equal(plan(unparsableCa, node), newerCa);
+      assert.equal(plan(newerCa + unparsableCa, node).trim(), newerCa.trim());
     }
-    const config = writeIssuerCa(CONFIG, ISSUER, newer + odd);
-    assert.equal(readIssuerCa(plan(config, { loaded: 'another' }), ISSUER).trim(), newer.trim());
+    const config = writeIssuerCa(CONFIG, ISSUER, newerCa + unparsableCa);
+    assert.equal(readIssuerCa(plan(config, { loaded: 'another' }), ISSUER).trim(), newerCa.trim());
   });
 
   test('stays trusted during the change if an older API server works with it', () => {
-    assert.equal(plan(odd), newer + odd);
-    assert.equal(plan(newer + odd), newer + odd);
-    const config = writeIssuerCa(CONFIG, ISSUER, odd);
+    assert.equal(plan(unparsableCa), newerCa + unparsableCa);
+    assert.equal(plan(newerCa + unparsableCa), newerCa + unparsableCa);
+    const config = writeIssuerCa(CONFIG, ISSUER, unparsableCa);
     const node = { loaded: hashOf(config), serverAgeMs: 2 * FILE_AGE_MS };
-    assert.equal(readIssuerCa(plan(config, node), ISSUER), newer + odd);
+    assert.equal(readIssuerCa(plan(config, node), ISSUER), newerCa + unparsableCa);
   });
 
   test('keeps the same fate while the API server restarts', () => {
-    for (const begun of [newer + odd, newer]) {
-      const hashes = { target: hashOf(begun), previous: hashOf(odd) };
+    for (const targetBundle of [newerCa + unparsableCa, newerCa]) {
+      const hashes = { target: hashOf(targetBundle), previous: hashOf(unparsableCa) };
       const journal = { version: 1, phase: 'forward', ...hashes, oldProcesses: [], parks: 1 } as const;
-      for (const ready of [false, true]) assert.equal(plan(odd, { ready, journal }), begun);
+      for (const ready of [false, true]) assert.equal(plan(unparsableCa, { ready, journal }), targetBundle);
     }
   });
 });

@@ -97,25 +97,29 @@ export type NodeSeen = {
  * allowed, the plan only finishes the work in progress.
  * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
-export function planFor(job: PlanJob, seen: NodeSeen): NodePlan & { bundle: string } {
-  const { present, trusted, facts, begunWith } = seen;
+export function planFor(job: PlanJob, snapshot: NodeSeen): NodePlan & { bundle: string } {
+  const { present, trusted, facts, begunWith } = snapshot;
   const { oidc, source } = job;
-  const waits = { ...attemptsOf(job), ...waitsOf(oidc, begunWith === undefined ? undefined : facts.journal) };
+  const basePlan = {
+    ...computeAttemptIds(job),
+    ...buildPlanSettings(oidc, begunWith === undefined ? undefined : facts.journal),
+  };
   const bundle = source?.facts.caBundle;
-  const isBegun = begunWith !== undefined || (job.finishOnly === true && facts.journal !== undefined);
-  if (bundle === undefined || isBegun) {
+  const shouldOnlyFinish =
+    begunWith !== undefined || (job.finishOnly === true && facts.journal !== undefined);
+  if (bundle === undefined || shouldOnlyFinish) {
     const target = facts.journal?.target ?? facts.ca?.hash ?? '';
-    return { ...waits, target, keyTarget: undefined, bundle: present };
+    return { ...basePlan, target, keyTarget: undefined, bundle: present };
   }
   const trust = trustOf(job, bundle);
   // Older Kubernetes releases parse more, and the ingress may still depend on such a CA. Once work has started, the
   // API server may be down, so the journal tells what was decided.
-  const whole = textFor(oidc, trust, trusted, (all) => all);
+  const unfilteredText = buildFileText(oidc, trust, trusted, (existingBundle) => existingBundle);
   const isParsable =
-    facts.journal === undefined ? hasLoadedFile(seen) : facts.journal.target === hashOf(whole);
-  const text = isParsable ? whole : textFor(oidc, trust, trusted, withoutUnparsable);
+    facts.journal === undefined ? hasLoadedFile(snapshot) : facts.journal.target === hashOf(unfilteredText);
+  const text = isParsable ? unfilteredText : buildFileText(oidc, trust, trusted, withoutUnparsable);
   return {
-    ...waits,
+    ...basePlan,
     target: hashOf(text),
     keyTarget: source?.caKey === undefined ? undefined : hashOf(source.caKey),
     bundle: text,
@@ -132,24 +136,24 @@ function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodeSeen): b
 }
 
 /** Nodes remember attempts, so include the UID to tell a recreated object from its predecessor. */
-function attemptsOf(job: PlanJob): Pick<NodePlan, 'attempt' | 'stoppedAttempt'> {
-  const attemptOf = (sign: string) => hashOf(`${job.ingress.metadata.uid} ${sign}`).slice(0, 16);
+function computeAttemptIds(job: PlanJob): Pick<NodePlan, 'attempt' | 'stoppedAttempt'> {
+  const toAttemptId = (signature: string) => hashOf(`${job.ingress.metadata.uid} ${signature}`).slice(0, 16);
   const { stopped } = job.status;
-  return { attempt: attemptOf(stopSignature(job)), stoppedAttempt: stopped && attemptOf(stopped.for) };
+  return { attempt: toAttemptId(stopSignature(job)), stoppedAttempt: stopped && toAttemptId(stopped.for) };
 }
 
-function waitsOf(
+function buildPlanSettings(
   oidc: OidcSpec,
-  begun: Journal | undefined,
+  journal: Journal | undefined,
 ): Omit<NodePlan, 'attempt' | 'target' | 'keyTarget'> {
   const { restart, reload } = oidc;
-  const reloads = begun === undefined ? reload.enabled : begun.apply === 'reload';
+  const usesReload = journal === undefined ? reload.enabled : journal.apply === 'reload';
   return {
     minWaitMs: restart.minimumWaitSeconds * 1000,
     goneTimeoutMs: restart.stopTimeoutSeconds * 1000,
     readyTimeoutMs: restart.readyTimeoutSeconds * 1000,
-    file: begun?.file ?? caFileOf(oidc),
-    reload: reloads
+    file: journal?.file ?? caFileOf(oidc),
+    reload: usesReload
       ? { timeoutMs: reload.timeoutSeconds * 1000, otherwiseRestart: reload.restartWithoutMetric }
       : undefined,
   };
@@ -158,19 +162,19 @@ function waitsOf(
 /**
  * Returns the new contents of the node's file: a bundle, or a configuration that embeds it. A file that needs no change
  * is returned as is.
- * @param keep returns the part of the node's bundle that may stay
+ * @param filterBundle returns the part of the node's bundle that may stay
  */
-function textFor(
+function buildFileText(
   { reload }: OidcSpec,
   trust: TrustFacts,
-  present: string,
-  keep: (bundle: string) => string,
+  currentText: string,
+  filterBundle: (bundle: string) => string,
 ): string {
-  if (!reload.enabled) return bundleFor(trust, keep(present)).text;
+  if (!reload.enabled) return bundleFor(trust, filterBundle(currentText)).text;
   const { issuerURL = '' } = reload;
-  const now = readIssuerCa(present, issuerURL);
-  const { text } = bundleFor(trust, keep(now));
-  return text === now ? present : writeIssuerCa(present, issuerURL, text);
+  const currentCa = readIssuerCa(currentText, issuerURL);
+  const { text } = bundleFor(trust, filterBundle(currentCa));
+  return text === currentCa ? currentText : writeIssuerCa(currentText, issuerURL, text);
 }
 
 /** Combines the two things that restart a stopped rollout: the spec's generation and the retry annotation. */

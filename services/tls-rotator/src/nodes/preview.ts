@@ -18,30 +18,38 @@ export async function planNodes(
   job: PlanJob,
 ): ReturnType<NodeRoller['plan']> {
   await using sessions = new AsyncDisposableStack();
-  const looks = await inspectNodes(deps, job, (node) => sessions.use(createNodeSession(node)));
-  const steps = looks.map((look) => stepOf(look, looks, job.oidc));
+  const inspections = await inspectNodes(deps, job, (node) => sessions.use(createNodeSession(node)));
+  const steps = inspections.map((inspection) => previewStep(inspection, inspections, job.oidc));
   const { stopped } = job.status;
   return {
     // Use the same order as `pickNode`: work in progress first, and unreachable nodes last.
-    steps: steps.toSorted((a, b) => rankOf(a) - rankOf(b)),
+    steps: steps.toSorted((a, b) => getStepRank(a) - getStepRank(b)),
     stopped: stopped?.for === stopSignature(job) ? stopped : undefined,
   };
 }
 
 const RANKS: Readonly<Partial<Record<NodeStep['does'], number>>> = { finish: 0, unreachable: 2, done: 3 };
 
-function rankOf({ does }: NodeStep): number {
+function getStepRank({ does }: NodeStep): number {
   return RANKS[does] ?? 1;
 }
 
-function stepOf(look: NodeInspection, looks: readonly NodeInspection[], oidc: OidcSpec): NodeStep {
-  const { node, facts, plan, ready, probeError, loaded, fault } = look;
-  const step = (does: NodeStep['does'], why: string): NodeStep => ({ name: node.name, does, why });
-  if (facts === undefined || plan === undefined) return step('unreachable', fault ?? '');
-  if (isDone(look)) return step('done', '');
-  if (look.obstacle !== undefined) return step('wait', look.obstacle.message);
-  if (isUnfinished(facts)) return step('finish', 'work on this node is unfinished');
-  const views = looks.map((l) => ({ name: l.node.name, ready: l.ready }));
+function previewStep(
+  inspection: NodeInspection,
+  inspections: readonly NodeInspection[],
+  oidc: OidcSpec,
+): NodeStep {
+  const { node, facts, plan, ready, probeError, loaded, fault } = inspection;
+  const buildStep = (does: NodeStep['does'], reason: string): NodeStep => ({
+    name: node.name,
+    does,
+    why: reason,
+  });
+  if (facts === undefined || plan === undefined) return buildStep('unreachable', fault ?? '');
+  if (isDone(inspection)) return buildStep('done', '');
+  if (inspection.obstacle !== undefined) return buildStep('wait', inspection.obstacle.message);
+  if (isUnfinished(facts)) return buildStep('finish', 'work on this node is unfinished');
+  const views = inspections.map((other) => ({ name: other.node.name, ready: other.ready }));
   const action = nextAction(facts, plan, {
     ready,
     probeError,
@@ -49,11 +57,12 @@ function stepOf(look: NodeInspection, looks: readonly NodeInspection[], oidc: Oi
     gate: gateFor(node.name, views, oidc.restart.allowDowntime),
     gateReload: gateFor(node.name, views, true),
   });
-  if (action.do === 'wait') return step('wait', action.reason);
-  if (action.do === 'fail') return step('stop', `${action.step}: ${action.reason}`);
-  if (action.do === 'write-key') return step('write-key', 'its key file differs from the source');
-  if (action.do !== 'begin') return step('finish', 'its manifest is not in the expected place');
+  if (action.do === 'wait') return buildStep('wait', action.reason);
+  if (action.do === 'fail') return buildStep('stop', `${action.step}: ${action.reason}`);
+  if (action.do === 'write-key') return buildStep('write-key', 'its key file differs from the source');
+  if (action.do !== 'begin') return buildStep('finish', 'its manifest is not in the expected place');
   const { apply = 'restart' } = action.journal;
-  if (facts.ca?.hash !== plan.target) return step(apply, `${plan.file ?? 'its file'} needs to be written`);
-  return step(apply, 'its API server is running with an older file');
+  if (facts.ca?.hash !== plan.target)
+    return buildStep(apply, `${plan.file ?? 'its file'} needs to be written`);
+  return buildStep(apply, 'its API server is running with an older file');
 }

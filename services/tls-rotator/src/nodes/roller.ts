@@ -27,7 +27,7 @@ type RollerDeps = {
 };
 
 /** The state kept for one IngressTLS between passes. */
-type Memory = {
+type RolloutState = {
   sessions: Map<string, NodeSession>;
   /** When each node was first seen down. `findObstacle` maintains it. */
   downSince: Map<string, number>;
@@ -35,114 +35,134 @@ type Memory = {
 };
 
 export function createNodeRoller(deps: RollerDeps): NodeRoller {
-  const memories = new Map<string, Memory>();
-  const close = async (memory: Memory) => {
-    for (const session of memory.sessions.values()) await session[Symbol.asyncDispose]();
+  const states = new Map<string, RolloutState>();
+  const close = async (state: RolloutState) => {
+    for (const session of state.sessions.values()) await session[Symbol.asyncDispose]();
   };
   return {
     async roll(job) {
       const { uid } = job.ingress.metadata;
-      const memory = memories.get(uid) ?? {
+      const state = states.get(uid) ?? {
         sessions: new Map(),
         downSince: new Map(),
         unlessSettled: createSettledGuard(deps.resyncMs),
       };
-      memories.set(uid, memory);
-      return await memory.unlessSettled(job, () => rollOnce(deps, job, memory));
+      states.set(uid, state);
+      return await state.unlessSettled(job, () => rollOnce(deps, job, state));
     },
     plan: (job) => planNodes(deps, job),
     forget(uid) {
-      const memory = memories.get(uid);
-      memories.delete(uid);
-      if (memory !== undefined) void close(memory);
+      const state = states.get(uid);
+      states.delete(uid);
+      if (state !== undefined) void close(state);
     },
     async [Symbol.asyncDispose]() {
-      for (const memory of memories.values()) await close(memory);
+      for (const state of states.values()) await close(state);
     },
   };
 }
 
-async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise<RollResult> {
-  let looks: readonly NodeInspection[];
+async function rollOnce(deps: RollerDeps, job: RollJob, state: RolloutState): Promise<RollResult> {
+  let inspections: readonly NodeInspection[];
   try {
-    looks = await inspectNodes(deps, job, (node) => sessionFor(memory, node));
-  } catch (thrown) {
+    inspections = await inspectNodes(deps, job, (node) => getOrCreateSession(state, node));
+  } catch (error) {
     // Poll, because the SSH Secrets and the Nodes are not watched.
-    return { ...refusal(toColonnadeError(thrown), job), againMs: 5 * deps.pollMs };
+    return { ...toRefusedResult(toColonnadeError(error), job), againMs: 5 * deps.pollMs };
   }
-  const book = createNodeStatusRows(job.status.nodes ?? [], looks);
-  const obstacle = findObstacle(looks, memory.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
+  const statusRows = createNodeStatusRows(job.status.nodes ?? [], inspections);
+  const obstacle = findObstacle(inspections, state.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
   const onProgress = (result: RollResult) => job.onProgress(withObstacle(result, obstacle));
-  return withObstacle(await workOnOne(deps, { ...job, onProgress, looks, book }), obstacle);
+  return withObstacle(
+    await rollNextNode(deps, { ...job, onProgress, looks: inspections, book: statusRows }),
+    obstacle,
+  );
 }
 
 /** Returns the node's session, creating a new one if its address has changed. */
-function sessionFor({ sessions }: Memory, node: { name: string; address: string }): NodeSession {
+function getOrCreateSession(
+  { sessions }: RolloutState,
+  node: { name: string; address: string },
+): NodeSession {
   const key = `${node.name} ${node.address}`;
   const session = sessions.get(key) ?? createNodeSession(node);
   sessions.set(key, session);
   return session;
 }
 
-function refusal(error: ColonnadeError, { status }: RollJob): RollResult {
+function toRefusedResult(error: ColonnadeError, { status }: RollJob): RollResult {
   if (error.retryable || error.code === 'unauthorized') throw error;
   const reason = error.code === 'forbidden' ? 'NotAllowed' : 'NodesNotReachable';
   const { nodes = [] } = status;
   return { state: 'stopped', reason, message: error.message, nodes, unfinished: nodes.some(isBegun) };
 }
 
-type Work = RollJob & { looks: readonly NodeInspection[]; book: NodeStatusRows };
+type RolloutContext = RollJob & { looks: readonly NodeInspection[]; book: NodeStatusRows };
 
-async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
-  const { looks, book, status, source } = work;
+async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<RollResult> {
+  const { looks: inspections, book: statusRows, status, source } = context;
   // A node that needs no change only gets a warning about other manifests, so that they cannot block a renewal.
-  for (const look of looks)
-    if (source !== undefined && look.facts !== undefined && isDone(look))
-      book.note(look.node.name, 'Done', describeRivals(look.facts) ?? '', look.facts);
-  const views = looks.map((look) => ({
-    name: look.node.name,
-    ready: look.ready,
-    unreachable: look.facts === undefined,
-    unfinished: look.facts !== undefined && isUnfinished(look.facts),
-    done: isDone(look),
+  for (const inspection of inspections)
+    if (source !== undefined && inspection.facts !== undefined && isDone(inspection))
+      statusRows.note(inspection.node.name, 'Done', describeRivals(inspection.facts) ?? '', inspection.facts);
+  const views = inspections.map((inspection) => ({
+    name: inspection.node.name,
+    ready: inspection.ready,
+    unreachable: inspection.facts === undefined,
+    unfinished: inspection.facts !== undefined && isUnfinished(inspection.facts),
+    done: isDone(inspection),
   }));
-  const sign = stopSignature(work);
-  const stopped = status.stopped?.for === sign ? status.stopped : undefined;
-  const picked = stopped === undefined || views.some((v) => v.unfinished) ? pickNode(views) : undefined;
-  const look = looks.find((l) => l.node.name === picked?.name);
-  const unreachable = looks.filter((l) => l.facts === undefined);
-  if (look?.facts === undefined) {
-    if (stopped !== undefined) return stoppedResult(stopped, book, false);
-    if (unreachable.length === 0) return doneResult(book.rows());
-    return waiting(deps, book, `${unreachable[0]?.node.name}: ${unreachable[0]?.fault ?? ''}`, false);
+  const signature = stopSignature(context);
+  const stopped = status.stopped?.for === signature ? status.stopped : undefined;
+  const nextNode =
+    stopped === undefined || views.some((view) => view.unfinished) ? pickNode(views) : undefined;
+  const inspection = inspections.find((candidate) => candidate.node.name === nextNode?.name);
+  const unreachable = inspections.filter((candidate) => candidate.facts === undefined);
+  if (inspection?.facts === undefined) {
+    if (stopped !== undefined) return buildStoppedResult(stopped, statusRows, false);
+    if (unreachable.length === 0) return doneResult(statusRows.rows());
+    return buildWaitingResult(
+      deps,
+      statusRows,
+      `${unreachable[0]?.node.name}: ${unreachable[0]?.fault ?? ''}`,
+      false,
+    );
   }
   // A rollback that was reported as failed stays that way in the status until it has a new result.
-  const held = look.facts.journal?.phase === 'back' ? stopped : undefined;
-  const result = await driveNode(driveJob(deps, work, look, held !== undefined));
+  const reportedStop = inspection.facts.journal?.phase === 'back' ? stopped : undefined;
+  const result = await driveNode(createDriveJob(deps, context, inspection, reportedStop !== undefined));
   const recheck = { againMs: RECHECK_POLLS * deps.pollMs };
-  if (result.end === 'waiting' && held !== undefined)
-    return { ...stoppedResult(held, book, true), ...recheck };
+  if (result.end === 'waiting' && reportedStop !== undefined)
+    return { ...buildStoppedResult(reportedStop, statusRows, true), ...recheck };
   if (result.end !== 'stopped')
-    return waiting(deps, book, messageOf(look, result), result.end === 'waiting' && isUnfinished(look.facts));
+    return buildWaitingResult(
+      deps,
+      statusRows,
+      describeWait(inspection, result),
+      result.end === 'waiting' && isUnfinished(inspection.facts),
+    );
   const { step, output, unfinished } = result;
-  const stop = { node: look.node.name, step, output };
+  const stop = { node: inspection.node.name, step, output };
   // Log it first, because the status cannot be written while the only API server is down.
   if (output !== stopped?.output)
-    deps.telemetry.rolloutStopped({ ingresstls: work.ingress.metadata.name, ...stop });
-  const mayRecover = unfinished && book.rows().some(({ phase }) => phase === 'Failed');
-  return { ...stoppedResult({ ...stop, for: sign }, book, unfinished), ...(mayRecover ? recheck : {}) };
+    deps.telemetry.rolloutStopped({ ingresstls: context.ingress.metadata.name, ...stop });
+  const canRecover = unfinished && statusRows.rows().some(({ phase }) => phase === 'Failed');
+  return {
+    ...buildStoppedResult({ ...stop, for: signature }, statusRows, unfinished),
+    ...(canRecover ? recheck : {}),
+  };
 }
 
 /** An API server that failed with the old CA may still recover, so look again after this many polling intervals. */
 const RECHECK_POLLS = 30;
 
-function messageOf({ node, obstacle }: NodeInspection, result: DriveResult): string {
+function describeWait({ node, obstacle }: NodeInspection, result: DriveResult): string {
   return result.end === 'waiting' ? `${node.name}: ${obstacle?.message ?? result.message}` : '';
 }
 
-function waiting(
+function buildWaitingResult(
   { pollMs }: RollerDeps,
-  book: NodeStatusRows,
+  statusRows: NodeStatusRows,
   message: string,
   unfinished: boolean,
 ): RollResult {
@@ -150,15 +170,15 @@ function waiting(
     state: 'working',
     reason: 'RollingOut',
     message,
-    nodes: book.rows(),
-    unfinished: unfinished || hasUnreachableWork(book),
+    nodes: statusRows.rows(),
+    unfinished: unfinished || hasUnreachableWork(statusRows),
     againMs: message === '' ? 100 : Math.max(pollMs, 1000),
   };
 }
 
-function stoppedResult(
+function buildStoppedResult(
   stopped: NonNullable<RollResult['stopped']>,
-  book: NodeStatusRows,
+  statusRows: NodeStatusRows,
   unfinished: boolean,
 ): RollResult {
   const message = `${stopped.node}: ${stopped.step}: ${stopped.output}`;
@@ -166,62 +186,75 @@ function stoppedResult(
     state: 'stopped',
     reason: 'RolloutStopped',
     message,
-    nodes: book.rows(),
+    nodes: statusRows.rows(),
     stopped,
-    unfinished: unfinished || hasUnreachableWork(book),
+    unfinished: unfinished || hasUnreachableWork(statusRows),
   };
 }
 
 /** Whether a node with work in progress has become unreachable. */
-function hasUnreachableWork(book: NodeStatusRows): boolean {
-  return book.rows().some((row) => row.phase === 'Unreachable' && isBegun(row));
+function hasUnreachableWork(statusRows: NodeStatusRows): boolean {
+  return statusRows.rows().some((row) => row.phase === 'Unreachable' && isBegun(row));
 }
 
-function driveJob(deps: RollerDeps, work: Work, look: NodeInspection, isQuiet: boolean): DriveJob {
-  const { looks, book, oidc, ingress } = work;
-  const { access } = look;
-  const { name } = look.node;
-  const plan = look.plan as NonNullable<NodeInspection['plan']>;
-  const told = (failure?: string) => (act: string) =>
+function createDriveJob(
+  deps: RollerDeps,
+  context: RolloutContext,
+  inspection: NodeInspection,
+  isQuiet: boolean,
+): DriveJob {
+  const { looks: inspections, book: statusRows, oidc, ingress } = context;
+  const { access } = inspection;
+  const { name } = inspection.node;
+  const plan = inspection.plan as NonNullable<NodeInspection['plan']>;
+  const createStepRecorder = (failure?: string) => (act: string) =>
     deps.recorder.nodeChanged(ingress, { node: name, act, ...(failure === undefined ? {} : { failure }) });
-  let isLogged = look.facts?.journal?.phase === 'back';
+  let isLogged = inspection.facts?.journal?.phase === 'back';
   return {
-    session: look.session,
+    session: inspection.session,
     access,
     oidc,
     plan,
     pollMs: deps.pollMs,
-    stop: work.stop,
-    payload: { bundle: plan.bundle, key: work.source?.caKey },
-    mayBegin: () => deps.isLeader() && !work.finishOnly,
-    isOutdated: work.isOutdated,
+    stop: context.stop,
+    payload: { bundle: plan.bundle, key: context.source?.caKey },
+    mayBegin: () => deps.isLeader() && !context.finishOnly,
+    isOutdated: context.isOutdated,
     async gate() {
-      const others = looks.filter((l) => l !== look);
+      const others = inspections.filter((candidate) => candidate !== inspection);
       const views = await Promise.all(
-        others.map(async (l) => ({ name: l.node.name, ready: await l.session.ready(access) })),
+        others.map(async (other) => ({ name: other.node.name, ready: await other.session.ready(access) })),
       );
       return {
         gate: gateFor(name, views, oidc.restart.allowDowntime),
         gateReload: gateFor(name, views, true),
       };
     },
-    async onPhase(phase, said, facts) {
-      const message = look.obstacle?.message ?? said;
+    async onPhase(phase, phaseMessage, facts) {
+      const message = inspection.obstacle?.message ?? phaseMessage;
       // Don't report a failure as progress. It is reported at the end of the pass, and `stopped` must not be cleared
       // before then.
-      if (!book.note(name, phase, message, facts) || isQuiet || phase === 'Failed' || phase === 'RolledBack')
+      if (
+        !statusRows.note(name, phase, message, facts) ||
+        isQuiet ||
+        phase === 'Failed' ||
+        phase === 'RolledBack'
+      )
         return;
-      if (phase === 'RollingBack' && !isLogged) deps.telemetry.rollingBack({ node: name, reason: said });
+      if (phase === 'RollingBack' && !isLogged)
+        deps.telemetry.rollingBack({ node: name, reason: phaseMessage });
       isLogged ||= phase === 'RollingBack';
-      await work.onProgress(waiting(deps, book, message === '' ? name : `${name}: ${message}`, true));
+      await context.onProgress(
+        buildWaitingResult(deps, statusRows, message === '' ? name : `${name}: ${message}`, true),
+      );
     },
     async onStep(step, ms) {
       deps.telemetry.nodeStep({ node: name, step, ms: Math.round(ms) });
-      await told()(step);
+      await createStepRecorder()(step);
     },
     async onStepFailed(step, error) {
       deps.telemetry.nodeStepFailed({ node: name, step, error });
-      if (step !== 'nothing') await told(error.message)(step);
+      if (step !== 'nothing') await createStepRecorder(error.message)(step);
     },
   };
 }

@@ -11,12 +11,12 @@ import { parseLook } from './parse-look.ts';
 /** Paths on a node, which are passed to the helper script as arguments. */
 type NodePaths = { manifest: string; ca: string; key: string | undefined };
 
-const HELPER = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
+const HELPER_SCRIPT = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
 /** The login shell may print something first, from `.bashrc` for example. The helper's output follows this line. */
-const OUTPUT_BEGINS = 'colonnade-output-begins\n';
-const STEP_MS = 30_000;
+const OUTPUT_MARKER = 'colonnade-output-begins\n';
+const STEP_TIMEOUT_MS = 30_000;
 
-type Verb =
+type HelperVerb =
   | 'look'
   | 'read-ca'
   | 'read-manifest'
@@ -48,12 +48,12 @@ async function runHelper(
     args = [],
     input = '',
     user,
-  }: { verb: Verb; args?: readonly string[]; input?: string; user: string },
+  }: { verb: HelperVerb; args?: readonly string[]; input?: string; user: string },
 ): Promise<string> {
-  const words = [
+  const argv = [
     '/bin/sh',
     '-c',
-    `echo ${OUTPUT_BEGINS}${HELPER}`,
+    `echo ${OUTPUT_MARKER}${HELPER_SCRIPT}`,
     'colonnade',
     verb,
     paths.manifest,
@@ -61,15 +61,16 @@ async function runHelper(
     paths.key ?? '-',
     ...args,
   ];
-  const command = [...(user === 'root' ? [] : ['sudo', '-n', '--']), ...words].map(quote).join(' ');
-  const { code, stdout, stderr } = await ssh.run(command, input, STEP_MS);
-  const begins = stdout.indexOf(OUTPUT_BEGINS);
-  if (code === 0 && begins >= 0) return stdout.slice(begins + OUTPUT_BEGINS.length);
+  const command = [...(user === 'root' ? [] : ['sudo', '-n', '--']), ...argv].map(quote).join(' ');
+  const { code, stdout, stderr } = await ssh.run(command, input, STEP_TIMEOUT_MS);
+  const markerIndex = stdout.indexOf(OUTPUT_MARKER);
+  if (code === 0 && markerIndex >= 0) return stdout.slice(markerIndex + OUTPUT_MARKER.length);
   // With a forced SSH command, the helper never runs and the explanation may be on stdout.
-  const said = (begins < 0 ? stdout + stderr : stderr).trim().split('\n').at(-1)?.slice(0, 300) ?? '';
+  const lastLine =
+    (markerIndex < 0 ? stdout + stderr : stderr).trim().split('\n').at(-1)?.slice(0, 300) ?? '';
   throw new ColonnadeError(
     'unprocessable',
-    `the step "${verb}" ended with exit code ${code}${said === '' ? '' : `: ${said}`}`,
+    `the step "${verb}" ended with exit code ${code}${lastLine === '' ? '' : `: ${lastLine}`}`,
   );
 }
 
@@ -102,7 +103,7 @@ export type NodeSession = AsyncDisposable & {
   ready(access: Access): Promise<boolean>;
   /** Returns the SHA-256 of the API server's loaded authentication configuration, or undefined if it reports none. */
   loaded(access: Access): Promise<string | undefined>;
-  run(access: Access, step: { verb: Verb; args?: readonly string[]; input?: string }): Promise<void>;
+  run(access: Access, step: { verb: HelperVerb; args?: readonly string[]; input?: string }): Promise<void>;
 };
 
 export function pathsOf(oidc: OidcSpec): NodePaths {
@@ -116,45 +117,47 @@ export function pathsOf(oidc: OidcSpec): NodePaths {
 
 export function createNodeSession(node: NodeAddress): NodeSession {
   let ssh: Ssh | undefined;
-  let sign = '';
+  let connectedSignature = '';
   let host = LOOPBACK;
-  const connected = async (access: Access): Promise<Ssh> => {
+  const ensureConnected = async (access: Access): Promise<Ssh> => {
     // Reconnect if the key or the pinned host keys have changed, or if forwarding was refused, because a fixed
     // sshd_config applies only to new connections.
-    const now = JSON.stringify(access.ssh);
-    if (ssh?.isOpen() && sign === now && !ssh.refusesForwarding()) return ssh;
+    const signature = JSON.stringify(access.ssh);
+    if (ssh?.isOpen() && connectedSignature === signature && !ssh.refusesForwarding()) return ssh;
     await ssh?.[Symbol.asyncDispose]();
     ssh = await connectSsh({ ...access.ssh, host: node.address });
-    sign = now;
+    connectedSignature = signature;
     return ssh;
   };
-  const helper = async (access: Access, step: { verb: Verb; args?: readonly string[]; input?: string }) =>
-    runHelper(await connected(access), access.paths, { ...step, user: access.ssh.user });
-  const inspect = (access: Access) =>
-    connected(access).then(
-      (open) => inspectApiServer(open, { ...access.probe, host }),
+  const callHelper = async (
+    access: Access,
+    step: { verb: HelperVerb; args?: readonly string[]; input?: string },
+  ) => runHelper(await ensureConnected(access), access.paths, { ...step, user: access.ssh.user });
+  const inspectServer = (access: Access) =>
+    ensureConnected(access).then(
+      (connection) => inspectApiServer(connection, { ...access.probe, host }),
       ({ message }: Error) => ({ ready: false, probeError: message }),
     );
   return {
     node,
-    inspect,
+    inspect: inspectServer,
     async look(access) {
-      const { words, ...facts } = parseLook(await helper(access, { verb: 'look' }), access.paths.ca);
+      const { words, ...facts } = parseLook(await callHelper(access, { verb: 'look' }), access.paths.ca);
       host = listeningAddress(words, access.probe.port);
       return facts;
     },
-    readCa: (access) => helper(access, { verb: 'read-ca' }),
-    readManifest: (access) => helper(access, { verb: 'read-manifest' }),
-    readPrevious: (access) => helper(access, { verb: 'read-previous' }),
-    ready: async (access) => (await inspect(access)).ready,
+    readCa: (access) => callHelper(access, { verb: 'read-ca' }),
+    readManifest: (access) => callHelper(access, { verb: 'read-manifest' }),
+    readPrevious: (access) => callHelper(access, { verb: 'read-previous' }),
+    ready: async (access) => (await inspectServer(access)).ready,
     async loaded(access) {
       try {
-        return await loadedConfig(await connected(access), { ...access.probe, host });
+        return await loadedConfig(await ensureConnected(access), { ...access.probe, host });
       } catch {
         return undefined;
       }
     },
-    run: async (access, step) => void (await helper(access, step)),
+    run: async (access, step) => void (await callHelper(access, step)),
     async [Symbol.asyncDispose]() {
       await ssh?.[Symbol.asyncDispose]();
     },

@@ -12,22 +12,23 @@ export type SettledGuard = (job: RollJob, roll: () => Promise<RollResult>) => Pr
 export function createSettledGuard(resyncMs: number): SettledGuard {
   let settled: { sign: string; untilMs: number } | undefined;
   return async (job, roll) => {
-    const sign = signOf(job);
-    const againMs = settled?.sign === sign ? settled.untilMs - performance.now() : 0;
+    const signature = hashDesiredState(job);
+    const requeueMs = settled?.sign === signature ? settled.untilMs - performance.now() : 0;
     // Return the remaining time, or every skipped pass would postpone the next inspection.
-    if (againMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs };
+    if (requeueMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs: requeueMs };
     const result = await roll();
-    settled = result.state === 'done' ? { sign, untilMs: performance.now() + resyncMs } : undefined;
+    settled =
+      result.state === 'done' ? { sign: signature, untilMs: performance.now() + resyncMs } : undefined;
     return result;
   };
 }
 
 /** Hashes everything that determines the nodes' desired state. */
-function signOf(job: RollJob): string {
+function hashDesiredState(job: RollJob): string {
   const { oidc, source } = job;
-  const dropping = source !== undefined && mayDropOld(trustOf(job, source.facts.caBundle ?? ''));
+  const canDropOldCa = source !== undefined && mayDropOld(trustOf(job, source.facts.caBundle ?? ''));
   const { caBundle = '' } = source?.facts ?? {};
   return hashOf(
-    JSON.stringify([oidc, hashOf(caBundle), hashOf(source?.caKey ?? ''), dropping, retryOf(job.ingress)]),
+    JSON.stringify([oidc, hashOf(caBundle), hashOf(source?.caKey ?? ''), canDropOldCa, retryOf(job.ingress)]),
   );
 }

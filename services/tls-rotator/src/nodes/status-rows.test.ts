@@ -7,15 +7,15 @@ import { createNodeStatusRows, isBegun } from './status-rows.ts';
 test('work counts as started even in the same second that earlier work finished', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const facts = { manifest: { where: 'in-place', ageMs: 0 }, processes: [] } as unknown as NodeFacts;
-  const book = createNodeStatusRows(
+  const statusRows = createNodeStatusRows(
     [],
     [{ node: { name: 'one', address: '192.0.2.1' }, facts } as NodeInspection],
   );
-  const begun = (['Writing', 'Done', 'Writing'] as const).map((phase) => {
-    book.note('one', phase, '', facts);
-    return book.rows().some(isBegun);
+  const inProgressFlags = (['Writing', 'Done', 'Writing'] as const).map((phase) => {
+    statusRows.note('one', phase, '', facts);
+    return statusRows.rows().some(isBegun);
   });
-  assert.deepEqual(begun, [true, false, true]);
+  assert.deepEqual(inProgressFlags, [true, false, true]);
 });
 
 test('a node stays done only while it runs with the bundle that is wanted now', () => {
@@ -28,9 +28,9 @@ test('a node stays done only while it runs with the bundle that is wanted now', 
     armed: false,
     journal: undefined,
   };
-  const phaseFor = (target: string) => {
-    const look = { node, facts, ready: true, plan: { attempt: 'first', target } } as NodeInspection;
-    return createNodeStatusRows([{ ...node, phase: 'Done' }], [look]).rows()[0]?.phase;
+  const getInitialPhase = (target: string) => {
+    const inspection = { node, facts, ready: true, plan: { attempt: 'first', target } } as NodeInspection;
+    return createNodeStatusRows([{ ...node, phase: 'Done' }], [inspection]).rows()[0]?.phase;
   };
-  assert.deepEqual(['old', 'new'].map(phaseFor), ['Done', 'Pending']);
+  assert.deepEqual(['old', 'new'].map(getInitialPhase), ['Done', 'Pending']);
 });

@@ -19,45 +19,50 @@ export function isBegun({ startedAt, finishedAt }: NodeStatus): boolean {
   return startedAt !== undefined && (finishedAt === undefined || finishedAt < startedAt);
 }
 
-/** @param before the rows from the previous pass */
+/** @param previousRows the rows from the previous pass */
 export function createNodeStatusRows(
-  before: readonly NodeStatus[],
-  looks: readonly NodeInspection[],
+  previousRows: readonly NodeStatus[],
+  inspections: readonly NodeInspection[],
 ): NodeStatusRows {
-  const rows = new Map(looks.map((look) => [look.node.name, firstRow(before, look)]));
+  const rows = new Map(
+    inspections.map((inspection) => [inspection.node.name, buildInitialRow(previousRows, inspection)]),
+  );
   return {
     rows: () => [...rows.values()],
     note(name, phase, message, facts) {
-      const old = rows.get(name);
-      if (old === undefined) return false;
-      const row: NodeStatus = { ...old, phase, message, caHash: hashOnNode(facts) };
+      const previousRow = rows.get(name);
+      if (previousRow === undefined) return false;
+      const row: NodeStatus = { ...previousRow, phase, message, caHash: hashOnNode(facts) };
       if (message === '') delete row.message;
-      if (phase === 'Writing' && old.phase !== 'Writing') {
+      if (phase === 'Writing' && previousRow.phase !== 'Writing') {
         row.startedAt = nowInSeconds();
         // An earlier `finishedAt` in the same second would hide this work from `isBegun`.
         delete row.finishedAt;
       }
-      if ((phase === 'Done' || phase === 'RolledBack') && old.phase !== phase)
+      if ((phase === 'Done' || phase === 'RolledBack') && previousRow.phase !== phase)
         row.finishedAt = nowInSeconds();
       rows.set(name, row);
-      return old.phase !== phase || (old.message ?? '') !== message;
+      return previousRow.phase !== phase || (previousRow.message ?? '') !== message;
     },
   };
 }
 
-function firstRow(before: readonly NodeStatus[], look: NodeInspection): NodeStatus {
-  const { node, facts, fault, fingerprint } = look;
-  const old: NodeStatus = before.find((row) => row.name === node.name && row.address === node.address) ?? {
+function buildInitialRow(previousRows: readonly NodeStatus[], inspection: NodeInspection): NodeStatus {
+  const { node, facts, fault, fingerprint } = inspection;
+  const previousRow: NodeStatus = previousRows.find(
+    (row) => row.name === node.name && row.address === node.address,
+  ) ?? {
     ...node,
     phase: 'Pending',
   };
-  const { message, fingerprint: _fingerprint, ...kept } = old;
-  if (facts === undefined) return { ...kept, phase: 'Unreachable', message: fault ?? '' };
+  const { message, fingerprint: _fingerprint, ...carriedFields } = previousRow;
+  if (facts === undefined) return { ...carriedFields, phase: 'Unreachable', message: fault ?? '' };
   // A node that finished an earlier rollout is not done while it waits for its turn in this one.
-  const isOutdated = kept.phase === 'Unreachable' || (kept.phase === 'Done' && !isDone(look));
-  const phase = isOutdated ? 'Pending' : kept.phase;
+  const isOutdated =
+    carriedFields.phase === 'Unreachable' || (carriedFields.phase === 'Done' && !isDone(inspection));
+  const phase = isOutdated ? 'Pending' : carriedFields.phase;
   const row = {
-    ...kept,
+    ...carriedFields,
     ...node,
     phase,
     caHash: hashOnNode(facts),

@@ -26,35 +26,35 @@ export type LateBus = AsyncDisposable & {
   peers: PeerChannel;
 };
 
-const PUBLISH_BUDGET_MS = 5000;
+const PUBLISH_TIMEOUT_MS = 5000;
 
 /** Creates a NATS connection that can be established later, so that a rotation never waits for NATS. */
 export function createLateBus(config: BusConfig, logger: Logger, flows?: Flows): LateBus {
   let bus: Bus | undefined;
-  let wanted: [ServiceDescription, readonly Route[]] | undefined;
+  let serveArgs: [ServiceDescription, readonly Route[]] | undefined;
   let serving: Promise<ServedService> | undefined;
-  let listener: Parameters<PeerChannel['listen']> | undefined;
-  let listening: Disposable | undefined;
+  let listenArgs: Parameters<PeerChannel['listen']> | undefined;
+  let subscription: Disposable | undefined;
   return {
     peers: {
       send: (recipient, message) => bus?.peers.send(recipient, message),
-      listen(...given) {
-        listener = given;
-        return { [Symbol.dispose]: () => listening?.[Symbol.dispose]() };
+      listen(...args) {
+        listenArgs = args;
+        return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };
       },
     },
     isConnected: () => bus?.isConnected() === true,
     async connect() {
       bus ??= await connectService('tls-rotator', config, logger, flows);
-      listening ??= listener && bus.peers.listen(...listener);
-      serving = wanted && bus.serve(...wanted);
+      subscription ??= listenArgs && bus.peers.listen(...listenArgs);
+      serving = serveArgs && bus.serve(...serveArgs);
       await serving;
     },
     serve(service, routes) {
-      wanted = [service, routes];
+      serveArgs = [service, routes];
       return {
         async [Symbol.asyncDispose]() {
-          wanted = undefined;
+          serveArgs = undefined;
           await (await serving?.catch(() => undefined))?.[Symbol.asyncDispose]();
         },
       };
@@ -64,7 +64,7 @@ export function createLateBus(config: BusConfig, logger: Logger, flows?: Flows):
       // An earlier attempt may have stored the message even though its acknowledgment was lost.
       await bus.publishDurable(
         { subject, msgId, payload, allowDuplicate: true },
-        startCall(PUBLISH_BUDGET_MS),
+        startCall(PUBLISH_TIMEOUT_MS),
       );
     },
     async [Symbol.asyncDispose]() {

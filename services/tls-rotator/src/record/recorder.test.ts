@@ -11,7 +11,7 @@ const condition = (type: ConditionType, status: 'True' | 'False', reason: string
   observedGeneration: 1,
   lastTransitionTime: '',
 });
-const statusOf = (degraded: string, phase: NodePhase, updated = 0): Status => ({
+const buildStatus = (degraded: string, phase: NodePhase, updated = 0): Status => ({
   targets: { updated, unchanged: 0, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 },
   nodes: [{ name: 'n', address: 'a', phase }],
   conditions: [
@@ -20,37 +20,44 @@ const statusOf = (degraded: string, phase: NodePhase, updated = 0): Status => ({
     condition('Ready', 'True', 'Rotated'),
   ],
 });
-const eventsOf = (before: Status, after: Status) =>
+const listEvents = (before: Status, after: Status) =>
   notesOf(before, after).map(({ reason, event }) => event ?? reason);
 
 test('reports each change once, and nothing else', () => {
-  const calm = statusOf('', 'Done');
-  assert.deepEqual(eventsOf(calm, calm), []);
-  assert.deepEqual(eventsOf(calm, statusOf('SourceInvalid', 'Done')), ['tls.source_refused']);
-  assert.deepEqual(eventsOf(statusOf('SourceInvalid', 'Done'), statusOf('SourceInvalid', 'Done')), []);
-  assert.deepEqual(eventsOf(calm, statusOf('RolloutStopped', 'Failed')), ['tls.rollout_stopped']);
-  assert.deepEqual(eventsOf(calm, statusOf('ExpiresSoon', 'Done')), ['tls.expires_soon']);
-  assert.deepEqual(eventsOf(calm, statusOf('TargetsNotEqual', 'Done')), ['TargetsNotEqual']);
-  assert.deepEqual(eventsOf(statusOf('ExpiresSoon', 'Done'), calm), ['tls.recovered']);
-  assert.deepEqual(eventsOf(statusOf('', 'Starting'), calm), ['tls.node_rotated']);
-  assert.deepEqual(eventsOf(statusOf('', 'Pending'), calm), [], 'it needed nothing');
-  assert.deepEqual(eventsOf(calm, statusOf('', 'Done', 3)), ['tls.secrets_synced']);
+  const healthy = buildStatus('', 'Done');
+  assert.deepEqual(listEvents(healthy, healthy), []);
+  assert.deepEqual(listEvents(healthy, buildStatus('SourceInvalid', 'Done')), ['tls.source_refused']);
+  assert.deepEqual(
+    listEvents(buildStatus('SourceInvalid', 'Done'), buildStatus('SourceInvalid', 'Done')),
+    [],
+  );
+  assert.deepEqual(listEvents(healthy, buildStatus('RolloutStopped', 'Failed')), ['tls.rollout_stopped']);
+  assert.deepEqual(listEvents(healthy, buildStatus('ExpiresSoon', 'Done')), ['tls.expires_soon']);
+  assert.deepEqual(listEvents(healthy, buildStatus('TargetsNotEqual', 'Done')), ['TargetsNotEqual']);
+  assert.deepEqual(listEvents(buildStatus('ExpiresSoon', 'Done'), healthy), ['tls.recovered']);
+  assert.deepEqual(listEvents(buildStatus('', 'Starting'), healthy), ['tls.node_rotated']);
+  assert.deepEqual(listEvents(buildStatus('', 'Pending'), healthy), [], 'it needed nothing');
+  assert.deepEqual(listEvents(healthy, buildStatus('', 'Done', 3)), ['tls.secrets_synced']);
 });
 
 test('reports Recovered once, when Ready becomes True again', () => {
-  const at = (degraded: 'True' | 'False', ready: 'True' | 'False', since: [number, number]) => ({
+  const buildTimedStatus = (
+    degraded: 'True' | 'False',
+    ready: 'True' | 'False',
+    since: [number, number],
+  ) => ({
     conditions: [
       { ...condition('Degraded', degraded, 'x'), lastTransitionTime: `2026-01-01T00:00:0${since[0]}Z` },
       { ...condition('Ready', ready, 'x'), lastTransitionTime: `2026-01-01T00:00:0${since[1]}Z` },
     ],
   });
-  const course = [
-    at('True', 'False', [1, 1]),
-    at('False', 'False', [2, 1]),
-    at('False', 'True', [2, 3]),
-    at('False', 'False', [2, 4]),
-    at('False', 'True', [2, 5]),
+  const timeline = [
+    buildTimedStatus('True', 'False', [1, 1]),
+    buildTimedStatus('False', 'False', [2, 1]),
+    buildTimedStatus('False', 'True', [2, 3]),
+    buildTimedStatus('False', 'False', [2, 4]),
+    buildTimedStatus('False', 'True', [2, 5]),
   ];
-  const told = course.slice(1).map((after, index) => eventsOf(course[index] as Status, after));
-  assert.deepEqual(told, [[], ['tls.recovered'], [], []]);
+  const eventsPerStep = timeline.slice(1).map((after, index) => listEvents(timeline[index] as Status, after));
+  assert.deepEqual(eventsPerStep, [[], ['tls.recovered'], [], []]);
 });

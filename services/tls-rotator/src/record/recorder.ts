@@ -32,22 +32,22 @@ export type RecorderDeps = {
   auditor: AuditRecorder;
   /** The user name in audit records, which matches our identity on the API server. */
   username: string;
-  failed: (what: string, error: unknown) => void;
+  failed: (kind: string, error: unknown) => void;
 };
 
-type Note = { type: 'Normal' | 'Warning'; reason: string; message: string; event?: TlsEventType };
+type StatusEvent = { type: 'Normal' | 'Warning'; reason: string; message: string; event?: TlsEventType };
 
 export function createRecorder(deps: RecorderDeps): Recorder {
-  const tell = async (ingress: IngressTls, notes: readonly Note[]) => {
-    await Promise.all(notes.map((note) => kubeEvent(deps, ingress, note)));
-    await deps.spool.put(notes.flatMap((note) => busEvent(ingress, note) ?? []));
+  const emit = async (ingress: IngressTls, statusEvents: readonly StatusEvent[]) => {
+    await Promise.all(statusEvents.map((statusEvent) => sendKubeEvent(deps, ingress, statusEvent)));
+    await deps.spool.put(statusEvents.flatMap((statusEvent) => toBusMessage(ingress, statusEvent) ?? []));
   };
   return {
-    statusChanged: (ingress, before, after) => tell(ingress, notesOf(before, after)),
+    statusChanged: (ingress, before, after) => emit(ingress, notesOf(before, after)),
     async secretsChanged(ingress, name, changes) {
       const resource = { apiGroup: '', apiVersion: 'v1', resource: 'secrets' };
       const records = changes.map(({ namespace, outcome }) =>
-        record(deps, ingress, {
+        recordAudit(deps, ingress, {
           verb: VERBS[outcome],
           requestURI: `/api/v1/namespaces/${namespace}/secrets/${name}`,
           objectRef: { ...resource, namespace, name },
@@ -57,51 +57,60 @@ export function createRecorder(deps: RecorderDeps): Recorder {
       await Promise.all(records);
     },
     nodeChanged: (ingress, { node, act, failure }) =>
-      record(deps, ingress, {
+      recordAudit(deps, ingress, {
         verb: act,
         requestURI: `/nodes/${node}/${act}`,
         objectRef: { apiGroup: GROUP, apiVersion: VERSION, resource: 'nodes', subresource: act, name: node },
         outcome: failure === undefined ? { code: 200 } : { code: 500, reason: 'failed', message: failure },
       }),
     removed: (ingress) =>
-      tell(ingress, [
+      emit(ingress, [
         { type: 'Normal', reason: 'Finished', message: 'its Secrets are no longer kept in sync' },
       ]),
   };
 }
 
-type Act = { verb: string; requestURI: string; objectRef: Record<string, string>; outcome: AuditOutcome };
+type AuditedAction = {
+  verb: string;
+  requestURI: string;
+  objectRef: Record<string, string>;
+  outcome: AuditOutcome;
+};
 
-async function record(
+async function recordAudit(
   { auditor, username, failed }: RecorderDeps,
   { metadata }: IngressTls,
-  act: Act,
+  action: AuditedAction,
 ): Promise<void> {
-  const { verb, requestURI, objectRef, outcome } = act;
+  const { verb, requestURI, objectRef, outcome } = action;
   const user = { username, groups: ['system:serviceaccounts'] };
   const annotations = { [`${GROUP}/ingresstls`]: metadata.name, [`${GROUP}/uid`]: metadata.uid };
   const request = { verb, requestURI, user, userAgent: 'tls-rotator', objectRef };
   await auditor
     .begin(request)
     .completeBatched({ ...outcome, annotations })
-    .catch((thrown: unknown) => failed('audit', thrown));
+    .catch((error: unknown) => failed('audit', error));
 }
 
-function busEvent({ metadata }: IngressTls, { event, reason, message }: Note) {
+function toBusMessage({ metadata }: IngressTls, { event, reason, message }: StatusEvent) {
   if (event === undefined) return undefined;
   const { name, uid } = metadata;
-  const built = buildTlsEvent(event, { name, uid }, { reason, message });
-  return { subject: eventSubject(event), msgId: eventMsgId(built), payload: encode(zCloudEvent, built) };
+  const cloudEvent = buildTlsEvent(event, { name, uid }, { reason, message });
+  return {
+    subject: eventSubject(event),
+    msgId: eventMsgId(cloudEvent),
+    payload: encode(zCloudEvent, cloudEvent),
+  };
 }
 
 /** Events for cluster-scoped objects go in the `default` namespace. */
-async function kubeEvent(
+async function sendKubeEvent(
   { client, failed }: RecorderDeps,
   { metadata: { name, uid } }: IngressTls,
-  note: Note,
+  statusEvent: StatusEvent,
 ): Promise<void> {
   const now = nowInSeconds();
-  const { type, reason, message } = note;
+  const { type, reason, message } = statusEvent;
   const body = {
     apiVersion: 'v1',
     kind: 'Event',
@@ -119,37 +128,46 @@ async function kubeEvent(
   };
   await client
     .request('POST', '/api/v1/namespaces/default/events', { body })
-    .catch((thrown) => failed('event', toColonnadeError(thrown)));
+    .catch((error) => failed('event', toColonnadeError(error)));
 }
 
 /** Describes the differences between two statuses. Anything unchanged is not reported again. */
-export function notesOf(before: Status, after: Status): Note[] {
-  const notes: Note[] = [];
-  const tell = (reason: string, message: string, event: TlsEventType) =>
-    notes.push({ type: 'Normal', reason, message, event });
-  const was = conditionIn(before);
-  const is = conditionIn(after);
+export function notesOf(before: Status, after: Status): StatusEvent[] {
+  const statusEvents: StatusEvent[] = [];
+  const addEvent = (reason: string, message: string, event: TlsEventType) =>
+    statusEvents.push({ type: 'Normal', reason, message, event });
+  const findPrevious = createConditionFinder(before);
+  const findCurrent = createConditionFinder(after);
   for (const { name, phase } of after.nodes ?? []) {
-    const old = before.nodes?.find((node) => node.name === name);
-    if (phase === 'Done' && old !== undefined && isAtWork(old))
-      tell('NodeRotated', `${name} is running with the CA bundle`, 'tls.node_rotated');
+    const previousNode = before.nodes?.find((node) => node.name === name);
+    if (phase === 'Done' && previousNode !== undefined && isInActivePhase(previousNode))
+      addEvent('NodeRotated', `${name} is running with the CA bundle`, 'tls.node_rotated');
   }
-  const written = (after.targets?.updated ?? 0) + (after.targets?.created ?? 0);
-  if (written > 0 && is('SecretsSynced')?.status === 'True')
-    tell('SecretsSynced', `${written} Secrets written`, 'tls.secrets_synced');
-  const [old, now] = [was('Degraded'), is('Degraded')];
-  if (now?.status === 'True' && (now.reason !== old?.reason || causeOf(now.message) !== causeOf(old.message)))
-    notes.push({ type: 'Warning', reason: now.reason, message: now.message, ...eventFor(now.reason) });
-  for (const message of newFailures(before, after))
-    if (!now?.message.startsWith(message))
-      notes.push({ type: 'Warning', reason: 'TargetsNotEqual', message });
-  if (now?.status === 'False' && is('Ready')?.status === 'True' && wasDegraded(before))
-    tell('Recovered', 'all problems are resolved', 'tls.recovered');
-  return notes;
+  const writtenCount = (after.targets?.updated ?? 0) + (after.targets?.created ?? 0);
+  if (writtenCount > 0 && findCurrent('SecretsSynced')?.status === 'True')
+    addEvent('SecretsSynced', `${writtenCount} Secrets written`, 'tls.secrets_synced');
+  const [previous, current] = [findPrevious('Degraded'), findCurrent('Degraded')];
+  if (
+    current?.status === 'True' &&
+    (current.reason !== previous?.reason ||
+      stripRetryTime(current.message) !== stripRetryTime(previous.message))
+  )
+    statusEvents.push({
+      type: 'Warning',
+      reason: current.reason,
+      message: current.message,
+      ...pickBusEvent(current.reason),
+    });
+  for (const message of listNewFailures(before, after))
+    if (!current?.message.startsWith(message))
+      statusEvents.push({ type: 'Warning', reason: 'TargetsNotEqual', message });
+  if (current?.status === 'False' && findCurrent('Ready')?.status === 'True' && wasDegraded(before))
+    addEvent('Recovered', 'all problems are resolved', 'tls.recovered');
+  return statusEvents;
 }
 
 /** Strips the retry time from a message, because that time changes while the cause stays the same. */
-function causeOf(message: string): string {
+function stripRetryTime(message: string): string {
   return message.replace(/; the next try is at \S+Z/u, '');
 }
 
@@ -157,32 +175,38 @@ function causeOf(message: string): string {
  * Returns the failures that have a new cause. `Degraded` shows only the first failure, so the others need their own
  * Events.
  */
-function newFailures({ failures: old = [] }: Status, { failures = [] }: Status): string[] {
+function listNewFailures({ failures: previousFailures = [] }: Status, { failures = [] }: Status): string[] {
   return failures
     .filter(
       ({ namespace, reason }) =>
-        !old.some((one) => one.namespace === namespace && causeOf(one.reason) === causeOf(reason)),
+        !previousFailures.some(
+          (failure) =>
+            failure.namespace === namespace && stripRetryTime(failure.reason) === stripRetryTime(reason),
+        ),
     )
     .map(({ namespace, reason }) => `${namespace}: ${reason}`);
 }
 
 /** Whether the resource has been Degraded at any point since it was last Ready. */
 function wasDegraded(before: Status): boolean {
-  const [degraded, ready] = [conditionIn(before)('Degraded'), conditionIn(before)('Ready')];
+  const [degraded, ready] = [
+    createConditionFinder(before)('Degraded'),
+    createConditionFinder(before)('Ready'),
+  ];
   if (degraded?.status === 'True') return true;
   if (degraded === undefined || ready?.status !== 'False') return false;
   return degraded.lastTransitionTime > ready.lastTransitionTime;
 }
 
-function isAtWork({ phase }: NodeStatus): boolean {
+function isInActivePhase({ phase }: NodeStatus): boolean {
   return phase !== 'Done' && phase !== 'Pending' && phase !== 'Unreachable';
 }
 
-function conditionIn({ conditions = [] }: Status) {
-  return (type: ConditionType) => conditions.find((c) => c.type === type);
+function createConditionFinder({ conditions = [] }: Status) {
+  return (type: ConditionType) => conditions.find((condition) => condition.type === type);
 }
 
-function eventFor(reason: string): { event?: TlsEventType } {
+function pickBusEvent(reason: string): { event?: TlsEventType } {
   if (reason.startsWith('Source')) return { event: 'tls.source_refused' };
   if (reason === 'ExpiresSoon') return { event: 'tls.expires_soon' };
   return reason === 'RolloutStopped' ? { event: 'tls.rollout_stopped' } : {};

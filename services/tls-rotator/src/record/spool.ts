@@ -28,7 +28,7 @@ export type Spool = {
 
 type Batch = { file: string | undefined; items: readonly SpoolItem[] };
 const MAX_PENDING = 50_000;
-const DRAFT = '.draft';
+const DRAFT_SUFFIX = '.draft';
 
 /**
  * @param publish resolves once the stream has acknowledged the message. It is called in order, and again after a
@@ -39,32 +39,32 @@ const DRAFT = '.draft';
 export async function openSpool(
   dir: string,
   publish: (item: SpoolItem) => Promise<void>,
-  watcher: SpoolWatcher,
+  telemetry: SpoolWatcher,
   wake: () => void,
 ): Promise<Spool> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
   const batches: Batch[] = await readBatches(dir);
-  let pending = batches.reduce((sum, { items }) => sum + items.length, 0);
+  let pendingCount = batches.reduce((sum, { items }) => sum + items.length, 0);
   let sequence = Date.now() * 1000;
-  watcher.pending(pending);
+  telemetry.pending(pendingCount);
 
-  const count = (change: number) => {
-    pending += change;
-    watcher.pending(pending);
+  const adjustPending = (delta: number) => {
+    pendingCount += delta;
+    telemetry.pending(pendingCount);
   };
   return {
     async put(items) {
       if (items.length === 0) return;
-      if (pending + items.length > MAX_PENDING) return watcher.lost(items.length);
+      if (pendingCount + items.length > MAX_PENDING) return telemetry.lost(items.length);
       sequence = Math.max(sequence + 1, Date.now() * 1000);
       const file = path.join(dir, `${sequence}-${randomUUID().slice(0, 8)}.json`);
       // If the disk is full, at least keep the batch in memory.
-      const kept = await writeBatch(file, items).then(
+      const writtenFile = await writeBatch(file, items).then(
         () => file,
-        (thrown: unknown) => watcher.lost(0, thrown) as undefined,
+        (error: unknown) => telemetry.lost(0, error) as undefined,
       );
-      batches.push({ file: kept, items });
-      count(items.length);
+      batches.push({ file: writtenFile, items });
+      adjustPending(items.length);
       wake();
     },
     async drain(signal) {
@@ -72,7 +72,7 @@ export async function openSpool(
         for (const item of batch.items) await publish(item);
         if (batch.file !== undefined) await rm(batch.file, { force: true });
         batches.shift();
-        count(-batch.items.length);
+        adjustPending(-batch.items.length);
       }
     },
   };
@@ -85,17 +85,19 @@ async function writeBatch(file: string, items: readonly SpoolItem[]): Promise<vo
     msgId,
     payload: Buffer.from(payload).toString('base64'),
   }));
-  await replaceFile(file, JSON.stringify(rows), { mode: 0o600, draft: `${file}${DRAFT}` });
+  await replaceFile(file, JSON.stringify(rows), { mode: 0o600, draft: `${file}${DRAFT_SUFFIX}` });
 }
 
 /** Reads the batches left by an earlier process, oldest first. Unreadable files are left in place. */
 async function readBatches(dir: string): Promise<Batch[]> {
   const names = (await readdir(dir)).sort();
   await Promise.all(
-    names.filter((n) => n.endsWith(DRAFT)).map((n) => rm(path.join(dir, n), { force: true })),
+    names
+      .filter((fileName) => fileName.endsWith(DRAFT_SUFFIX))
+      .map((fileName) => rm(path.join(dir, fileName), { force: true })),
   );
   const batches: Batch[] = [];
-  for (const name of names.filter((n) => /^\d+-[0-9a-f]+\.json$/u.test(n))) {
+  for (const name of names.filter((fileName) => /^\d+-[0-9a-f]+\.json$/u.test(fileName))) {
     const file = path.join(dir, name);
     try {
       const rows = JSON.parse(await readFile(file, 'utf8')) as {

@@ -6,11 +6,11 @@ import { annotate } from './annotate.ts';
 const KEY = 'example.com/at';
 
 test("adds one line to kubeadm's manifest, and later changes only that line", () => {
-  const manifest = (line: string) =>
+  const buildManifest = (line: string) =>
     `# edited by hand\nkind: Pod\nmetadata:\n  annotations:\n${line}    kubeadm.kubernetes.io/endpoint: 192.0.2.1:6443\n  name:   'kube-apiserver'\nspec:\n  containers:\n  - command: [a,b] # kept\n`;
-  const once = annotate(manifest(''), KEY, 'one');
-  assert.equal(once, manifest(`    "${KEY}": "one"\n`));
-  assert.equal(annotate(once, KEY, 'two'), manifest(`    "${KEY}": "two"\n`));
+  const annotated = annotate(buildManifest(''), KEY, 'one');
+  assert.equal(annotated, buildManifest(`    "${KEY}": "one"\n`));
+  assert.equal(annotate(annotated, KEY, 'two'), buildManifest(`    "${KEY}": "two"\n`));
 });
 
 test('keeps JSON valid', () => {
@@ -25,18 +25,18 @@ test('keeps JSON valid', () => {
 });
 
 test('handles every way of writing no annotations in YAML, with either line ending', () => {
-  for (const end of ['\n', '\r\n'])
-    for (const none of [
+  for (const lineEnding of ['\n', '\r\n'])
+    for (const emptyAnnotations of [
       '# none',
       'annotations:',
       'annotations: # none',
       'annotations: {}',
       'annotations: ~',
     ]) {
-      const text = ['---', 'metadata:', `    ${none}`, '    name: x', ''].join(end);
+      const text = ['---', 'metadata:', `    ${emptyAnnotations}`, '    name: x', ''].join(lineEnding);
       const edited = annotate(text, KEY, 'new') ?? '';
       assert.deepEqual(parse(edited), { metadata: { name: 'x', annotations: { [KEY]: 'new' } } }, text);
-      assert.equal(edited.includes('\r'), end === '\r\n');
+      assert.equal(edited.includes('\r'), lineEnding === '\r\n');
     }
 });
 

@@ -9,35 +9,37 @@ export function annotate(text: string, key: string, value: string): string | und
   const before = parseDocument(text);
   const metadata = before.get('metadata');
   if (before.errors.length > 0 || !isMap(metadata)) return undefined;
-  const edited = edit(text, metadata, JSON.stringify(key), JSON.stringify(value));
+  const edited = insertAnnotation(text, metadata, JSON.stringify(key), JSON.stringify(value));
   if (edited === undefined) return undefined;
   // A broken manifest would keep the API server down, so prove that nothing else has changed.
-  const wanted = before.toJS() as { metadata: { annotations?: object | null } };
-  wanted.metadata.annotations = { ...wanted.metadata.annotations, [key]: value };
+  const expected = before.toJS() as { metadata: { annotations?: object | null } };
+  expected.metadata.annotations = { ...expected.metadata.annotations, [key]: value };
   const after = parseDocument(edited);
-  return after.errors.length === 0 && isDeepStrictEqual(after.toJS(), wanted) ? edited : undefined;
+  return after.errors.length === 0 && isDeepStrictEqual(after.toJS(), expected) ? edited : undefined;
 }
 
 /** The key and the value are quoted, so every insertion is valid in both formats. */
-function edit(text: string, metadata: YAMLMap, key: string, value: string): string | undefined {
+function insertAnnotation(text: string, metadata: YAMLMap, key: string, value: string): string | undefined {
   const entry = `${key}: ${value}`;
   const annotations: unknown = metadata.get('annotations', true);
-  if (annotations === undefined) return prepend(text, metadata, `"annotations": {${entry}}`);
-  if (!isMap(annotations)) return replace(text, annotations, ` {${entry}} `);
-  const old: unknown = annotations.get(JSON.parse(key), true);
-  return old === undefined ? prepend(text, annotations, entry) : replace(text, old, value);
+  if (annotations === undefined) return prependEntry(text, metadata, `"annotations": {${entry}}`);
+  if (!isMap(annotations)) return replaceNode(text, annotations, ` {${entry}} `);
+  const existingValue: unknown = annotations.get(JSON.parse(key), true);
+  return existingValue === undefined
+    ? prependEntry(text, annotations, entry)
+    : replaceNode(text, existingValue, value);
 }
 
-function prepend(text: string, map: YAMLMap, entry: string): string | undefined {
-  const first = map.items[0]?.key;
-  if (first === undefined) return replace(text, map, `{${entry}}`);
-  if (!isScalar(first) || !first.range) return undefined;
-  const [at] = first.range;
-  const lineBreak = /\r?\n[ \t]*$/u.exec(text.slice(0, at))?.[0] ?? ' ';
-  return `${text.slice(0, at)}${entry}${map.flow ? ',' : ''}${lineBreak}${text.slice(at)}`;
+function prependEntry(text: string, map: YAMLMap, entry: string): string | undefined {
+  const firstKey = map.items[0]?.key;
+  if (firstKey === undefined) return replaceNode(text, map, `{${entry}}`);
+  if (!isScalar(firstKey) || !firstKey.range) return undefined;
+  const [offset] = firstKey.range;
+  const lineBreak = /\r?\n[ \t]*$/u.exec(text.slice(0, offset))?.[0] ?? ' ';
+  return `${text.slice(0, offset)}${entry}${map.flow ? ',' : ''}${lineBreak}${text.slice(offset)}`;
 }
 
-function replace(text: string, node: unknown, source: string): string | undefined {
+function replaceNode(text: string, node: unknown, source: string): string | undefined {
   if (!isNode(node) || !node.range) return undefined;
   return `${text.slice(0, node.range[0])}${source}${text.slice(node.range[1])}`;
 }

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readIssuerCa, readLoadedHash, writeIssuerCa } from './auth-config.ts';
 
-const OLD = '-----BEGIN CERTIFICATE-----\nAAA=\n-----END CERTIFICATE-----\n';
-const NEW = '-----BEGIN CERTIFICATE-----\nBBB=\n-----END CERTIFICATE-----\n';
+const OLD_CA = '-----BEGIN CERTIFICATE-----\nAAA=\n-----END CERTIFICATE-----\n';
+const NEW_CA = '-----BEGIN CERTIFICATE-----\nBBB=\n-----END CERTIFICATE-----\n';
 const url = 'https://dex.example';
 const CONFIG = `# of our installer
 apiVersion: apiserver.config.k8s.io/v1
@@ -14,26 +14,26 @@ jwt:
       url: https://dex.example
       audiences: [ kubernetes ]
       certificateAuthority: |
-        ${OLD.trimEnd().replaceAll('\n', '\n        ')}
+        ${OLD_CA.trimEnd().replaceAll('\n', '\n        ')}
     claimMappings:
       username: { claim: sub, prefix: "oidc:" }
 anonymous: { enabled: false }
 `;
 
 test("replaces one issuer's CA and leaves everything else unchanged", () => {
-  assert.equal(readIssuerCa(CONFIG, url), OLD);
-  const text = writeIssuerCa(CONFIG, url, NEW);
-  assert.equal(readIssuerCa(text, url), NEW);
+  assert.equal(readIssuerCa(CONFIG, url), OLD_CA);
+  const text = writeIssuerCa(CONFIG, url, NEW_CA);
+  assert.equal(readIssuerCa(text, url), NEW_CA);
   assert.equal(text, CONFIG.replace('AAA=', 'BBB='));
 });
 
 test('adds a CA to an issuer that has none, in YAML or JSON', () => {
-  for (const config of [CONFIG.replace('https://dex.example', 'https://x.example'), json()]) {
+  for (const config of [CONFIG.replace('https://dex.example', 'https://x.example'), buildJsonConfig()]) {
     const issuer = 'https://other.example';
     assert.equal(readIssuerCa(config, issuer), '');
-    assert.equal(readIssuerCa(writeIssuerCa(config, issuer, NEW), issuer), NEW);
+    assert.equal(readIssuerCa(writeIssuerCa(config, issuer, NEW_CA), issuer), NEW_CA);
   }
-  function json() {
+  function buildJsonConfig() {
     return JSON.stringify({
       kind: 'AuthenticationConfiguration',
       jwt: [{ issuer: { url: 'https://other.example' } }],
@@ -42,8 +42,17 @@ test('adds a CA to an issuer that has none, in YAML or JSON', () => {
 });
 
 test('rejects an invalid configuration, or one without the issuer', () => {
-  for (const bad of ['', 'a: [', 'kind: Pod', 'kind: AuthenticationConfiguration', OLD, '[]', '1', 'null'])
-    assert.throws(() => writeIssuerCa(bad, url, NEW), { code: 'unprocessable' }, bad);
+  for (const invalidConfig of [
+    '',
+    'a: [',
+    'kind: Pod',
+    'kind: AuthenticationConfiguration',
+    OLD_CA,
+    '[]',
+    '1',
+    'null',
+  ])
+    assert.throws(() => writeIssuerCa(invalidConfig, url, NEW_CA), { code: 'unprocessable' }, invalidConfig);
   assert.throws(() => readIssuerCa(CONFIG, 'https://dex.example/'), { code: 'unprocessable' });
 });
 
@@ -55,6 +64,6 @@ test("reads the loaded configuration's hash from the API server's metrics", () =
     hash,
   );
   assert.equal(readLoadedHash(`${name}{hash="sha256:${hash}",x="y"} 1`), hash);
-  for (const other of [`# HELP ${name} …`, `${name}{hash=""} 1`, `x${name}{hash="sha256:${hash}"} 1`])
-    assert.equal(readLoadedHash(other), undefined);
+  for (const otherLine of [`# HELP ${name} …`, `${name}{hash=""} 1`, `x${name}{hash="sha256:${hash}"} 1`])
+    assert.equal(readLoadedHash(otherLine), undefined);
 });

@@ -6,7 +6,7 @@ import { type Document, isMap, isSeq, parseDocument, Scalar, type YAMLMap } from
  * @throws ColonnadeError `unprocessable` if the file is invalid or does not list the issuer
  */
 export function readIssuerCa(text: string, issuerUrl: string): string {
-  const ca: unknown = issuerOf(parseConfig(text), issuerUrl).get('certificateAuthority');
+  const ca: unknown = requireIssuer(parseConfig(text), issuerUrl).get('certificateAuthority');
   return typeof ca === 'string' ? ca : '';
 }
 
@@ -18,33 +18,34 @@ export function writeIssuerCa(text: string, issuerUrl: string, bundle: string): 
   const document = parseConfig(text);
   const value = new Scalar(bundle);
   value.type = Scalar.BLOCK_LITERAL;
-  issuerOf(document, issuerUrl).set('certificateAuthority', value);
+  requireIssuer(document, issuerUrl).set('certificateAuthority', value);
   return document.toString({ lineWidth: 0 });
 }
 
 function parseConfig(text: string): Document.Parsed {
   const document = parseDocument(text);
-  if (document.errors.length > 0) throw refuse('is not valid YAML');
+  if (document.errors.length > 0) throw createConfigError('is not valid YAML');
   if (document.get('kind') !== 'AuthenticationConfiguration')
-    throw refuse('is not an AuthenticationConfiguration');
+    throw createConfigError('is not an AuthenticationConfiguration');
   return document;
 }
 
-function issuerOf(document: Document.Parsed, issuerUrl: string): YAMLMap {
+function requireIssuer(document: Document.Parsed, issuerUrl: string): YAMLMap {
   const authenticators = document.get('jwt');
   const issuers = isSeq(authenticators)
-    ? authenticators.items.filter(isMap).map((one) => one.get('issuer'))
+    ? authenticators.items.filter(isMap).map((authenticator) => authenticator.get('issuer'))
     : [];
-  const found = issuers.filter(isMap).find((issuer) => issuer.get('url') === issuerUrl);
-  if (found === undefined) throw refuse('has no issuer that matches spec.apiServerOIDC.reload.issuerURL');
-  return found;
+  const match = issuers.filter(isMap).find((issuer) => issuer.get('url') === issuerUrl);
+  if (match === undefined)
+    throw createConfigError('has no issuer that matches spec.apiServerOIDC.reload.issuerURL');
+  return match;
 }
 
-function refuse(what: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `the file at spec.apiServerOIDC.reload.configPath ${what}`);
+function createConfigError(problem: string): ColonnadeError {
+  return new ColonnadeError('unprocessable', `the file at spec.apiServerOIDC.reload.configPath ${problem}`);
 }
 
-const LOADED =
+const LOADED_HASH_PATTERN =
   /^apiserver_authentication_config_controller_last_config_info\{[^}]*\bhash="sha256:([0-9a-f]{64})"/u;
 
 /**
@@ -52,5 +53,5 @@ const LOADED =
  * @returns undefined for any other line
  */
 export function readLoadedHash(line: string): string | undefined {
-  return LOADED.exec(line)?.[1];
+  return LOADED_HASH_PATTERN.exec(line)?.[1];
 }

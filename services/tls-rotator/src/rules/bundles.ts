@@ -10,14 +10,18 @@ const PLAIN_BLOCK =
  * Combines the new certificates with those currently on a node, new ones first. Blocks that an API server skips are
  * dropped, because rewriting one could stop it from starting.
  */
-export function joinBundles(newBundle: string, present: string): string {
-  return writeBundle([newBundle, present].flatMap((text) => plainCertificates(text)));
+export function joinBundles(newBundle: string, currentBundle: string): string {
+  return writeBundle([newBundle, currentBundle].flatMap((text) => parsePlainCertificates(text)));
 }
 
-/** Whether an API server that reads `present` trusts every certificate in `wanted`. */
-export function bundleHolds(present: string, wanted: string): boolean {
-  const there = new Set(plainCertificates(present).map((c) => c.fingerprint256));
-  return lenientCertificates(wanted).every((c) => there.has(c.fingerprint256));
+/** Whether an API server that reads `currentBundle` trusts every certificate in `requiredBundle`. */
+export function bundleHolds(currentBundle: string, requiredBundle: string): boolean {
+  const fingerprints = new Set(
+    parsePlainCertificates(currentBundle).map((certificate) => certificate.fingerprint256),
+  );
+  return lenientCertificates(requiredBundle).every((certificate) =>
+    fingerprints.has(certificate.fingerprint256),
+  );
 }
 
 /** Removes the blocks that Go cannot parse. A single one makes an API server refuse the whole file. */
@@ -27,6 +31,6 @@ export function withoutUnparsable(text: string): string {
   );
 }
 
-function plainCertificates(text: string): X509Certificate[] {
+function parsePlainCertificates(text: string): X509Certificate[] {
   return (text.match(PLAIN_BLOCK) ?? []).flatMap((block) => lenientCertificates(block));
 }

@@ -57,7 +57,7 @@ const MAX_BYTES = 256 * 1024;
 const MAX_CERTIFICATES = 64;
 /** The DER bytes that mark an elliptic-curve key with explicit parameters instead of a named curve. */
 const EXPLICIT_CURVE = Buffer.from('06072a8648ce3d020130', 'hex');
-const NAME_THE_CURVE =
+const EXPLICIT_CURVE_PROBLEM =
   'has explicit elliptic curve parameters, which Go programs cannot read: use a key with a named curve';
 
 /**
@@ -66,60 +66,60 @@ const NAME_THE_CURVE =
  * @param nowMs the current time in epoch milliseconds
  */
 export function checkSource(material: SourceMaterial, nowMs: number): SourceVerdict {
-  const chain = readCertificates(material.crt, 'tls.crt');
-  const bundle = material.ca === undefined ? undefined : readCertificates(material.ca, 'the CA bundle');
-  const faults: Fault[] = [...chain.faults, ...(bundle?.faults ?? [])];
+  const chain = parseCertificates(material.crt, 'tls.crt');
+  const bundle = material.ca === undefined ? undefined : parseCertificates(material.ca, 'the CA bundle');
+  const problems: Fault[] = [...chain.faults, ...(bundle?.faults ?? [])];
   const [leaf] = chain.certificates;
-  const key = readKey(material.key, 'tls.key');
-  if (typeof key === 'string') faults.push({ check: 'key', reason: key });
-  faults.push(...extraKeyFaults(material.extraKey));
+  const key = parseKey(material.key, 'tls.key');
+  if (typeof key === 'string') problems.push({ check: 'key', reason: key });
+  problems.push(...checkExtraKey(material.extraKey));
   const trusted = bundle?.certificates.filter((ca) => Date.parse(ca.validTo) > nowMs);
   if (leaf !== undefined) {
     if (typeof key !== 'string' && !leaf.checkPrivateKey(key)) {
-      faults.push({ check: 'key', reason: 'tls.key does not match the first certificate in tls.crt' });
+      problems.push({ check: 'key', reason: 'tls.key does not match the first certificate in tls.crt' });
     }
-    faults.push(...chainFaults(chain.certificates, trusted));
-    faults.push(...dateFaults(chain.certificates, 'tls.crt', nowMs));
+    problems.push(...checkChain(chain.certificates, trusted));
+    problems.push(...checkDates(chain.certificates, 'tls.crt', nowMs));
   }
-  const expired = bundle === undefined ? [] : dateFaults(bundle.certificates, 'the CA bundle', nowMs);
-  if (bundle !== undefined) faults.push(...bundleFaults(bundle.certificates));
+  const expired = bundle === undefined ? [] : checkDates(bundle.certificates, 'the CA bundle', nowMs);
+  if (bundle !== undefined) problems.push(...checkBundle(bundle.certificates));
   // An API server parses the chain too, whenever it connects to the issuer. Without one, other clients may be content.
-  const unparsable = encodingFaults(chain.certificates, 'tls.crt');
+  const unparsable = checkEncoding(chain.certificates, 'tls.crt');
   if (bundle !== undefined)
-    faults.push(...unparsable, ...encodingFaults(bundle.certificates, 'the CA bundle', trusted));
-  if (trusted?.length === 0) faults.push(...expired);
-  if (faults.length > 0 || leaf === undefined) return { ok: false, faults };
-  const written = { crt: writeCertificates(chain.certificates), key: writeBlocks(material.key) };
-  const unreadable = contextFault(written);
-  if (unreadable !== undefined) return { ok: false, faults: [unreadable] };
+    problems.push(...unparsable, ...checkEncoding(bundle.certificates, 'the CA bundle', trusted));
+  if (trusted?.length === 0) problems.push(...expired);
+  if (problems.length > 0 || leaf === undefined) return { ok: false, faults: problems };
+  const normalized = { crt: writeCertificates(chain.certificates), key: writeBlocks(material.key) };
+  const contextProblem = checkTlsContext(normalized);
+  if (contextProblem !== undefined) return { ok: false, faults: [contextProblem] };
   const { extraKey, unusedCa } = material;
-  const all = [...chain.certificates, ...(trusted ?? [])];
+  const certificates = [...chain.certificates, ...(trusted ?? [])];
   return {
     ok: true,
     facts: {
-      ...written,
+      ...normalized,
       extraKey: extraKey === undefined ? undefined : writeBlocks(extraKey),
-      notAfterMs: Math.min(...all.map((c) => Date.parse(c.validTo))),
-      stages: stagesOf(all),
-      chainFingerprint: hashOf(written.crt),
+      notAfterMs: Math.min(...certificates.map((certificate) => Date.parse(certificate.validTo))),
+      stages: stagesOf(certificates),
+      chainFingerprint: hashOf(normalized.crt),
       leafFingerprint: createHash('sha256').update(leaf.raw).digest('hex'),
       caBundle: trusted === undefined ? undefined : writeBundle(trusted),
       warnings: [
         ...unparsable,
         ...expired,
-        ...(bundle === undefined ? endWarnings(chain.certificates, unusedCa) : []),
+        ...(bundle === undefined ? checkChainComplete(chain.certificates, unusedCa) : []),
       ],
     },
   };
 }
 
 /** Checks that a TLS server can load the certificate and key. Key strength is left for the ingress to enforce. */
-function contextFault({ crt, key }: { crt: string; key: string }): Fault | undefined {
+function checkTlsContext({ crt, key }: { crt: string; key: string }): Fault | undefined {
   try {
     createSecureContext({ cert: crt, key, ciphers: 'DEFAULT@SECLEVEL=0' });
     return undefined;
-  } catch (thrown) {
-    const { code = 'unknown error' } = thrown as { code?: string };
+  } catch (error) {
+    const { code = 'unknown error' } = error as { code?: string };
     return { check: 'pem', reason: `a TLS server cannot read tls.crt and tls.key together (${code})` };
   }
 }
@@ -129,78 +129,83 @@ export function hashOf(text: string | Uint8Array): string {
 }
 
 /** Parses the certificates in a PEM file, ignoring any text between the blocks. */
-function readCertificates(text: string, what: string): { certificates: X509Certificate[]; faults: Fault[] } {
+function parseCertificates(
+  text: string,
+  fileLabel: string,
+): { certificates: X509Certificate[]; faults: Fault[] } {
   const fail = (reason: string) => ({ certificates: [], faults: [{ check: 'pem' as const, reason }] });
-  if (text.length > MAX_BYTES) return fail(`${what} is larger than ${MAX_BYTES} bytes`);
+  if (text.length > MAX_BYTES) return fail(`${fileLabel} is larger than ${MAX_BYTES} bytes`);
   const blocks = [...text.matchAll(BLOCK)];
-  if (blocks.length === 0) return fail(`${what} contains no PEM block`);
+  if (blocks.length === 0) return fail(`${fileLabel} contains no PEM block`);
   // A truncated block does not match the pattern, so count the BEGIN lines to detect one.
-  if ((text.match(/-----BEGIN /gu) ?? []).length !== blocks.length) return fail(`${what} is cut off`);
+  if ((text.match(/-----BEGIN /gu) ?? []).length !== blocks.length) return fail(`${fileLabel} is cut off`);
   if (blocks.length > MAX_CERTIFICATES)
-    return fail(`${what} contains more than ${MAX_CERTIFICATES} certificates`);
+    return fail(`${fileLabel} contains more than ${MAX_CERTIFICATES} certificates`);
   const certificates: X509Certificate[] = [];
   for (const [index, [block, label]] of blocks.entries()) {
     if (label !== 'CERTIFICATE') {
-      const secret = label?.endsWith('PRIVATE KEY') ? 'a private key' : 'something else';
-      return fail(`block ${index + 1} of ${what} is ${secret}, not a certificate`);
+      const blockKind = label?.endsWith('PRIVATE KEY') ? 'a private key' : 'something else';
+      return fail(`block ${index + 1} of ${fileLabel} is ${blockKind}, not a certificate`);
     }
     try {
       certificates.push(new X509Certificate(block));
     } catch {
-      return fail(`block ${index + 1} of ${what} is not a readable certificate`);
+      return fail(`block ${index + 1} of ${fileLabel} is not a readable certificate`);
     }
     if (certificates.at(-1)?.raw.includes(EXPLICIT_CURVE))
-      return fail(`certificate ${index + 1} of ${what} ${NAME_THE_CURVE}`);
+      return fail(`certificate ${index + 1} of ${fileLabel} ${EXPLICIT_CURVE_PROBLEM}`);
   }
   return { certificates, faults: [] };
 }
 
-function readKey(text: string, what: string): KeyObject | string {
-  if (text.length > MAX_BYTES) return `${what} is larger than ${MAX_BYTES} bytes`;
+function parseKey(text: string, fileLabel: string): KeyObject | string {
+  if (text.length > MAX_BYTES) return `${fileLabel} is larger than ${MAX_BYTES} bytes`;
   if ((text.match(/-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----/gu) ?? []).length !== 1)
-    return `${what} must contain exactly one private key in PEM format`;
-  if (/ENCRYPTED/u.test(text)) return `${what} is encrypted; store it without a passphrase`;
+    return `${fileLabel} must contain exactly one private key in PEM format`;
+  if (/ENCRYPTED/u.test(text)) return `${fileLabel} is encrypted; store it without a passphrase`;
   try {
     const key = createPrivateKey(writeBlocks(text));
     const isExplicit = key.export({ type: 'pkcs8', format: 'der' }).includes(EXPLICIT_CURVE);
-    return isExplicit ? `${what} ${NAME_THE_CURVE}` : key;
+    return isExplicit ? `${fileLabel} ${EXPLICIT_CURVE_PROBLEM}` : key;
   } catch {
-    return `${what} is not a readable private key`;
+    return `${fileLabel} is not a readable private key`;
   }
 }
 
 /** Checks that the text contains a key and nothing else, because it becomes a root-owned file on every node. */
-function extraKeyFaults(text: string | undefined): Fault[] {
+function checkExtraKey(text: string | undefined): Fault[] {
   if (text === undefined) return [];
-  const what = 'the key of writeKey';
-  const key = readKey(text, what);
+  const fileLabel = 'the key of writeKey';
+  const key = parseKey(text, fileLabel);
   if (typeof key === 'string') return [{ check: 'key', reason: key }];
   if (text.replaceAll(BLOCK, '').trim() === '') return [];
-  return [{ check: 'key', reason: `${what} contains data other than the key` }];
+  return [{ check: 'key', reason: `${fileLabel} contains data other than the key` }];
 }
 
 /**
  * Checks that the leaf comes first, that each certificate is signed by the next, and that the last is signed by a CA in
  * the bundle, if there is one.
  */
-function chainFaults(
+function checkChain(
   chain: readonly X509Certificate[],
   bundle: readonly X509Certificate[] | undefined,
 ): Fault[] {
-  const fault = (reason: string): Fault[] => [{ check: 'chain', reason }];
+  const toProblems = (reason: string): Fault[] => [{ check: 'chain', reason }];
   for (const [index, certificate] of chain.entries()) {
     if (index > 0 && !certificate.ca)
-      return fault(`certificate ${index + 1} of tls.crt is not a CA: the leaf comes first, then its issuers`);
+      return toProblems(
+        `certificate ${index + 1} of tls.crt is not a CA: the leaf comes first, then its issuers`,
+      );
     const issuer = chain[index + 1];
     if (issuer !== undefined && !isIssuedBy(certificate, issuer))
-      return fault(`certificate ${index + 1} of tls.crt is not issued by the one after it`);
+      return toProblems(`certificate ${index + 1} of tls.crt is not issued by the one after it`);
   }
   const last = chain.at(-1) as X509Certificate;
   if (chain.length === 1 && last.ca && !isSelfSigned(last))
-    return fault('tls.crt begins with a CA certificate: the leaf is missing');
+    return toProblems('tls.crt begins with a CA certificate: the leaf is missing');
   if (bundle === undefined || bundle.length === 0) return [];
   if (bundle.some((ca) => ca.fingerprint256 === last.fingerprint256 || isIssuedBy(last, ca))) return [];
-  return fault(
+  return toProblems(
     'the last certificate in tls.crt was not issued by any CA in the bundle: is an intermediate missing?',
   );
 }
@@ -208,7 +213,7 @@ function chainFaults(
 /**
  * Warns about an incomplete chain, which is rejected by clients that don't fetch intermediates, such as Go programs.
  */
-function endWarnings(chain: readonly X509Certificate[], unusedCa: string | undefined): Fault[] {
+function checkChainComplete(chain: readonly X509Certificate[], unusedCa: string | undefined): Fault[] {
   const last = chain.at(-1) as X509Certificate;
   const issuers = lenientCertificates(unusedCa ?? '').filter(({ ca }) => ca);
   const isComplete =
@@ -222,16 +227,16 @@ function endWarnings(chain: readonly X509Certificate[], unusedCa: string | undef
   return [{ check: 'chain', reason }];
 }
 
-function dateFaults(certificates: readonly X509Certificate[], what: string, nowMs: number): Fault[] {
+function checkDates(certificates: readonly X509Certificate[], fileLabel: string, nowMs: number): Fault[] {
   return certificates.flatMap((certificate, index): Fault[] => {
-    const at = `certificate ${index + 1} of ${what}`;
+    const label = `certificate ${index + 1} of ${fileLabel}`;
     if (Date.parse(certificate.validTo) <= nowMs)
-      return [{ check: 'dates', reason: `${at} expired at ${certificate.validTo}` }];
+      return [{ check: 'dates', reason: `${label} expired at ${certificate.validTo}` }];
     if (Date.parse(certificate.validFrom) > nowMs)
       return [
         {
           check: 'dates',
-          reason: `${at} is not valid before ${certificate.validFrom}`,
+          reason: `${label} is not valid before ${certificate.validFrom}`,
           untilMs: Date.parse(certificate.validFrom),
         },
       ];
@@ -240,30 +245,30 @@ function dateFaults(certificates: readonly X509Certificate[], what: string, nowM
 }
 
 /** @param written the certificates that will be written, because the others can do no harm */
-function encodingFaults(
+function checkEncoding(
   certificates: readonly X509Certificate[],
-  what: string,
+  fileLabel: string,
   written = certificates,
 ): Fault[] {
   return certificates.flatMap((certificate, index): Fault[] => {
     const problem = written.includes(certificate) ? whyGoRefuses(certificate.raw) : undefined;
     if (problem === undefined) return [];
-    const reason = `certificate ${index + 1} of ${what} ${problem}, so Kubernetes and other Go programs cannot parse it: have it reissued`;
+    const reason = `certificate ${index + 1} of ${fileLabel} ${problem}, so Kubernetes and other Go programs cannot parse it: have it reissued`;
     return [{ check: 'encoding', reason }];
   });
 }
 
-function bundleFaults(bundle: readonly X509Certificate[]): Fault[] {
-  const noCa = bundle.findIndex((certificate) => !certificate.ca);
-  if (noCa < 0) return [];
-  return [{ check: 'ca-bundle', reason: `certificate ${noCa + 1} of the CA bundle is not a CA` }];
+function checkBundle(bundle: readonly X509Certificate[]): Fault[] {
+  const nonCaIndex = bundle.findIndex((certificate) => !certificate.ca);
+  if (nonCaIndex < 0) return [];
+  return [{ check: 'ca-bundle', reason: `certificate ${nonCaIndex + 1} of the CA bundle is not a CA` }];
 }
 
 /** Whether a PEM bundle holds one of a PEM chain's certificates, or the issuer of one. */
 export function isTrustedBy(crt: string, bundle: string): boolean {
   const cas = lenientCertificates(bundle);
-  return lenientCertificates(crt).some((one) =>
-    cas.some((ca) => ca.fingerprint256 === one.fingerprint256 || isIssuedBy(one, ca)),
+  return lenientCertificates(crt).some((certificate) =>
+    cas.some((ca) => ca.fingerprint256 === certificate.fingerprint256 || isIssuedBy(certificate, ca)),
   );
 }
 

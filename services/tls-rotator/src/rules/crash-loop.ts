@@ -6,7 +6,7 @@ export type Starts = { processes: ReadonlySet<string>; logs: ReadonlySet<string>
 export const NO_STARTS: Starts = { processes: new Set(), logs: new Set() };
 
 /** A loaded node may lose a start or two to a slow etcd, and the kubelet makes three within about half a minute. */
-const STARTS_IN_A_LOOP = 3;
+const CRASH_LOOP_STARTS = 3;
 
 /**
  * Adds the starts that an inspection shows. Processes reveal them on any node, but a quick crash falls between two
@@ -23,5 +23,5 @@ export function addStarts(starts: Starts, facts: NodeFacts): Starts {
 
 /** Only starts that have ended count, so an API server that is merely slow gets the whole timeout. */
 export function isCrashLoop({ processes, logs }: Starts, facts: NodeFacts): boolean {
-  return facts.processes.length === 0 && Math.max(processes.size, logs.size) >= STARTS_IN_A_LOOP;
+  return facts.processes.length === 0 && Math.max(processes.size, logs.size) >= CRASH_LOOP_STARTS;
 }

@@ -11,11 +11,14 @@ const DAY_MS = 86_400_000;
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toUTCString();
 
 /** Runs a pass over certificates, given as their lifetime and the time left in days, and returns what it would alert. */
-async function alertOf(...certificates: [lifetime: number, left: number][]): Promise<string> {
+async function getAlertLevel(...certificates: [lifetime: number, left: number][]): Promise<string> {
   const stages = stagesOf(
-    certificates.map(([life, left]) => ({ validFrom: inDays(left - life), validTo: inDays(left) })),
+    certificates.map(([lifetimeDays, daysLeft]) => ({
+      validFrom: inDays(daysLeft - lifetimeDays),
+      validTo: inDays(daysLeft),
+    })),
   );
-  const notAfterMs = Date.now() + DAY_MS * Math.min(...certificates.map(([, left]) => left));
+  const notAfterMs = Date.now() + DAY_MS * Math.min(...certificates.map(([, daysLeft]) => daysLeft));
   const source = { facts: { notAfterMs, stages, leafFingerprint: 'a', warnings: [] } } as unknown as Source;
   const { fields, verdicts } = judge({}, { source: { ok: true, source } });
   const metrics = createMetrics('tls-rotator');
@@ -36,18 +39,21 @@ async function alertOf(...certificates: [lifetime: number, left: number][]): Pro
 
 test('a certificate that renews with a third of its life left never alerts', async () => {
   for (const days of [1, 6, 45, 64, 90, 397])
-    assert.equal(await alertOf([days, days / 3 - 0.01]), 'none', `${days}`);
+    assert.equal(await getAlertLevel([days, days / 3 - 0.01]), 'none', `${days}`);
 });
 
 test('an overdue renewal is a warning, and then critical', async () => {
-  for (const [life, warns, pages] of [
+  for (const [lifetimeDays, warnDays, pageDays] of [
     [6, 1, 0.5],
     [45, 11, 4],
     [397, 20, 6],
   ] as const)
-    assert.deepEqual([await alertOf([life, warns]), await alertOf([life, pages])], ['warning', 'critical']);
+    assert.deepEqual(
+      [await getAlertLevel([lifetimeDays, warnDays]), await getAlertLevel([lifetimeDays, pageDays])],
+      ['warning', 'critical'],
+    );
 });
 
 test('a fresh short-lived leaf does not hide a CA that is about to expire', async () => {
-  assert.equal(await alertOf([6, 5], [3650, 6]), 'critical');
+  assert.equal(await getAlertLevel([6, 5], [3650, 6]), 'critical');
 });

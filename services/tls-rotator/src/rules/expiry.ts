@@ -4,14 +4,14 @@ const { leftMs, leftShare, urgentMs, urgentShare } = HEALTH_CHECKS.ingress_certi
 
 /** Returns the earliest stages among the certificates, each measured against its own lifetime. */
 export function stagesOf(certificates: readonly { validFrom: string; validTo: string }[]): ExpiryStages {
-  const earliest = (limits: Parameters<typeof nearsEndAt>[2]) =>
+  const findEarliest = (limits: Parameters<typeof nearsEndAt>[2]) =>
     Math.min(
       ...certificates.map(({ validFrom, validTo }) =>
         nearsEndAt(Date.parse(validTo), Date.parse(validTo) - Date.parse(validFrom), limits),
       ),
     );
   return {
-    warnAtMs: earliest({ leftMs, leftShare }),
-    urgentAtMs: earliest({ leftMs: urgentMs, leftShare: urgentShare }),
+    warnAtMs: findEarliest({ leftMs, leftShare }),
+    urgentAtMs: findEarliest({ leftMs: urgentMs, leftShare: urgentShare }),
   };
 }

@@ -3,18 +3,20 @@ import { posix } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { z } from 'zod';
 
-const listOf = <T extends z.ZodType>(item: T) => z.array(item).catch([]);
+const lenientArray = <T extends z.ZodType>(item: T) => z.array(item).catch([]);
 const zContainer = z.object({
-  command: listOf(z.coerce.string()),
-  args: listOf(z.coerce.string()),
-  volumeMounts: listOf(z.object({ name: z.string(), mountPath: z.string(), subPath: z.string().nullish() })),
+  command: lenientArray(z.coerce.string()),
+  args: lenientArray(z.coerce.string()),
+  volumeMounts: lenientArray(
+    z.object({ name: z.string(), mountPath: z.string(), subPath: z.string().nullish() }),
+  ),
 });
 const zPod = z.object({
   kind: z.string().optional(),
   metadata: z.object({ name: z.string().optional(), namespace: z.string().nullish() }).optional(),
   spec: z.object({
-    containers: listOf(zContainer),
-    volumes: listOf(z.object({ name: z.string(), hostPath: z.object({ path: z.string() }).nullish() })),
+    containers: lenientArray(zContainer),
+    volumes: lenientArray(z.object({ name: z.string(), hostPath: z.object({ path: z.string() }).nullish() })),
   }),
 });
 
@@ -31,16 +33,16 @@ export function readPod(text: string): Pod | undefined {
   if (document === undefined || document.errors.length > 0) return undefined;
   try {
     return zPod.safeParse(document.toJS()).data;
-  } catch (thrown) {
+  } catch (error) {
     // An alias without an anchor is found only here, and the kubelet rejects such a file too.
-    if (thrown instanceof ReferenceError) return undefined;
-    throw thrown;
+    if (error instanceof ReferenceError) return undefined;
+    throw error;
   }
 }
 
 /** Whether the kubelet would run only one of two manifests. */
-export function isSamePod(one: Pod | undefined, other: Pod | undefined): boolean {
-  const [a, b] = [one, other].map((pod) =>
+export function isSamePod(first: Pod | undefined, second: Pod | undefined): boolean {
+  const [a, b] = [first, second].map((pod) =>
     pod?.kind === 'Pod' && pod.metadata?.name
       ? `${pod.metadata.namespace || 'default'}/${pod.metadata.name}`
       : undefined,
@@ -53,32 +55,32 @@ export function isSamePod(one: Pod | undefined, other: Pod | undefined): boolean
  * @returns undefined if a flag names the file, or if the manifest cannot be interpreted
  */
 export function whyManifestIgnores(file: string, pod: Pod | undefined): string | undefined {
-  const words = wordsOf(pod);
-  if (words.length === 0 || namesFile(words, file, pod)) return undefined;
-  return `its API server does not read ${file}: the manifest has ${describeFlag(words)}. Correct the flag or ${settingFor(words)}`;
+  const argv = wordsOf(pod);
+  if (argv.length === 0 || refersToFile(argv, file, pod)) return undefined;
+  return `its API server does not read ${file}: the manifest has ${describeFlag(argv)}. Correct the flag or ${getSettingName(argv)}`;
 }
 
 /**
  * Explains why a running API server does not read a file on the node.
- * @param words its command line
+ * @param argv its command line
  * @param pod the manifest, whose mounts say where the paths in the container lead
  */
 export function whyProcessIgnores(
   file: string,
-  words: readonly string[],
+  argv: readonly string[],
   pod: Pod | undefined,
 ): string | undefined {
-  if (namesFile(words, file, pod)) return undefined;
-  return `its running API server does not read ${file}: the process has ${describeFlag(words)}. Correct the flag or ${settingFor(words)}, and check that the kubelet runs the manifest`;
+  if (refersToFile(argv, file, pod)) return undefined;
+  return `its running API server does not read ${file}: the process has ${describeFlag(argv)}. Correct the flag or ${getSettingName(argv)}, and check that the kubelet runs the manifest`;
 }
 
 export const LOOPBACK = '127.0.0.1';
 
 /** Returns the address at which an API server with this command line can be reached on `port` from its own node. */
-export function listeningAddress(words: readonly string[], port: number): string {
+export function listeningAddress(argv: readonly string[], port: number): string {
   // Another port than the server's own belongs to a local proxy.
-  if (Number(flagValue(words, '--secure-port') ?? port) !== port) return LOOPBACK;
-  const address = flagValue(words, '--bind-address') ?? '';
+  if (Number(findFlagValue(argv, '--secure-port') ?? port) !== port) return LOOPBACK;
+  const address = findFlagValue(argv, '--bind-address') ?? '';
   // Go accepts IPv4 connections on the IPv6 wildcard address too.
   return isIP(address) === 0 || /^[0.:]+$/u.test(address) ? LOOPBACK : address;
 }
@@ -88,42 +90,49 @@ export function wordsOf(pod: Pod | undefined): string[] {
 }
 
 /** The last value counts, and Kubernetes accepts underscores in place of hyphens. */
-function flagValue(words: readonly string[], flag: string): string | undefined {
-  const values = words.flatMap((word, at) => {
-    const [name = '', ...value] = word.split('=');
+function findFlagValue(argv: readonly string[], flag: string): string | undefined {
+  const values = argv.flatMap((arg, index) => {
+    const [name = '', ...value] = arg.split('=');
     if (name.replaceAll('_', '-') !== flag) return [];
-    return value.length > 0 ? value.join('=') : (words[at + 1] ?? '');
+    return value.length > 0 ? value.join('=') : (argv[index + 1] ?? '');
   });
   return values.at(-1);
 }
 
 /** Finds the flag that supplies the issuer's CA. Kubernetes allows only one of the two. */
-function caFlag(words: readonly string[]): { name: string; path: string } | undefined {
+function findCaFlag(argv: readonly string[]): { name: string; path: string } | undefined {
   return ['--oidc-ca-file', '--authentication-config']
-    .map((name) => ({ name, path: flagValue(words, name) ?? '' }))
+    .map((name) => ({ name, path: findFlagValue(argv, name) ?? '' }))
     .find(({ path }) => path !== '');
 }
 
-function describeFlag(words: readonly string[]): string {
-  const flag = caFlag(words);
+function describeFlag(argv: readonly string[]): string {
+  const flag = findCaFlag(argv);
   return flag === undefined ? 'no --oidc-ca-file' : `${flag.name}=${flag.path}`;
 }
 
-function settingFor(words: readonly string[]): string {
-  return caFlag(words)?.name === '--authentication-config' ? 'reload.configPath' : 'destCAPath';
+function getSettingName(argv: readonly string[]): string {
+  return findCaFlag(argv)?.name === '--authentication-config' ? 'reload.configPath' : 'destCAPath';
 }
 
 /** An API server that has no flag for an issuer's CA may use the file for something else, so any flag counts. */
-function namesFile(words: readonly string[], file: string, pod: Pod | undefined): boolean {
-  const flag = caFlag(words);
-  const paths = flag === undefined ? words.map((word) => word.slice(word.indexOf('=') + 1)) : [flag.path];
+function refersToFile(argv: readonly string[], file: string, pod: Pod | undefined): boolean {
+  const flag = findCaFlag(argv);
+  const paths = flag === undefined ? argv.map((arg) => arg.slice(arg.indexOf('=') + 1)) : [flag.path];
   const { containers = [], volumes = [] } = pod?.spec ?? {};
-  const container = containers.find(({ command, args }) => caFlag([...command, ...args])) ?? containers[0];
-  return paths.some((path) => onNode(posix.normalize(path), container?.volumeMounts ?? [], volumes) === file);
+  const container =
+    containers.find(({ command, args }) => findCaFlag([...command, ...args])) ?? containers[0];
+  return paths.some(
+    (path) => toHostPath(posix.normalize(path), container?.volumeMounts ?? [], volumes) === file,
+  );
 }
 
 /** Maps a path in the container to its path on the node. A path outside any hostPath mount is returned unchanged. */
-function onNode(path: string, mounts: Container['volumeMounts'], volumes: Pod['spec']['volumes']): string {
+function toHostPath(
+  path: string,
+  mounts: Container['volumeMounts'],
+  volumes: Pod['spec']['volumes'],
+): string {
   const [mount] = mounts
     .filter(({ mountPath }) => path === mountPath || path.startsWith(`${mountPath.replace(/\/$/u, '')}/`))
     .sort((a, b) => b.mountPath.length - a.mountPath.length);

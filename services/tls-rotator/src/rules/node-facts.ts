@@ -83,13 +83,13 @@ export function sinceChangeMs({ manifest, ca, journalAgeMs }: NodeFacts): number
  * @returns undefined if the string is not a valid journal, in which case the caller relies on the node's other facts
  */
 export function parseJournal(text: string): Journal | undefined {
-  let found: unknown;
+  let parsed: unknown;
   try {
-    found = JSON.parse(text);
+    parsed = JSON.parse(text);
   } catch {
     return undefined;
   }
-  const journal = found as Partial<Journal> | null;
+  const journal = parsed as Partial<Journal> | null;
   if (typeof journal !== 'object' || journal === null || journal.version !== 1) return undefined;
   const { phase, target, previous, oldProcesses, parks, apply = 'restart', file = '' } = journal;
   if (phase !== 'forward' && phase !== 'back') return undefined;

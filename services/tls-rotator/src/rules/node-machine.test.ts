@@ -13,7 +13,7 @@ const PLAN: NodePlan = {
   readyTimeoutMs: 120_000,
 };
 
-type Habits = {
+type NodeBehavior = {
   /** The time that the API server takes to exit after SIGTERM. */
   stopMs: number;
   /** The time that a new API server process takes to become ready. */
@@ -23,7 +23,7 @@ type Habits = {
   neverStops: boolean;
 };
 
-const GOOD: Habits = { stopMs: 30_000, startMs: 5_000, breaksWith: '-', neverStops: false };
+const HEALTHY: NodeBehavior = { stopMs: 30_000, startMs: 5_000, breaksWith: '-', neverStops: false };
 
 /** A minimal model of a node and its kubelet. The rotator can be killed after any of the effects. */
 class SimulatedNode {
@@ -37,11 +37,11 @@ class SimulatedNode {
   kept: string | undefined;
   effects = 0;
   restarts = 0;
-  readonly habits: Habits;
+  readonly habits: NodeBehavior;
   killAfter: number;
 
-  constructor(habits: Habits, killAfter = Number.POSITIVE_INFINITY) {
-    this.habits = habits;
+  constructor(behavior: NodeBehavior, killAfter = Number.POSITIVE_INFINITY) {
+    this.habits = behavior;
     this.killAfter = killAfter;
   }
 
@@ -61,9 +61,12 @@ class SimulatedNode {
   }
 
   ready(): boolean {
-    const [one] = this.processes;
-    if (one === undefined || one.endsAtMs < Number.POSITIVE_INFINITY) return false;
-    return one.loaded !== this.habits.breaksWith && this.nowMs - one.startedAtMs >= this.habits.startMs;
+    const [firstProcess] = this.processes;
+    if (firstProcess === undefined || firstProcess.endsAtMs < Number.POSITIVE_INFINITY) return false;
+    return (
+      firstProcess.loaded !== this.habits.breaksWith &&
+      this.nowMs - firstProcess.startedAtMs >= this.habits.startMs
+    );
   }
 
   tick(ms: number): void {
@@ -143,7 +146,7 @@ class SimulatedNode {
   private park(): void {
     this.move('parked');
     const endsAtMs = this.habits.neverStops ? Number.POSITIVE_INFINITY : this.nowMs + this.habits.stopMs;
-    this.processes = this.processes.map((p) => ({ ...p, endsAtMs }));
+    this.processes = this.processes.map((server) => ({ ...server, endsAtMs }));
   }
 }
 
@@ -161,7 +164,7 @@ function run(node: SimulatedNode, plan = PLAN, trace: string[] = []): Action {
 
 describe('a node', () => {
   test('is written, restarted and verified, in that order', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     const trace: string[] = [];
     assert.deepEqual(run(node, PLAN, trace), { do: 'nothing' });
     assert.deepEqual(trace, ['begin', 'write', 'arm', 'park', 'unpark', 'finish', 'nothing']);
@@ -170,14 +173,14 @@ describe('a node', () => {
   });
 
   test('reaches the same state no matter when the rotator is killed', () => {
-    const whole = new SimulatedNode(GOOD);
-    run(whole);
-    assert.ok(whole.effects >= 8);
-    for (let killAfter = 0; killAfter < whole.effects; killAfter += 1) {
-      const node = new SimulatedNode(GOOD, killAfter);
+    const uninterrupted = new SimulatedNode(HEALTHY);
+    run(uninterrupted);
+    assert.ok(uninterrupted.effects >= 8);
+    for (let killAfter = 0; killAfter < uninterrupted.effects; killAfter += 1) {
+      const node = new SimulatedNode(HEALTHY, killAfter);
       assert.throws(() => run(node), /killed/u);
       if (killAfter > 1) assert.ok(isUnfinished(node.facts()), `${killAfter}`);
-      const next = Object.assign(new SimulatedNode(GOOD), node, { killAfter: Number.POSITIVE_INFINITY });
+      const next = Object.assign(new SimulatedNode(HEALTHY), node, { killAfter: Number.POSITIVE_INFINITY });
       assert.deepEqual(run(next), { do: 'nothing' }, `killed after ${killAfter}`);
       assert.equal(next.processes[0]?.loaded, 'new', `killed after ${killAfter}`);
       assert.equal(next.restarts, 1, `killed after ${killAfter}`);
@@ -192,13 +195,13 @@ describe('a node', () => {
         fc.integer({ min: 0, max: 80_000 }),
         fc.constantFrom(0, 190_000, 210_000),
         (kills, breaksWith, stopMs, idleMs) => {
-          let node = new SimulatedNode({ ...GOOD, breaksWith, stopMs });
+          let node = new SimulatedNode({ ...HEALTHY, breaksWith, stopMs });
           for (const kill of kills) {
             node = Object.assign(new SimulatedNode(node.habits), node, { killAfter: node.effects + kill });
             try {
               run(node);
-            } catch (thrown) {
-              assert.match(String(thrown), /killed/u);
+            } catch (error) {
+              assert.match(String(error), /killed/u);
               if (node.where === 'parked') assert.ok(node.isArmed());
               node.tick(idleMs);
               if (idleMs > 200_000) assert.equal(node.where, 'in-place', 'the restorer brings it back');
@@ -212,7 +215,7 @@ describe('a node', () => {
   });
 
   test('is rolled back if its API server does not start with the new CA', () => {
-    const node = new SimulatedNode({ ...GOOD, breaksWith: 'new' });
+    const node = new SimulatedNode({ ...HEALTHY, breaksWith: 'new' });
     const trace: string[] = [];
     const last = run(node, PLAN, trace);
     assert.match(JSON.stringify(last), /"finish".*"it runs but is not ready\. The old CA was restored/u);
@@ -222,7 +225,7 @@ describe('a node', () => {
   });
 
   test('is left to an operator if it does not start with the old CA either', () => {
-    const node = new SimulatedNode({ ...GOOD, breaksWith: 'new' });
+    const node = new SimulatedNode({ ...HEALTHY, breaksWith: 'new' });
     const start = nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
     node.apply(start);
     const broken: NodeFacts = {
@@ -244,7 +247,7 @@ describe('a node', () => {
   });
 
   test('gets its manifest back even if the old API server does not exit', () => {
-    const node = new SimulatedNode({ ...GOOD, neverStops: true });
+    const node = new SimulatedNode({ ...HEALTHY, neverStops: true });
     const action = run(node);
     assert.equal(action.do, 'finish');
     assert.match(JSON.stringify(action), /did not exit.*kubelet/u);
@@ -253,7 +256,7 @@ describe('a node', () => {
   });
 
   test('is left alone if its API server does not read the file', () => {
-    const facts = { ...new SimulatedNode(GOOD).facts(), unread: 'it reads another one' };
+    const facts = { ...new SimulatedNode(HEALTHY).facts(), unread: 'it reads another one' };
     assert.deepEqual(nextAction(facts, PLAN, { ready: true, gate: undefined }), {
       do: 'fail',
       step: 'look',
@@ -262,7 +265,7 @@ describe('a node', () => {
   });
 
   test('is left alone while its own or another API server is down', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     const gate = 'waiting for the API server of b';
     assert.deepEqual(nextAction(node.facts(), PLAN, { ready: true, gate }), {
       do: 'wait',
@@ -290,7 +293,7 @@ describe('a node', () => {
   });
 
   test('keeps its manifest parked for the minimum wait, even if the API server exits immediately', () => {
-    const node = new SimulatedNode({ ...GOOD, stopMs: 0 });
+    const node = new SimulatedNode({ ...HEALTHY, stopMs: 0 });
     const next = () => nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
     while (node.where !== 'parked') node.apply(next());
     node.tick(PLAN.minWaitMs - 1 - node.facts().manifest.ageMs);
@@ -303,7 +306,7 @@ describe('a node', () => {
   });
 
   test('is finished once its manifest is parked, even if another API server is down', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     for (const _ of [1, 2, 3, 4])
       node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     assert.equal(node.where, 'parked');
@@ -312,7 +315,7 @@ describe('a node', () => {
   });
 
   test('is only restarted if it has the file but runs an older process', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     node.ca = { hash: 'new', atMs: 900_000 };
     const trace: string[] = [];
     run(node, PLAN, trace);
@@ -320,7 +323,7 @@ describe('a node', () => {
   });
 
   test('is restarted even after clock jumps, because processes are also tracked by ID', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     for (const _ of [1, 2]) node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const facts = node.facts();
     const aged = { ...facts, ca: { hash: 'new', ageMs: 10_000_000_000 } };
@@ -328,7 +331,7 @@ describe('a node', () => {
   });
 
   test('picks up a source that changes midway, and still rolls back to the original file', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     for (const _ of [1, 2]) node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const action = nextAction(node.facts(), { ...PLAN, target: 'newer' }, { ready: true, gate: undefined });
     assert.equal(action.do, 'begin');
@@ -337,7 +340,7 @@ describe('a node', () => {
   });
 
   test('keeps a manifest that someone else put in place', () => {
-    const node = new SimulatedNode(GOOD);
+    const node = new SimulatedNode(HEALTHY);
     const facts: NodeFacts = { ...node.facts(), manifest: { where: 'both', ageMs: 0 } };
     assert.equal(nextAction(facts, PLAN, { ready: true, gate: undefined }).do, 'discard-parked');
     const missing: NodeFacts = { ...node.facts(), manifest: { where: 'missing', ageMs: 0 } };
@@ -346,7 +349,7 @@ describe('a node', () => {
 });
 
 test('ignores an invalid journal', () => {
-  const good: Journal = {
+  const validJournal: Journal = {
     version: 1,
     phase: 'back',
     target: 'a',
@@ -354,15 +357,15 @@ test('ignores an invalid journal', () => {
     oldProcesses: ['x'],
     parks: 1,
   };
-  assert.deepEqual(parseJournal(JSON.stringify(good)), good);
-  for (const bad of [
+  assert.deepEqual(parseJournal(JSON.stringify(validJournal)), validJournal);
+  for (const invalidText of [
     '',
     '{',
     'null',
     '[]',
     '{"version":2}',
-    JSON.stringify({ ...good, phase: 'up' }),
-    JSON.stringify({ ...good, oldProcesses: [1] }),
+    JSON.stringify({ ...validJournal, phase: 'up' }),
+    JSON.stringify({ ...validJournal, oldProcesses: [1] }),
   ])
-    assert.equal(parseJournal(bad), undefined, bad);
+    assert.equal(parseJournal(invalidText), undefined, invalidText);
 });

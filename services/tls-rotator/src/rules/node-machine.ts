@@ -98,44 +98,44 @@ const MAX_BACK_OFF_MS = 300_000;
  * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
  * inspection shows everything needed to resume.
  */
-export function nextAction(facts: NodeFacts, plan: NodePlan, around: NodeContext): Action {
+export function nextAction(facts: NodeFacts, plan: NodePlan, context: NodeContext): Action {
   const { journal, manifest } = facts;
   if (manifest.where === 'both') return { do: 'discard-parked' };
-  if (manifest.where === 'missing') return refuse(facts, journal ? 'unpark' : 'look', NO_MANIFEST);
-  if (journal === undefined) return withoutJournal(facts, plan, around);
-  if (manifest.where === 'parked') return whileParked(facts, journal, plan);
+  if (manifest.where === 'missing') return failWithState(facts, journal ? 'unpark' : 'look', NO_MANIFEST);
+  if (journal === undefined) return chooseWithoutJournal(facts, plan, context);
+  if (manifest.where === 'parked') return chooseWhileParked(facts, journal, plan);
   return journal.phase === 'forward'
-    ? goForward(facts, journal, plan, around)
-    : goBack(facts, journal, plan, around);
+    ? chooseForwardAction(facts, journal, plan, context)
+    : chooseRollbackAction(facts, journal, plan, context);
 }
 
-function refuse(facts: NodeFacts, step: string, problem: string): Action {
+function failWithState(facts: NodeFacts, step: string, problem: string): Action {
   return { do: 'fail', step, reason: withState(problem, facts) };
 }
 
-function fail({ step, output }: Failure): Extract<Action, { do: 'fail' }> {
+function toFailAction({ step, output }: Failure): Extract<Action, { do: 'fail' }> {
   return { do: 'fail', step, reason: output };
 }
 
-function withoutJournal(facts: NodeFacts, plan: NodePlan, around: NodeContext): Action {
+function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: NodeContext): Action {
   const { manifest, ca, lastJournal } = facts;
   if (manifest.where === 'parked') return { do: 'unpark' };
-  const apply = applyOf(plan, around);
-  const down = whyDown(facts, around, apply);
-  if (down !== undefined)
-    return { do: 'wait', phase: 'Waiting', reason: `${down}, so work on this node cannot start` };
-  if (apply === undefined) return refuse(facts, 'reload', NO_PROOF);
-  const isRead = apply === 'reload' ? around.loaded === plan.target : oldProcesses(facts).length === 0;
-  if (ca?.hash === plan.target && isRead && whyUnread(facts) === undefined)
-    return isKeyRight(facts, plan) ? { do: 'nothing' } : { do: 'write-key' };
+  const apply = chooseApplyMode(plan, context);
+  const downReason = whyDown(facts, context, apply);
+  if (downReason !== undefined)
+    return { do: 'wait', phase: 'Waiting', reason: `${downReason}, so work on this node cannot start` };
+  if (apply === undefined) return failWithState(facts, 'reload', NO_PROOF);
+  const isRead = apply === 'reload' ? context.loaded === plan.target : listOldProcesses(facts).length === 0;
+  if (ca?.hash === plan.target && isRead && findUnreadReason(facts) === undefined)
+    return isKeyCurrent(facts, plan) ? { do: 'nothing' } : { do: 'write-key' };
   // The status may have missed the failure while the API server was down, and trying again would repeat the outage.
   if (lastJournal?.attempt === plan.attempt)
-    return { ...fail(rolledBack(facts, lastJournal)), isRolledBack: true };
-  const problem = whyUnfit(facts, apply);
-  if (problem !== undefined) return refuse(facts, 'look', problem);
-  const gate = apply === 'reload' ? around.gateReload : around.gate;
+    return { ...toFailAction(rolledBack(facts, lastJournal)), isRolledBack: true };
+  const problem = findSetupProblem(facts, apply);
+  if (problem !== undefined) return failWithState(facts, 'look', problem);
+  const gate = apply === 'reload' ? context.gateReload : context.gate;
   if (gate !== undefined) return { do: 'wait', phase: 'Waiting', reason: gate };
-  return { do: 'begin', journal: freshJournal(facts, plan, { previous: hashOnNode(facts), apply }) };
+  return { do: 'begin', journal: createJournal(facts, plan, { previous: hashOnNode(facts), apply }) };
 }
 
 /**
@@ -147,23 +147,23 @@ export function whyDown(
   { ready, probeError }: Pick<NodeContext, 'ready' | 'probeError'>,
   apply: Journal['apply'],
 ): string | undefined {
-  if (!ready) return `its API server is not ready${inParentheses(probeError)}`;
+  if (!ready) return `its API server is not ready${parenthesize(probeError)}`;
   return apply === 'restart' && processes.length === 0 ? 'it has no process named kube-apiserver' : undefined;
 }
 
-function inParentheses(text: string | undefined): string {
+function parenthesize(text: string | undefined): string {
   return text === undefined ? '' : ` (${text})`;
 }
 
 /** Explains why writing the file would not reliably change the CAs that the API server trusts. */
-function whyUnfit(facts: NodeFacts, apply: Journal['apply']): string | undefined {
-  const rivals = describeRivals(facts);
-  if (apply === 'reload') return rivals ?? whyUnread(facts);
-  return rivals ?? facts.unread ?? (facts.lacksTimer ? NO_TIMER : undefined);
+function findSetupProblem(facts: NodeFacts, apply: Journal['apply']): string | undefined {
+  const duplicatesProblem = describeRivals(facts);
+  if (apply === 'reload') return duplicatesProblem ?? findUnreadReason(facts);
+  return duplicatesProblem ?? facts.unread ?? (facts.lacksTimer ? NO_TIMER : undefined);
 }
 
 /** One process that reads the file is enough, because a node may also host the API servers of other clusters. */
-function whyUnread({ processes }: NodeFacts): string | undefined {
+function findUnreadReason({ processes }: NodeFacts): string | undefined {
   return processes.some(({ unread }) => unread === undefined) ? undefined : processes[0]?.unread;
 }
 
@@ -171,13 +171,13 @@ function whyUnread({ processes }: NodeFacts): string | undefined {
  * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
  * journal.
  */
-function applyOf({ reload }: NodePlan, { loaded }: NodeContext): Journal['apply'] {
+function chooseApplyMode({ reload }: NodePlan, { loaded }: NodeContext): Journal['apply'] {
   if (reload === undefined) return 'restart';
   if (loaded !== undefined) return 'reload';
   return reload.otherwiseRestart ? 'restart' : undefined;
 }
 
-function freshJournal(
+function createJournal(
   facts: NodeFacts,
   { target, file }: NodePlan,
   { previous, apply = 'restart' }: Pick<Journal, 'previous' | 'apply'>,
@@ -191,8 +191,8 @@ function freshJournal(
  * Chooses the next step while the manifest is parked. The API server is down, so the work must continue no matter what
  * else has changed.
  */
-function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action {
-  const write = writeIfNeeded(facts, journal);
+function chooseWhileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action {
+  const write = chooseWriteAction(facts, journal);
   if (write !== undefined) return write;
   const { ageMs } = facts.manifest;
   const remaining = facts.processes.length;
@@ -207,40 +207,60 @@ function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action
   return { do: 'unpark' };
 }
 
-function goForward(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
+function chooseForwardAction(
+  facts: NodeFacts,
+  journal: Journal,
+  plan: NodePlan,
+  context: NodeContext,
+): Action {
   // The source has changed since work started. A rollback should still restore the original file.
-  if (journal.target !== plan.target) return { do: 'begin', journal: freshJournal(facts, plan, journal) };
-  const write = writeIfNeeded(facts, journal);
+  if (journal.target !== plan.target) return { do: 'begin', journal: createJournal(facts, plan, journal) };
+  const write = chooseWriteAction(facts, journal);
   if (write !== undefined) return write;
-  if (!isKeyRight(facts, plan)) return { do: 'write-key' };
-  const needsRestart = journal.apply !== 'reload' && isOld(facts, journal);
-  const problem = describeRivals(facts) ?? (needsRestart ? undefined : whyUnread(facts));
-  const next = around.ready && problem !== undefined ? { step: 'look', output: problem } : undefined;
-  const outcome = next ?? applyFile(facts, journal, plan, around);
+  if (!isKeyCurrent(facts, plan)) return { do: 'write-key' };
+  const needsRestart = journal.apply !== 'reload' && hasOldProcess(facts, journal);
+  const problem = describeRivals(facts) ?? (needsRestart ? undefined : findUnreadReason(facts));
+  const failure = context.ready && problem !== undefined ? { step: 'look', output: problem } : undefined;
+  const outcome = failure ?? chooseApplyAction(facts, journal, plan, context);
   if ('do' in outcome) return outcome;
   const oldProcesses = facts.processes.map(({ id }) => id);
-  const back = { phase: 'back', parks: 0, oldProcesses, failure: outcome, attempt: plan.attempt } as const;
-  return { do: 'roll-back', journal: { ...journal, ...back } };
+  const rollbackFields = {
+    phase: 'back',
+    parks: 0,
+    oldProcesses,
+    failure: outcome,
+    attempt: plan.attempt,
+  } as const;
+  return { do: 'roll-back', journal: { ...journal, ...rollbackFields } };
 }
 
 /** Restores the old CA. If the API server fails with that too, an operator has to step in. */
-function goBack(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
+function chooseRollbackAction(
+  facts: NodeFacts,
+  journal: Journal,
+  plan: NodePlan,
+  context: NodeContext,
+): Action {
   if ((journal.resumed ?? journal.attempt) !== plan.attempt)
-    return { do: 'resume', journal: resumedJournal(journal, plan) };
-  const write = writeIfNeeded(facts, journal);
+    return { do: 'resume', journal: buildResumedJournal(journal, plan) };
+  const write = chooseWriteAction(facts, journal);
   if (write !== undefined) return write;
-  const outcome = isUnharmed(facts, journal, plan, around) ? FINISH : applyFile(facts, journal, plan, around);
-  if (!('do' in outcome)) return fail(rollbackFailed(facts, journal, outcome));
+  const outcome = isFileRestoreEnough(facts, journal, plan, context)
+    ? FINISH
+    : chooseApplyAction(facts, journal, plan, context);
+  if (!('do' in outcome)) return toFailAction(rollbackFailed(facts, journal, outcome));
   // A failure that someone has already answered with a retry must not stop the rollout again.
-  const stops = plan.attempt === journal.attempt || plan.attempt === plan.stoppedAttempt;
-  return outcome.do === 'finish' && stops ? { do: 'finish', failure: rolledBack(facts, journal) } : outcome;
+  const shouldStop = plan.attempt === journal.attempt || plan.attempt === plan.stoppedAttempt;
+  return outcome.do === 'finish' && shouldStop
+    ? { do: 'finish', failure: rolledBack(facts, journal) }
+    : outcome;
 }
 
 /** Gives a rollback all of its tries again. Writing the journal also restarts its timeouts. */
-function resumedJournal(journal: Journal, plan: NodePlan): Journal {
-  const { annotated: _, ...kept } = journal;
+function buildResumedJournal(journal: Journal, plan: NodePlan): Journal {
+  const { annotated: _, ...rest } = journal;
   return {
-    ...kept,
+    ...rest,
     parks: 0,
     attempt: journal.attempt ?? plan.stoppedAttempt ?? (journal.target === plan.target ? plan.attempt : ''),
     resumed: plan.attempt,
@@ -251,32 +271,38 @@ function resumedJournal(journal: Journal, plan: NodePlan): Journal {
  * Whether restoring the file completes a rollback, because the API server is ready and never failed to start. The node
  * does not count as done afterward unless its server has read the file.
  */
-function isUnharmed(facts: NodeFacts, journal: Journal, plan: NodePlan, { ready }: NodeContext): boolean {
+function isFileRestoreEnough(
+  facts: NodeFacts,
+  journal: Journal,
+  plan: NodePlan,
+  { ready }: NodeContext,
+): boolean {
   if (!ready) return false;
-  if (journal.apply === 'reload') return whyUnread(facts) !== undefined || isReloadOverdue(facts, plan);
+  if (journal.apply === 'reload')
+    return findUnreadReason(facts) !== undefined || isReloadOverdue(facts, plan);
   return journal.failure?.step !== 'start' && journal.annotated === undefined;
 }
 
 const FINISH: Action = { do: 'finish' };
 
 /** Chooses the next step toward an API server that runs with the node's file, or says why that has failed. */
-function applyFile(
+function chooseApplyAction(
   facts: NodeFacts,
   journal: Journal,
   plan: NodePlan,
-  around: NodeContext,
+  context: NodeContext,
 ): Action | Failure {
-  if (journal.apply === 'reload') return reloadNext(facts, journal, plan, around);
-  if (isOld(facts, journal)) return restartNext(facts, journal, around);
+  if (journal.apply === 'reload') return chooseReloadAction(facts, journal, plan, context);
+  if (hasOldProcess(facts, journal)) return chooseRestartAction(facts, journal, context);
   const isRunning = facts.processes.length > 0;
-  if (isRunning && around.ready) return FINISH;
+  if (isRunning && context.ready) return FINISH;
   if (!isRunning && needsAnnotation(journal)) return { do: 'annotate', journal };
   // After a rollback there is nothing else to try, so the old CA gets the whole timeout.
-  if (journal.phase === 'forward' && around.isCrashLoop)
+  if (journal.phase === 'forward' && context.isCrashLoop)
     return { step: 'start', output: 'the API server keeps crashing' };
   if (sinceChangeMs(facts) < plan.readyTimeoutMs + (journal.annotated === false ? MAX_BACK_OFF_MS : 0))
     return { do: 'wait', phase: 'Starting', reason: 'the API server is not ready yet' };
-  const notReady = `it runs but is not ready${inParentheses(around.probeError)}`;
+  const notReady = `it runs but is not ready${parenthesize(context.probeError)}`;
   return { step: 'start', output: isRunning ? notReady : 'no kube-apiserver is running' };
 }
 
@@ -288,21 +314,21 @@ function needsAnnotation({ phase, annotated }: Journal): boolean {
  * Chooses the next step of a reload. The API server reloads the file by itself and reports which version it has loaded.
  * If it rejects the new file, it keeps using the old one.
  */
-function reloadNext(
+function chooseReloadAction(
   facts: NodeFacts,
   journal: Journal,
   plan: NodePlan,
-  around: NodeContext,
+  context: NodeContext,
 ): Action | Failure {
-  const wanted = journal.phase === 'forward' ? journal.target : journal.previous;
-  if (around.ready && around.loaded === wanted) return FINISH;
+  const expectedHash = journal.phase === 'forward' ? journal.target : journal.previous;
+  if (context.ready && context.loaded === expectedHash) return FINISH;
   if (!isReloadOverdue(facts, plan))
     return { do: 'wait', phase: 'Reloading', reason: 'its API server has not read the file yet' };
   const output =
-    around.loaded === undefined
+    context.loaded === undefined
       ? 'its API server does not report which configuration it uses'
       : 'its API server is still using a different file. Either it rejected this one, or it cannot see the change (a file that is mounted on its own is never updated)';
-  return { step: 'reload', output: whyDown(facts, around, 'reload') ?? output };
+  return { step: 'reload', output: whyDown(facts, context, 'reload') ?? output };
 }
 
 function isReloadOverdue(facts: NodeFacts, { reload }: NodePlan): boolean {
@@ -313,30 +339,30 @@ function isReloadOverdue(facts: NodeFacts, { reload }: NodePlan): boolean {
 const RELOAD_TIMEOUT_MS = 180_000;
 
 /** The running process has not read the file, so restart it as soon as the other API servers can cover for it. */
-function restartNext(facts: NodeFacts, journal: Journal, around: NodeContext): Action | Failure {
+function chooseRestartAction(facts: NodeFacts, journal: Journal, context: NodeContext): Action | Failure {
   if (journal.parks >= MAX_PARKS) return { step: 'stop', output: 'the old API server did not exit' };
   // During a rollback the node is already broken, so taking it down harms no client.
-  if (around.gate !== undefined && (journal.phase === 'forward' || around.ready))
-    return { do: 'wait', phase: 'Waiting', reason: around.gate };
+  if (context.gate !== undefined && (journal.phase === 'forward' || context.ready))
+    return { do: 'wait', phase: 'Waiting', reason: context.gate };
   if (needsAnnotation(journal)) return { do: 'annotate', journal };
   if (!facts.armed) return { do: 'arm' };
   return { do: 'park', journal: { ...journal, parks: journal.parks + 1 } };
 }
 
-function writeIfNeeded(facts: NodeFacts, { phase, target, previous }: Journal): Action | undefined {
-  const present = hashOnNode(facts);
-  if (phase === 'forward') return present === target ? undefined : { do: 'write', which: 'target' };
+function chooseWriteAction(facts: NodeFacts, { phase, target, previous }: Journal): Action | undefined {
+  const currentHash = hashOnNode(facts);
+  if (phase === 'forward') return currentHash === target ? undefined : { do: 'write', which: 'target' };
   // Any other content is an operator's repair, which may be all that lets the API server start.
-  const isOurs = present === target || present === NO_FILE;
-  return isOurs && present !== previous ? { do: 'write', which: 'previous' } : undefined;
+  const isOurs = currentHash === target || currentHash === NO_FILE;
+  return isOurs && currentHash !== previous ? { do: 'write', which: 'previous' } : undefined;
 }
 
 /** Whether the key file is up to date. No process reads it at run time, so changing it needs no restart. */
-function isKeyRight(facts: NodeFacts, plan: NodePlan): boolean {
+function isKeyCurrent(facts: NodeFacts, plan: NodePlan): boolean {
   return plan.keyTarget === undefined || facts.keyHash === plan.keyTarget;
 }
 
-function oldProcesses(facts: NodeFacts): readonly NodeProcess[] {
+function listOldProcesses(facts: NodeFacts): readonly NodeProcess[] {
   const { ca } = facts;
   return ca === undefined ? [] : facts.processes.filter(({ ageMs }) => ageMs >= ca.ageMs);
 }
@@ -345,9 +371,9 @@ function oldProcesses(facts: NodeFacts): readonly NodeProcess[] {
  * Whether an old API server process is still running. It checks process IDs as well as ages, because IDs are unaffected
  * by clock changes.
  */
-function isOld(facts: NodeFacts, journal: Journal): boolean {
+function hasOldProcess(facts: NodeFacts, journal: Journal): boolean {
   return (
-    oldProcesses(facts).length > 0 || facts.processes.some(({ id }) => journal.oldProcesses.includes(id))
+    listOldProcesses(facts).length > 0 || facts.processes.some(({ id }) => journal.oldProcesses.includes(id))
   );
 }
 

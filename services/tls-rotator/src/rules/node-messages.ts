@@ -13,9 +13,9 @@ const CONTAINER_LOGS = '/var/log/pods/*/kube-apiserver';
 /** @returns undefined if no other file defines the API server's pod */
 export function describeRivals({ rivals = [] }: NodeFacts): string | undefined {
   if (rivals.length === 0) return undefined;
-  const more = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
-  const [defines, it] = rivals.length === 1 ? ['defines', 'it'] : ['define', 'them'];
-  return `${rivals.slice(0, 3).join(', ')}${more} ${defines} the same pod as the manifest, so the kubelet may run ${it} instead. Move ${it} out of that folder on one node at a time, and wait for the API server, because the kubelet may restart it`;
+  const overflow = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
+  const [verb, pronoun] = rivals.length === 1 ? ['defines', 'it'] : ['define', 'them'];
+  return `${rivals.slice(0, 3).join(', ')}${overflow} ${verb} the same pod as the manifest, so the kubelet may run ${pronoun} instead. Move ${pronoun} out of that folder on one node at a time, and wait for the API server, because the kubelet may restart it`;
 }
 
 /** Adds the state that the node was left in to the description of a problem. */
@@ -23,13 +23,13 @@ export function withState(problem: string, facts: NodeFacts): string {
   const { journal, manifest } = facts;
   const parked = 'The manifest is still parked in colonnade-tls, next to its own folder';
   const ca = journal === undefined ? 'The CA on the node was not changed' : describeCa(facts, journal);
-  return sentences(problem, ca, manifest.where === 'parked' ? parked : undefined);
+  return joinSentences(problem, ca, manifest.where === 'parked' ? parked : undefined);
 }
 
 /** Describes a rollback in progress. While the only API server is down, this reaches nothing but the log. */
 export function rollingBack({ step, output }: Failure): string {
   const advice = `If the API server stays down, see its log in ${CONTAINER_LOGS} on the node`;
-  return sentences(
+  return joinSentences(
     `${step}: ${output}`,
     'The old CA is being restored',
     step === 'start' ? advice : undefined,
@@ -40,28 +40,30 @@ export function rollingBack({ step, output }: Failure): string {
 export function rolledBack(facts: NodeFacts, journal: Journal): Failure {
   const { step, output } = journal.failure ?? { step: 'start', output: 'the rotation failed' };
   const state = `${describeCa(facts, journal)}, and the API server is ready`;
-  return { step, output: sentences(output, state, whereToLook(step, facts.savedLog)) };
+  return { step, output: joinSentences(output, state, getDebugHint(step, facts.savedLog)) };
 }
 
 /** Describes a rollback that did not bring the API server back. */
 export function rollbackFailed(facts: NodeFacts, journal: Journal, { step, output }: Failure): Failure {
-  const first = journal.failure;
-  const before = first === undefined ? '' : `; before that: ${first.step}: ${first.output}`;
-  const problem = `${output}, even with the old CA${before}`;
+  const originalFailure = journal.failure;
+  const history =
+    originalFailure === undefined ? '' : `; before that: ${originalFailure.step}: ${originalFailure.output}`;
+  const problem = `${output}, even with the old CA${history}`;
   // The name of the current log changes with every crash, and each new message would cause an Event.
   const logs = facts.logs?.length ? CONTAINER_LOGS : undefined;
-  return { step, output: sentences(problem, describeCa(facts, journal), whereToLook(step, logs)) };
+  return { step, output: joinSentences(problem, describeCa(facts, journal), getDebugHint(step, logs)) };
 }
 
 function describeCa(facts: NodeFacts, { phase, previous, target }: Journal): string {
-  const present = hashOnNode(facts);
-  if (present === previous) return phase === 'back' ? 'The old CA was restored' : 'The old CA is in place';
-  return present === target
+  const currentHash = hashOnNode(facts);
+  if (currentHash === previous)
+    return phase === 'back' ? 'The old CA was restored' : 'The old CA is in place';
+  return currentHash === target
     ? 'The new CA is still in place'
     : 'The node has neither the old nor the new CA file';
 }
 
-function whereToLook(step: string, log: string | undefined): string | undefined {
+function getDebugHint(step: string, log: string | undefined): string | undefined {
   if (step === 'stop') return 'Check that the kubelet is running on the node (systemctl status kubelet)';
   // A refusal already names the file or the flag.
   if (step === 'look') return undefined;
@@ -70,6 +72,6 @@ function whereToLook(step: string, log: string | undefined): string | undefined 
     : `See the API server's log in ${log} on the node`;
 }
 
-function sentences(...parts: readonly (string | undefined)[]): string {
-  return parts.filter((part) => part !== undefined).join('. ');
+function joinSentences(...sentences: readonly (string | undefined)[]): string {
+  return sentences.filter((sentence) => sentence !== undefined).join('. ');
 }

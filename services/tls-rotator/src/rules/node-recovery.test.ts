@@ -16,24 +16,28 @@ const PLAN: NodePlan = {
   readyTimeoutMs: 300_000,
 };
 const RELOAD: NodePlan = { ...PLAN, reload: { timeoutMs: 180_000, otherwiseRestart: false } };
-const retryOf = (plan: NodePlan): NodePlan => ({ ...plan, attempt: 'second', stoppedAttempt: plan.attempt });
+const toRetryPlan = (plan: NodePlan): NodePlan => ({
+  ...plan,
+  attempt: 'second',
+  stoppedAttempt: plan.attempt,
+});
 
 /**
  * Works on a node for up to an hour of its time.
- * @param meanwhile called before each step. It returns true if the rotator has been replaced by a new one.
+ * @param onStep called before each step. It returns true if the rotator has been replaced by a new one.
  * @returns `done`, `waiting`, or the message of a stopped rollout
  */
-function roll(node: ModelNode, plan: NodePlan, meanwhile = (_step: number) => false): string {
+function roll(node: ModelNode, plan: NodePlan, onStep = (_step: number) => false): string {
   let starts = NO_STARTS;
   for (let step = 0; step < 1800; step += 1) {
-    if (meanwhile(step)) starts = NO_STARTS;
+    if (onStep(step)) starts = NO_STARTS;
     const facts = node.facts();
     starts = addStarts(starts, facts);
     const action = nextAction(facts, plan, { ...node.probe(), isCrashLoop: isCrashLoop(starts, facts) });
     if (action.do === 'nothing') return 'done';
-    if (action.do === 'fail') return checked(`${action.step}: ${action.reason}`, node);
+    if (action.do === 'fail') return assertStopMessage(`${action.step}: ${action.reason}`, node);
     const failure = action.do === 'finish' ? action.failure : undefined;
-    const message = failure && checked(`${failure.step}: ${failure.output}`, node);
+    const message = failure && assertStopMessage(`${failure.step}: ${failure.output}`, node);
     node.apply(action);
     if (message !== undefined) return message;
     if (action.do === 'finish' && facts.journal?.phase === 'forward') return 'done';
@@ -42,7 +46,7 @@ function roll(node: ModelNode, plan: NodePlan, meanwhile = (_step: number) => fa
   return 'waiting';
 }
 
-function checked(message: string, node: ModelNode): string {
+function assertStopMessage(message: string, node: ModelNode): string {
   assert.match(message, /The old CA was restored|was not changed/u);
   assert.deepEqual([node.ca.hash, node.manifest.isParked], ['old', false], message);
   if (message.includes('the API server is ready')) assert.ok(node.isReady(), message);
@@ -52,10 +56,10 @@ function checked(message: string, node: ModelNode): string {
 }
 
 test('whatever stops a rollout, the message is true, and one retry completes it once the cause is fixed', () => {
-  const at = fc.integer({ min: 0, max: 60 });
+  const stepIndex = fc.integer({ min: 0, max: 60 });
   const cases = fc.record({
-    faults: fc.array(fc.tuple(at, fc.constantFrom(...FAULTS)), { maxLength: 3 }),
-    kills: fc.array(fc.tuple(at, fc.constantFrom(0, 30_000, 400_000)), { maxLength: 3 }),
+    faults: fc.array(fc.tuple(stepIndex, fc.constantFrom(...FAULTS)), { maxLength: 3 }),
+    kills: fc.array(fc.tuple(stepIndex, fc.constantFrom(0, 30_000, 400_000)), { maxLength: 3 }),
     reloads: fc.boolean(),
     canAnnotate: fc.boolean(),
     stopMs: fc.constantFrom(0, 30_000, 61_000),
@@ -65,17 +69,22 @@ test('whatever stops a rollout, the message is true, and one retry completes it 
   const property = fc.property(cases, ({ faults, kills, reloads, canAnnotate, retryAfterMs, ...times }) => {
     const node = Object.assign(new ModelNode({ ...KUBEADM, ...times }), { reloads, canAnnotate });
     const plan = reloads ? RELOAD : PLAN;
-    const end = roll(node, plan, (step) => {
-      for (const [when, fault] of faults) if (when === step) node.faults.add(fault);
-      const kill = kills.find(([when]) => when === step);
+    const outcome = roll(node, plan, (step) => {
+      for (const [atStep, fault] of faults) if (atStep === step) node.faults.add(fault);
+      const kill = kills.find(([atStep]) => atStep === step);
       node.pass(kill?.[1] ?? 0);
       return kill !== undefined;
     });
-    if (end === 'waiting') assert.equal(node.journal, undefined, 'only an untouched node may wait forever');
-    if (end !== 'done') {
+    if (outcome === 'waiting')
+      assert.equal(node.journal, undefined, 'only an untouched node may wait forever');
+    if (outcome !== 'done') {
       node.faults.clear();
       node.pass(250 + retryAfterMs);
-      assert.equal(roll(node, end === 'waiting' ? plan : retryOf(plan)), 'done', `after "${end}"`);
+      assert.equal(
+        roll(node, outcome === 'waiting' ? plan : toRetryPlan(plan)),
+        'done',
+        `after "${outcome}"`,
+      );
     }
     assert.deepEqual([node.process?.loaded, node.ca.hash, node.isReady()], ['new', 'new', true]);
   });
@@ -85,7 +94,7 @@ test('whatever stops a rollout, the message is true, and one retry completes it 
 test('a CA that crashes the API server costs at most two minutes on the simulated clock, each time', () => {
   const node = new ModelNode();
   node.faults.add('the new CA crashes it');
-  for (const plan of [PLAN, retryOf(PLAN)]) {
+  for (const plan of [PLAN, toRetryPlan(PLAN)]) {
     node.downMs = 0;
     assert.match(roll(node, plan), /^start: the API server keeps crashing\. The old CA was restored/u);
     assert.ok(node.downMs <= 120_000, `${node.downMs} ms`);
@@ -119,17 +128,22 @@ test('a node is not done while its process reads another file, whatever the mani
     const node = new ModelNode();
     node.ca.hash = 'new';
     const facts = { ...node.facts(), processes: [{ id: 'p', ageMs: 1, unread: 'it reads another file' }] };
-    const around = { ...node.probe(), loaded: 'new' };
-    const action = nextAction(facts, plan, around);
+    const context = { ...node.probe(), loaded: 'new' };
+    const action = nextAction(facts, plan, context);
     assert.equal(action.do, plan === PLAN ? 'begin' : 'fail');
-    const journal = { ...RELEASED, apply: plan === PLAN ? 'restart' : 'reload' } as const;
-    assert.equal(nextAction({ ...facts, journal }, plan, around).do, 'roll-back');
+    const journal = { ...LEGACY_JOURNAL, apply: plan === PLAN ? 'restart' : 'reload' } as const;
+    assert.equal(nextAction({ ...facts, journal }, plan, context).do, 'roll-back');
   }
 });
 
 test('a rollback keeps a file that an operator has repaired', () => {
   const node = new ModelNode();
-  node.note({ ...RELEASED, phase: 'back', attempt: 'first', failure: { step: 'stop', output: 'it failed' } });
+  node.note({
+    ...LEGACY_JOURNAL,
+    phase: 'back',
+    attempt: 'first',
+    failure: { step: 'stop', output: 'it failed' },
+  });
   node.ca.hash = 'repaired';
   assert.match(
     JSON.stringify(nextAction(node.facts(), PLAN, node.probe())),
@@ -138,7 +152,7 @@ test('a rollback keeps a file that an operator has repaired', () => {
 });
 
 /** A journal as 0.4.0 wrote it. */
-const RELEASED: Journal = {
+const LEGACY_JOURNAL: Journal = {
   version: 1,
   phase: 'forward',
   target: 'new',
@@ -151,17 +165,17 @@ const RELEASED: Journal = {
 
 test('work that 0.4.0 left on a node is finished, reported or retried', () => {
   const failure = { step: 'stop', output: 'the old API server did not exit' };
-  const stuck: Journal = { ...RELEASED, phase: 'back', parks: 2, failure };
+  const stuck: Journal = { ...LEGACY_JOURNAL, phase: 'back', parks: 2, failure };
   const reported = /^stop: the old API server did not exit\. The old CA was restored/u;
-  for (const [journal, plan, end] of [
-    [RELEASED, PLAN, /^done$/u],
+  for (const [journal, plan, expected] of [
+    [LEGACY_JOURNAL, PLAN, /^done$/u],
     [stuck, PLAN, reported],
     [stuck, { ...PLAN, stoppedAttempt: PLAN.attempt }, reported],
-    [stuck, retryOf(PLAN), /^done$/u],
+    [stuck, toRetryPlan(PLAN), /^done$/u],
     [{ ...stuck, target: 'an earlier source' }, PLAN, /^done$/u],
   ] as const) {
     const node = new ModelNode();
     node.note(journal);
-    assert.match(roll(node, plan), end);
+    assert.match(roll(node, plan), expected);
   }
 });

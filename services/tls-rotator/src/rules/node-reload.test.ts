@@ -13,7 +13,7 @@ const PLAN: NodePlan = {
   file: '/etc/kubernetes/authentication.yaml',
   reload: { timeoutMs: 180_000, otherwiseRestart: false },
 };
-const AROUND: NodeContext = {
+const CONTEXT: NodeContext = {
   ready: true,
   gate: 'it is the only node',
   gateReload: undefined,
@@ -30,8 +30,8 @@ class ReloadingNode {
   steps: string[] = [];
   readonly refuses: string;
 
-  constructor(refuses = '-') {
-    this.refuses = refuses;
+  constructor(rejectedHash = '-') {
+    this.refuses = rejectedHash;
   }
 
   facts(): NodeFacts {
@@ -46,7 +46,7 @@ class ReloadingNode {
   }
 
   next(plan = PLAN): Action {
-    return nextAction(this.facts(), plan, { ...AROUND, loaded: this.loaded });
+    return nextAction(this.facts(), plan, { ...CONTEXT, loaded: this.loaded });
   }
 
   apply(action: Action): void {
@@ -82,9 +82,9 @@ describe('a node whose API server reloads the file', () => {
   });
 
   test('reaches the same state no matter when the rotator is killed', () => {
-    for (const dies of [1, 2, 3]) {
+    for (const crashAfter of [1, 2, 3]) {
       const node = new ReloadingNode();
-      for (let step = 0; step < dies; step += 1) node.apply(node.next());
+      for (let step = 0; step < crashAfter; step += 1) node.apply(node.next());
       assert.equal(isUnfinished(node.facts()), true);
       assert.deepEqual(run(node), { do: 'nothing' });
       assert.equal(node.loaded, 'new');
@@ -116,15 +116,15 @@ describe('a node whose API server reloads the file', () => {
     const stop = node.next();
     assert.match(JSON.stringify(stop), /"do":"fail","step":"reload","reason":".*restartWithoutMetric/u);
     const plan = { ...PLAN, reload: { timeoutMs: 1, otherwiseRestart: true } };
-    const held = nextAction(node.facts(), plan, { ...AROUND, loaded: undefined });
-    assert.deepEqual(held, { do: 'wait', phase: 'Waiting', reason: 'it is the only node' });
-    const begun = nextAction(node.facts(), plan, { ...AROUND, gate: undefined, loaded: undefined });
-    assert.equal(begun.do === 'begin' && begun.journal.apply, 'restart');
-    node.apply(begun);
+    const waitAction = nextAction(node.facts(), plan, { ...CONTEXT, loaded: undefined });
+    assert.deepEqual(waitAction, { do: 'wait', phase: 'Waiting', reason: 'it is the only node' });
+    const beginAction = nextAction(node.facts(), plan, { ...CONTEXT, gate: undefined, loaded: undefined });
+    assert.equal(beginAction.do === 'begin' && beginAction.journal.apply, 'restart');
+    node.apply(beginAction);
     node.apply(node.next(plan));
     // If the metric appears after work has started, the node still gets a restart.
     node.loaded = 'old';
-    assert.equal(nextAction(node.facts(), plan, { ...AROUND, gate: undefined }).do, 'arm');
+    assert.equal(nextAction(node.facts(), plan, { ...CONTEXT, gate: undefined }).do, 'arm');
   });
 
   test('times out without a restart if it stops reporting its hash during the wait', () => {
@@ -132,9 +132,9 @@ describe('a node whose API server reloads the file', () => {
     for (const _ of ['begin', 'write']) node.apply(node.next());
     node.loaded = undefined;
     const plan = { ...PLAN, reload: { timeoutMs: 180_000, otherwiseRestart: true } };
-    const around = { ...AROUND, gate: undefined, loaded: undefined };
-    assert.equal(nextAction(node.facts(), plan, around).do, 'wait');
+    const context = { ...CONTEXT, gate: undefined, loaded: undefined };
+    assert.equal(nextAction(node.facts(), plan, context).do, 'wait');
     node.nowMs += 200_000;
-    assert.equal(nextAction(node.facts(), plan, around).do, 'roll-back');
+    assert.equal(nextAction(node.facts(), plan, context).do, 'roll-back');
   });
 });

@@ -4,7 +4,9 @@ export const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/gu;
 
 /** Formats certificates as PEM in the given order, without duplicates. */
 export function writeBundle(certificates: readonly X509Certificate[]): string {
-  return writeCertificates([...new Map(certificates.map((c) => [c.fingerprint256, c])).values()]);
+  return writeCertificates([
+    ...new Map(certificates.map((certificate) => [certificate.fingerprint256, certificate])).values(),
+  ]);
 }
 
 export function writeCertificates(certificates: readonly X509Certificate[]): string {
@@ -14,9 +16,11 @@ export function writeCertificates(certificates: readonly X509Certificate[]): str
 /** Extracts the PEM blocks and rewraps them at 64 characters, as RFC 7468 specifies. */
 export function writeBlocks(text: string): string {
   const blocks = [...text.matchAll(BLOCK)].map(([block, label]) => {
-    const edge = (word: string) => `-----${word} ${label}-----`;
-    const body = block.slice(edge('BEGIN').length, -edge('END').length).replaceAll(/\s/gu, '');
-    return [edge('BEGIN'), ...(body.match(/.{1,64}/gu) ?? []), edge('END'), ''].join('\n');
+    const formatMarker = (word: string) => `-----${word} ${label}-----`;
+    const body = block
+      .slice(formatMarker('BEGIN').length, -formatMarker('END').length)
+      .replaceAll(/\s/gu, '');
+    return [formatMarker('BEGIN'), ...(body.match(/.{1,64}/gu) ?? []), formatMarker('END'), ''].join('\n');
   });
   return blocks.join('');
 }

@@ -7,7 +7,7 @@ import { findLoss, isFingerprintOf, namesHost, readLeaf } from './replacement.ts
 
 const skip = skipWithoutPrograms('openssl');
 
-const issued = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false, notAfterMs: 0 });
+const buildLeaf = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false, notAfterMs: 0 });
 
 test('a certificate matches its hosts, and a wildcard matches one label', { skip }, async () => {
   await using dir = await tempDir('leaf');
@@ -31,10 +31,13 @@ test("a fingerprint may have colons, capitals, spaces and openssl's label", () =
 });
 
 test('a certificate is flagged for dropping a host or its issuer, but not for covering more hosts', () => {
-  const own = { ...issued('a.example'), isSelfSigned: true };
-  assert.match(findLoss([issued('*.example')], issued('a.example')) ?? '', /does not name \*\.example,/u);
-  assert.match(findLoss([issued('a.example')], own) ?? '', /^the new certificate is self-signed/u);
-  assert.equal(findLoss([issued('a.example')], issued('*.example', 'b.test')), undefined);
-  assert.equal(findLoss([own], own), undefined);
-  assert.equal(findLoss([], own), undefined);
+  const selfSigned = { ...buildLeaf('a.example'), isSelfSigned: true };
+  assert.match(
+    findLoss([buildLeaf('*.example')], buildLeaf('a.example')) ?? '',
+    /does not name \*\.example,/u,
+  );
+  assert.match(findLoss([buildLeaf('a.example')], selfSigned) ?? '', /^the new certificate is self-signed/u);
+  assert.equal(findLoss([buildLeaf('a.example')], buildLeaf('*.example', 'b.test')), undefined);
+  assert.equal(findLoss([selfSigned], selfSigned), undefined);
+  assert.equal(findLoss([], selfSigned), undefined);
 });

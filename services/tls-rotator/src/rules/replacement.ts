@@ -12,7 +12,7 @@ export type Leaf = {
   notAfterMs: number;
 };
 
-const SHOWN_CHARS = 300;
+const MAX_HOST_LIST_CHARS = 300;
 
 /** Parses a DER certificate, or the first certificate in a PEM string. Returns undefined if there is none. */
 export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
@@ -21,7 +21,7 @@ export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
     const names = (leaf.subjectAltName ?? '').split(', ');
     return {
       fingerprint: leaf.fingerprint256.replaceAll(':', '').toLowerCase(),
-      hosts: names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/u.exec(name)?.[1] ?? []).map(normalize),
+      hosts: names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/u.exec(name)?.[1] ?? []).map(normalizeHost),
       isSelfSigned: leaf.subject === leaf.issuer && leaf.verify(leaf.publicKey),
       notAfterMs: Date.parse(leaf.validTo),
     };
@@ -32,11 +32,11 @@ export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
 
 /** Whether user input matches a fingerprint. It also accepts the output of `openssl x509 -fingerprint -sha256`. */
 export function isFingerprintOf(text: string, fingerprint: string): boolean {
-  const plain = text.toLowerCase().replaceAll(/[\s:]/gu, '');
-  return plain.replace(/^sha256fingerprint=/u, '') === fingerprint;
+  const normalized = text.toLowerCase().replaceAll(/[\s:]/gu, '');
+  return normalized.replace(/^sha256fingerprint=/u, '') === fingerprint;
 }
 
-function normalize(host: string): string {
+function normalizeHost(host: string): string {
   return isIP(host) === 6 ? new URL(`tcp://[${host}]`).hostname.slice(1, -1) : host.toLowerCase();
 }
 
@@ -45,7 +45,7 @@ function normalize(host: string): string {
  * the same wildcard.
  */
 export function namesHost({ hosts }: Pick<Leaf, 'hosts'>, host: string): boolean {
-  const name = normalize(host);
+  const name = normalizeHost(host);
   return hosts.includes(name) || (isIP(name) === 0 && hosts.includes(name.replace(/^[^.]+\./u, '*.')));
 }
 
@@ -53,17 +53,18 @@ export function namesHost({ hosts }: Pick<Leaf, 'hosts'>, host: string): boolean
  * Explains why clients that accept the current certificates might reject the next one, or returns undefined if there is
  * no such risk.
  */
-export function findLoss(present: readonly Leaf[], next: Leaf): string | undefined {
-  const dropped = [...new Set(present.flatMap(({ hosts }) => hosts))].filter(
+export function findLoss(currentLeaves: readonly Leaf[], next: Leaf): string | undefined {
+  const droppedHosts = [...new Set(currentLeaves.flatMap(({ hosts }) => hosts))].filter(
     (host) => !namesHost(next, host),
   );
-  const list = dropped.sort().join(', ');
-  const shown = list.length > SHOWN_CHARS ? `${list.slice(0, SHOWN_CHARS)}…` : list;
-  const losses = [
-    dropped.length > 0 && `the new certificate does not name ${shown}, which the current one covers`,
+  const list = droppedHosts.sort().join(', ');
+  const clippedList = list.length > MAX_HOST_LIST_CHARS ? `${list.slice(0, MAX_HOST_LIST_CHARS)}…` : list;
+  const risks = [
+    droppedHosts.length > 0 &&
+      `the new certificate does not name ${clippedList}, which the current one covers`,
     next.isSelfSigned &&
-      present.some(({ isSelfSigned }) => !isSelfSigned) &&
+      currentLeaves.some(({ isSelfSigned }) => !isSelfSigned) &&
       'the new certificate is self-signed, but the current one was issued by a CA',
   ];
-  return losses.filter(Boolean).join('; ') || undefined;
+  return risks.filter(Boolean).join('; ') || undefined;
 }

@@ -19,30 +19,30 @@ describe("a node's CA bundle", { skip }, () => {
   });
   after(() => dir[Symbol.asyncDispose]());
 
-  const facts = (changes: Partial<TrustFacts> = {}): TrustFacts => ({
+  const buildFacts = (overrides: Partial<TrustFacts> = {}): TrustFacts => ({
     source: newer,
     servedSinceMs: undefined,
     dropAfterMs: 1000,
     nowMs: 5000,
-    ...changes,
+    ...overrides,
   });
 
   test('holds both CAs at first, and only the new one after it has been served long enough', () => {
-    assert.equal(bundleFor(facts(), older).text, newer + older);
-    assert.equal(bundleFor(facts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
-    assert.equal(bundleFor(facts({ servedSinceMs: 4000 }), newer + older).text, newer);
-    assert.equal(bundleFor(facts(), '').text, newer);
+    assert.equal(bundleFor(buildFacts(), older).text, newer + older);
+    assert.equal(bundleFor(buildFacts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
+    assert.equal(bundleFor(buildFacts({ servedSinceMs: 4000 }), newer + older).text, newer);
+    assert.equal(bundleFor(buildFacts(), '').text, newer);
   });
 
   test('is left unchanged if it already holds the new CA', () => {
     const text = `# by hand\n${older}${newer}`;
-    assert.equal(bundleFor(facts(), text).text, text);
+    assert.equal(bundleFor(buildFacts(), text).text, text);
   });
 
   test('drops the old CA at a predictable time', () => {
-    assert.equal(dropAt(facts()), undefined);
-    assert.equal(dropAt(facts({ servedSinceMs: 4500 })), 5500);
-    assert.equal(dropAt(facts({ servedSinceMs: 4000 })), undefined);
-    assert.equal(mayDropOld(facts({ servedSinceMs: 4000 })), true);
+    assert.equal(dropAt(buildFacts()), undefined);
+    assert.equal(dropAt(buildFacts({ servedSinceMs: 4500 })), 5500);
+    assert.equal(dropAt(buildFacts({ servedSinceMs: 4000 })), undefined);
+    assert.equal(mayDropOld(buildFacts({ servedSinceMs: 4000 })), true);
   });
 });

@@ -18,7 +18,7 @@ export type NodeView = {
  * @returns undefined if every node is done or unreachable
  */
 export function pickNode(nodes: readonly NodeView[]): NodeView | undefined {
-  return nodes.find((n) => n.unfinished) ?? nodes.find((n) => !n.done && !n.unreachable);
+  return nodes.find((node) => node.unfinished) ?? nodes.find((node) => !node.done && !node.unreachable);
 }
 
 export const ONLY_NODE = 'it is the only node: its restart needs restart.allowDowntime';
@@ -32,11 +32,11 @@ export function gateFor(
   nodes: readonly Pick<NodeView, 'name' | 'ready'>[],
   allowDowntime: boolean,
 ): string | undefined {
-  const others = nodes.filter((n) => n.name !== name);
+  const others = nodes.filter((node) => node.name !== name);
   if (others.length === 0) return allowDowntime ? undefined : ONLY_NODE;
-  const down = others.filter((n) => !n.ready).map((n) => n.name);
-  if (down.length === 0) return undefined;
-  return `waiting for the API server of ${down.join(', ')}`;
+  const downNodes = others.filter((node) => !node.ready).map((node) => node.name);
+  if (downNodes.length === 0) return undefined;
+  return `waiting for the API server of ${downNodes.join(', ')}`;
 }
 
 /** The contents that a node's file should have in this pass, and their hash. */
@@ -61,23 +61,23 @@ export function mayDropOld(facts: TrustFacts): boolean {
  * Builds a node's bundle. The new CA is first added to those that the node already trusts, and the old ones are dropped
  * only long after the Secrets have changed. That way, the API server always trusts the certificate that the ingress
  * serves.
- * @param present the node's current file, or an empty string if it has none
+ * @param currentBundle the node's current file, or an empty string if it has none
  */
-export function bundleFor(facts: TrustFacts, present: string): NodeBundle {
+export function bundleFor(facts: TrustFacts, currentBundle: string): NodeBundle {
   const text = mayDropOld(facts)
-    ? bundleAfterwards(facts.source, present)
-    : bundleDuringChange(facts.source, present);
+    ? buildFinalBundle(facts.source, currentBundle)
+    : buildTransitionBundle(facts.source, currentBundle);
   return { text, hash: hashOf(text) };
 }
 
 /** A file that already trusts the new CA is left unchanged, because any edit would cost a restart. */
-function bundleDuringChange(source: string, present: string): string {
-  return bundleHolds(present, source) ? present : joinBundles(source, present);
+function buildTransitionBundle(source: string, currentBundle: string): string {
+  return bundleHolds(currentBundle, source) ? currentBundle : joinBundles(source, currentBundle);
 }
 
-function bundleAfterwards(source: string, present: string): string {
-  const same = bundleHolds(present, source) && bundleHolds(source, present);
-  return same ? present : joinBundles(source, '');
+function buildFinalBundle(source: string, currentBundle: string): string {
+  const isSame = bundleHolds(currentBundle, source) && bundleHolds(source, currentBundle);
+  return isSame ? currentBundle : joinBundles(source, '');
 }
 
 /** Returns when the old CAs will be dropped, in epoch milliseconds, or undefined if no drop is scheduled. */

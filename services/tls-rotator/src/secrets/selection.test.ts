@@ -48,26 +48,26 @@ test('the older of two claims on a Secret wins', () => {
 
 test('three overwrites in ten minutes make a Secret contested, with a growing backoff that resets after a quiet day', () => {
   const minute = 60_000;
-  let contest = noteFight(noteFight(NO_CONTEST, 0), 4 * minute);
-  assert.ok(!isContested(contest, 4 * minute));
-  assert.ok(!isContested(noteFight(contest, 15 * minute), 15 * minute), 'they lie too far apart');
-  contest = noteFight(contest, 9 * minute);
-  assert.ok(isContested(contest, 18 * minute));
-  assert.ok(!isContested(contest, 19 * minute));
-  for (const at of [20, 21, 22]) contest = noteFight(contest, at * minute);
-  assert.equal(contest.backOffUntilMs, 42 * minute);
-  for (const at of [3000, 3001, 3002]) contest = noteFight(contest, at * minute);
-  assert.equal(contest.backOffUntilMs, 3012 * minute);
+  let contention = noteFight(noteFight(NO_CONTEST, 0), 4 * minute);
+  assert.ok(!isContested(contention, 4 * minute));
+  assert.ok(!isContested(noteFight(contention, 15 * minute), 15 * minute), 'they lie too far apart');
+  contention = noteFight(contention, 9 * minute);
+  assert.ok(isContested(contention, 18 * minute));
+  assert.ok(!isContested(contention, 19 * minute));
+  for (const minutes of [20, 21, 22]) contention = noteFight(contention, minutes * minute);
+  assert.equal(contention.backOffUntilMs, 42 * minute);
+  for (const minutes of [3000, 3001, 3002]) contention = noteFight(contention, minutes * minute);
+  assert.equal(contention.backOffUntilMs, 3012 * minute);
 });
 
 test('picks one node at a time, unfinished ones first, and none while another is down', () => {
-  const node = (name: string, changes: Partial<NodeView> = {}): NodeView => ({
+  const node = (name: string, overrides: Partial<NodeView> = {}): NodeView => ({
     name,
     ready: true,
     unreachable: false,
     unfinished: false,
     done: false,
-    ...changes,
+    ...overrides,
   });
   assert.equal(pickNode([node('a'), node('b', { unfinished: true })])?.name, 'b');
   assert.equal(pickNode([node('a', { done: true }), node('b')])?.name, 'b');

@@ -10,28 +10,28 @@ import { type TargetView, viewOf } from './write-target.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
-const WATCHER: SyncWatcher = {
+const TELEMETRY: SyncWatcher = {
   targetMissing() {},
   targetWritten() {},
   targetFailed() {},
   targetContested() {},
 };
 
-function clusterOf(types: Readonly<Record<string, string>>) {
+function createFakeCluster(types: Readonly<Record<string, string>>) {
   const views = new Map<string, TargetView>();
-  const secretOf = (namespace: string, type: string, data: Secret['data'] = {}): Secret => ({
+  const buildSecret = (namespace: string, type: string, data: Secret['data'] = {}): Secret => ({
     metadata: { name: 'tls', namespace, uid: namespace, resourceVersion: '1' },
     type,
     data,
   });
   for (const [namespace, type] of Object.entries(types))
-    views.set(namespace, viewOf(secretOf(namespace, type)));
+    views.set(namespace, viewOf(buildSecret(namespace, type)));
   let refusal: ColonnadeError | undefined;
   const client = {
     request: async (_method: string, path: string, { body }: { body: Secret }) => {
       if (refusal !== undefined) throw refusal;
       const namespace = path.split('/')[4] as string;
-      return secretOf(namespace, views.get(namespace)?.type ?? body.type ?? '', body.data);
+      return buildSecret(namespace, views.get(namespace)?.type ?? body.type ?? '', body.data);
     },
   } as unknown as KubeClient;
   const job: SyncJob = {
@@ -46,18 +46,18 @@ function clusterOf(types: Readonly<Record<string, string>>) {
       note: (secret) => void views.set(secret.metadata.namespace as string, viewOf(secret)),
     },
   };
-  const refuse = (next: ColonnadeError | undefined) => {
+  const setRefusal = (next: ColonnadeError | undefined) => {
     refusal = next;
   };
   /** Simulates another writer changing a Secret. */
-  const change = (namespace: string) =>
-    views.set(namespace, viewOf(secretOf(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
-  return { client, job, views, refuse, change };
+  const overwriteSecret = (namespace: string) =>
+    views.set(namespace, viewOf(buildSecret(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
+  return { client, job, views, refuse: setRefusal, change: overwriteSecret };
 }
 
 test('writes to a target of a different type, and reports it', async () => {
-  const { client, job } = clusterOf({ a: 'kubernetes.io/tls', b: 'Opaque' });
-  const sync = createSecretSync(client, WATCHER, 1);
+  const { client, job } = createFakeCluster({ a: 'kubernetes.io/tls', b: 'Opaque' });
+  const sync = createSecretSync(client, TELEMETRY, 1);
   for (const expected of [{ updated: 2 }, { unchanged: 2 }]) {
     const { counts, otherType } = await sync.run(job);
     assert.deepEqual(Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0)), expected);
@@ -67,16 +67,16 @@ test('writes to a target of a different type, and reports it', async () => {
 
 test('retries a failed target with a growing delay, and shows the retry time in its status', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 });
-  const { client, job, refuse, views } = clusterOf({ a: 'kubernetes.io/tls' });
+  const { client, job, refuse, views } = createFakeCluster({ a: 'kubernetes.io/tls' });
   views.clear();
   refuse(new ColonnadeError('forbidden', 'exceeded quota'));
-  const sync = createSecretSync(client, WATCHER, 1);
+  const sync = createSecretSync(client, TELEMETRY, 1);
   const waits: number[] = [];
   for (let tries = 0; tries < 8; tries += 1) {
     const { counts, retryAtMs = 0, failures } = await sync.run(job);
     assert.equal(counts.failed, 1);
-    const at = new Date(retryAtMs).toISOString();
-    assert.deepEqual(failures, [{ namespace: 'a', reason: `exceeded quota; the next try is at ${at}` }]);
+    const retryAt = new Date(retryAtMs).toISOString();
+    assert.deepEqual(failures, [{ namespace: 'a', reason: `exceeded quota; the next try is at ${retryAt}` }]);
     assert.deepEqual((await sync.run(job)).failures, failures, 'a pass before that time changes nothing');
     waits.push(retryAtMs - Date.now());
     t.mock.timers.setTime(retryAtMs);
@@ -87,24 +87,24 @@ test('retries a failed target with a growing delay, and shows the retry time in 
 });
 
 test('recreates a contested Secret that is deleted, and treats repeated deletions as a new contest', async () => {
-  const { client, job, views, change } = clusterOf({ a: 'kubernetes.io/tls' });
-  const sync = createSecretSync(client, WATCHER, 1);
-  const outcomeAfter = async (act: () => unknown) => {
+  const { client, job, views, change } = createFakeCluster({ a: 'kubernetes.io/tls' });
+  const sync = createSecretSync(client, TELEMETRY, 1);
+  const syncAfter = async (act: () => unknown) => {
     act();
     const { counts } = await sync.run(job);
     return Object.entries(counts).find(([, count]) => count > 0)?.[0];
   };
   const changes = [];
-  for (let i = 0; i < 5; i += 1) changes.push(await outcomeAfter(() => change('a')));
+  for (let i = 0; i < 5; i += 1) changes.push(await syncAfter(() => change('a')));
   assert.deepEqual(changes, ['updated', 'updated', 'updated', 'updated', 'contested']);
   const deletions = [];
-  for (let i = 0; i < 4; i += 1) deletions.push(await outcomeAfter(() => views.delete('a')));
+  for (let i = 0; i < 4; i += 1) deletions.push(await syncAfter(() => views.delete('a')));
   assert.deepEqual(deletions, ['created', 'created', 'created', 'contested']);
 });
 
 test('treats one deletion and two changes as a contest', async () => {
-  const { client, job, views, change } = clusterOf({ a: 'kubernetes.io/tls' });
-  const sync = createSecretSync(client, WATCHER, 1);
+  const { client, job, views, change } = createFakeCluster({ a: 'kubernetes.io/tls' });
+  const sync = createSecretSync(client, TELEMETRY, 1);
   await sync.run(job);
   for (const act of [() => views.delete('a'), () => change('a'), () => change('a')]) {
     act();
@@ -115,8 +115,8 @@ test('treats one deletion and two changes as a contest', async () => {
 });
 
 test('protects the existing certificate of a new target, but not that of a known target', async () => {
-  const { client, job, views } = clusterOf({ known: 'kubernetes.io/tls', late: 'kubernetes.io/tls' });
-  const sync = createSecretSync(client, WATCHER, 1);
+  const { client, job, views } = createFakeCluster({ known: 'kubernetes.io/tls', late: 'kubernetes.io/tls' });
+  const sync = createSecretSync(client, TELEMETRY, 1);
   await sync.run({ ...job, selection: { ...job.selection, targets: ['known'] } });
   const leaf = { fingerprint: 'f', hosts: ['wiki.test'], isSelfSigned: false, notAfterMs: 0 };
   for (const [namespace, view] of views) views.set(namespace, { ...view, hash: 'other', leaf });
@@ -143,23 +143,24 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
     both: first.cert + second.cert,
     clients: clients.cert,
   };
-  const secretOf = (namespace: string, data: Secret['data']): Secret => ({
+  const buildSecret = (namespace: string, data: Secret['data']): Secret => ({
     metadata: { name: 'tls', namespace, uid: namespace, resourceVersion: '1' },
     type: 'kubernetes.io/tls',
     data: { ...data, 'ca.crt': base64(cas[namespace] ?? '') },
   });
-  const { job, views } = clusterOf({ own: '', both: '', clients: '', none: '' });
-  const old = { 'tls.crt': base64(first.issue('old').cert) };
-  for (const namespace of job.selection.targets) views.set(namespace, viewOf(secretOf(namespace, old)));
+  const { job, views } = createFakeCluster({ own: '', both: '', clients: '', none: '' });
+  const oldData = { 'tls.crt': base64(first.issue('old').cert) };
+  for (const namespace of job.selection.targets)
+    views.set(namespace, viewOf(buildSecret(namespace, oldData)));
   const client = {
     request: async (_method: string, path: string, { body }: { body: Secret }) =>
-      secretOf(path.split('/')[4] as string, body.data),
+      buildSecret(path.split('/')[4] as string, body.data),
   } as unknown as KubeClient;
-  const sync = createSecretSync(client, WATCHER, 1);
+  const sync = createSecretSync(client, TELEMETRY, 1);
   const data = { ...job.data, 'tls.crt': base64(second.issue('new').cert) };
   for (const _pass of ['writes', 'finds nothing to write'])
     assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, ['own']);
   cas.own = second.cert;
-  views.set('own', viewOf(secretOf('own', data)));
+  views.set('own', viewOf(buildSecret('own', data)));
   assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, []);
 });

@@ -48,26 +48,26 @@ export type SyncJob = {
   /** Returns the older IngressTLS that manages this target, if any. Such a target is left alone. */
   rivalIn: (namespace: string) => string | undefined;
   /** Returns the reason, if any, that the source must not replace this certificate in a new target. */
-  whyKeep?: ((present: Leaf) => string | undefined) | undefined;
+  whyKeep?: ((currentLeaf: Leaf) => string | undefined) | undefined;
   /** The `retry` annotation. Changing it clears the backoff of failed and contested targets. */
   retry?: string | undefined;
   targets: { get(namespace: string): TargetView | undefined; note(secret: Secret): void };
 };
 
-const SHOWN_FAILURES = 20;
+const MAX_REPORTED_FAILURES = 20;
 
 /** The state kept for one target between passes of an IngressTLS. */
-type Memory = {
+type TargetState = {
   /** Conflicts over changes to the Secret are tracked separately from conflicts over its deletion. */
   contests: { changed: Contest; deleted: Contest };
   written: string | undefined;
-  failure: Attempt | undefined;
+  failure: FailedWrite | undefined;
   /** A `ca.crt` that never fit the certificate has another purpose, such as checking clients. */
   hasCaFit?: boolean;
 };
 
 /** A failed write. It is not retried before `retryAtMs` unless the source or the Secret changes. */
-type Attempt = {
+type FailedWrite = {
   reason: string;
   tries: number;
   retryAtMs: number;
@@ -75,7 +75,7 @@ type Attempt = {
   version: string | undefined;
 };
 
-const RETRY = { firstMs: 5000, maxMs: 10 * 60_000, jitter: JITTER };
+const RETRY_BACKOFF = { firstMs: 5000, maxMs: 10 * 60_000, jitter: JITTER };
 
 type Tally = ReturnType<typeof createTally>;
 
@@ -95,17 +95,17 @@ function createTally(job: SyncJob) {
     counts[kind === 'unconfirmed' ? 'failed' : kind] += 1;
     failures[kind].push({ namespace, reason });
   };
-  const shown = () =>
+  const listFailures = () =>
     Object.values(failures)
-      .flatMap((ofKind) => ofKind.toSorted((a, b) => (a.namespace < b.namespace ? -1 : 1)))
-      .slice(0, SHOWN_FAILURES);
+      .flatMap((group) => group.toSorted((a, b) => (a.namespace < b.namespace ? -1 : 1)))
+      .slice(0, MAX_REPORTED_FAILURES);
   return {
     add(namespace: string, result: Exclude<WriteResult, { outcome: 'failed' }>) {
       counts[result.outcome] += 1;
       if (result.outcome === 'updated' || result.outcome === 'created')
         written.push({ namespace, outcome: result.outcome });
     },
-    failed(namespace: string, { reason, retryAtMs: atMs }: Pick<Attempt, 'reason' | 'retryAtMs'>) {
+    failed(namespace: string, { reason, retryAtMs: atMs }: Pick<FailedWrite, 'reason' | 'retryAtMs'>) {
       retryAtMs = Math.min(retryAtMs ?? atMs, atMs);
       fail('failed', namespace, `${reason}; the next try is at ${new Date(atMs).toISOString()}`);
     },
@@ -114,33 +114,33 @@ function createTally(job: SyncJob) {
     },
     contested(namespace: string, untilMs: number) {
       retryAtMs = Math.min(retryAtMs ?? untilMs, untilMs);
-      const who = job.targets.get(namespace)?.writers.join(', ') || 'another writer';
+      const writerNames = job.targets.get(namespace)?.writers.join(', ') || 'another writer';
       fail(
         'contested',
         namespace,
-        `contested: ${who} keeps changing it; the next try is at ${new Date(untilMs).toISOString()}`,
+        `contested: ${writerNames} keeps changing it; the next try is at ${new Date(untilMs).toISOString()}`,
       );
     },
     unconfirmed: (namespace: string, reason: string) => fail('unconfirmed', namespace, reason),
-    conflict(namespace: string, rival: string) {
-      fail('conflict', namespace, `the older IngressTLS ${rival} manages this Secret`);
+    conflict(namespace: string, otherOwner: string) {
+      fail('conflict', namespace, `the older IngressTLS ${otherOwner} manages this Secret`);
     },
     result: (): Omit<SyncResult, 'outdatedCa'> => ({
       counts,
-      failures: shown(),
+      failures: listFailures(),
       needsConfirmation: failures.unconfirmed.length > 0,
       retryAtMs,
       written,
-      otherType: otherTypeOf(job),
+      otherType: listNonTlsTargets(job),
     }),
   };
 }
 
-function otherTypeOf({ selection, targets, rivalIn }: SyncJob): SyncResult['otherType'] {
-  const typeIn = (namespace: string) => targets.get(namespace)?.type ?? TLS_TYPE;
+function listNonTlsTargets({ selection, targets, rivalIn }: SyncJob): SyncResult['otherType'] {
+  const getType = (namespace: string) => targets.get(namespace)?.type ?? TLS_TYPE;
   return selection.targets
-    .filter((namespace) => typeIn(namespace) !== TLS_TYPE && rivalIn(namespace) === undefined)
-    .map((namespace) => ({ namespace, type: typeIn(namespace) }));
+    .filter((namespace) => getType(namespace) !== TLS_TYPE && rivalIn(namespace) === undefined)
+    .map((namespace) => ({ namespace, type: getType(namespace) }));
 }
 
 type SyncPlan = {
@@ -154,54 +154,62 @@ type SyncPlan = {
  * Returns the reason, if any, to keep a new target's certificate. Once a target has held our certificate, anything that
  * another program puts there is overwritten.
  */
-function whyKeep(job: SyncJob, mine: Memory | undefined, seen: TargetView | undefined): string | undefined {
-  return mine?.written === undefined && seen?.leaf !== undefined ? job.whyKeep?.(seen.leaf) : undefined;
+function findKeepReason(
+  job: SyncJob,
+  state: TargetState | undefined,
+  existing: TargetView | undefined,
+): string | undefined {
+  return state?.written === undefined && existing?.leaf !== undefined
+    ? job.whyKeep?.(existing.leaf)
+    : undefined;
 }
 
 /** Whether a target needs no write, or must not be written right now. If so, it is added to the tally. */
-function isSettled(
+function tallyIfSkipped(
   job: SyncJob,
-  one: { namespace: string; wanted: string; mine: Memory | undefined; tally: Tally },
+  target: { namespace: string; wanted: string; mine: TargetState | undefined; tally: Tally },
 ): boolean {
-  const { namespace, wanted, mine, tally } = one;
-  const seen = job.targets.get(namespace);
-  const contest = mine?.contests[seen === undefined ? 'deleted' : 'changed'];
-  const failure = mine?.failure;
-  const kept = seen?.hash === wanted ? undefined : whyKeep(job, mine, seen);
-  if (kept !== undefined) tally.unconfirmed(namespace, kept);
-  else if (seen?.hash === wanted) tally.count('unchanged');
+  const { namespace, wanted: desiredHash, mine: state, tally } = target;
+  const existing = job.targets.get(namespace);
+  const contention = state?.contests[existing === undefined ? 'deleted' : 'changed'];
+  const failure = state?.failure;
+  const keepReason = existing?.hash === desiredHash ? undefined : findKeepReason(job, state, existing);
+  if (keepReason !== undefined) tally.unconfirmed(namespace, keepReason);
+  else if (existing?.hash === desiredHash) tally.count('unchanged');
   // A new source is written even if the target is contested.
-  else if (contest !== undefined && mine?.written === wanted && isContested(contest, Date.now()))
-    tally.contested(namespace, contest.backOffUntilMs);
-  else if (failure !== undefined && isTooEarly(failure, wanted, seen)) tally.failed(namespace, failure);
+  else if (contention !== undefined && state?.written === desiredHash && isContested(contention, Date.now()))
+    tally.contested(namespace, contention.backOffUntilMs);
+  else if (failure !== undefined && isBackingOff(failure, desiredHash, existing))
+    tally.failed(namespace, failure);
   else return false;
   return true;
 }
 
-function isTooEarly(failure: Attempt, wanted: string, seen: TargetView | undefined): boolean {
-  const isSame = failure.wanted === wanted && failure.version === seen?.resourceVersion;
+function isBackingOff(failure: FailedWrite, desiredHash: string, existing: TargetView | undefined): boolean {
+  const isSame = failure.wanted === desiredHash && failure.version === existing?.resourceVersion;
   // A longer wait than any back-off means that the date was set back.
-  return isSame && Date.now() < failure.retryAtMs && failure.retryAtMs - Date.now() <= RETRY.maxMs;
+  return isSame && Date.now() < failure.retryAtMs && failure.retryAtMs - Date.now() <= RETRY_BACKOFF.maxMs;
 }
 
-/** @param memory the state from this process's earlier passes, which is not shared with other replicas */
-function planSync(job: SyncJob, memory: ReadonlyMap<string, Memory> | undefined): SyncPlan {
-  const wanted = dataHash(job.data);
+/** @param states the state from this process's earlier passes, which is not shared with other replicas */
+function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undefined): SyncPlan {
+  const desiredHash = dataHash(job.data);
   const tally = createTally(job);
   const changes: { namespace: string; does: 'update' | 'create' }[] = [];
-  const change = (namespace: string, does: 'update' | 'create') => {
+  const addChange = (namespace: string, does: 'update' | 'create') => {
     changes.push({ namespace, does });
     tally.count(does === 'update' ? 'updated' : 'created');
   };
   for (const namespace of job.selection.targets) {
-    const seen = job.targets.get(namespace);
-    const rival = job.rivalIn(namespace);
-    if (rival !== undefined) tally.conflict(namespace, rival);
-    else if (isSettled(job, { namespace, wanted, mine: memory?.get(namespace), tally })) continue;
-    else if (seen?.immutable)
+    const existing = job.targets.get(namespace);
+    const otherOwner = job.rivalIn(namespace);
+    if (otherOwner !== undefined) tally.conflict(namespace, otherOwner);
+    else if (tallyIfSkipped(job, { namespace, wanted: desiredHash, mine: states?.get(namespace), tally }))
+      continue;
+    else if (existing?.immutable)
       tally.failed(namespace, { reason: immutableReason(namespace, job.secretName), retryAtMs: Date.now() });
-    else if (seen !== undefined) change(namespace, 'update');
-    else if (job.createIfMissing) change(namespace, 'create');
+    else if (existing !== undefined) addChange(namespace, 'update');
+    else if (job.createIfMissing) addChange(namespace, 'create');
     else tally.count('missing');
   }
   const { counts, failures } = tally.result();
@@ -224,106 +232,121 @@ export type SecretSync = {
 };
 
 /** Copies the source's fields to every target of an IngressTLS, a few at a time. */
-export function createSecretSync(client: KubeClient, watcher: SyncWatcher, writers: number): SecretSync {
-  const memories = new Map<string, { retry: SyncJob['retry']; memory: Map<string, Memory> }>();
-  const recall = ({ owner, retry }: SyncJob) => {
-    const kept = memories.get(owner);
-    return kept?.retry === retry ? kept?.memory : undefined;
+export function createSecretSync(client: KubeClient, telemetry: SyncWatcher, writers: number): SecretSync {
+  const statesByOwner = new Map<string, { retry: SyncJob['retry']; memory: Map<string, TargetState> }>();
+  const findStates = ({ owner, retry }: SyncJob) => {
+    const entry = statesByOwner.get(owner);
+    return entry?.retry === retry ? entry?.memory : undefined;
   };
   return {
-    forget: (owner) => void memories.delete(owner),
-    plan: (job) => planSync(job, recall(job)),
+    forget: (owner) => void statesByOwner.delete(owner),
+    plan: (job) => planSync(job, findStates(job)),
     async run(job) {
-      const memory = recall(job) ?? new Map<string, Memory>();
-      memories.set(job.owner, { retry: job.retry, memory });
+      const states = findStates(job) ?? new Map<string, TargetState>();
+      statesByOwner.set(job.owner, { retry: job.retry, memory: states });
       const tally = createTally(job);
-      const wanted = dataHash(job.data);
+      const desiredHash = dataHash(job.data);
       const queue = job.selection.targets.values();
-      const work = async () => {
+      const runWorker = async () => {
         for (const namespace of queue) {
-          const one = findDue(job, { namespace, wanted, memory, tally });
-          if (one !== undefined) await writeOne(client, job, watcher, one);
+          const target = findDueTarget(job, { namespace, wanted: desiredHash, memory: states, tally });
+          if (target !== undefined) await syncTarget(client, job, telemetry, target);
         }
       };
-      const ends = await Promise.allSettled(Array.from({ length: writers }, work));
-      for (const end of ends) if (end.status === 'rejected') throw end.reason;
+      const results = await Promise.allSettled(Array.from({ length: writers }, runWorker));
+      for (const workerResult of results) if (workerResult.status === 'rejected') throw workerResult.reason;
       const result = tally.result();
       // The map has an entry for every target without a conflict, so any extra entries are stale.
-      if (memory.size > job.selection.targets.length - result.counts.conflict) {
+      if (states.size > job.selection.targets.length - result.counts.conflict) {
         const targets = new Set(job.selection.targets);
-        for (const namespace of memory.keys()) if (!targets.has(namespace)) memory.delete(namespace);
+        for (const namespace of states.keys()) if (!targets.has(namespace)) states.delete(namespace);
       }
       const isOutdated = (namespace: string) =>
-        memory.get(namespace)?.hasCaFit && job.targets.get(namespace)?.caFits === false;
+        states.get(namespace)?.hasCaFit && job.targets.get(namespace)?.caFits === false;
       return { ...result, outdatedCa: job.selection.targets.filter(isOutdated) };
     },
   };
 }
 
-type DueTarget = { namespace: string; wanted: string; mine: Memory; tally: Tally };
+type DueTarget = { namespace: string; wanted: string; mine: TargetState; tally: Tally };
 
 /** Returns the target if it needs a write now. Otherwise, adds it to the tally. */
-function findDue(
+function findDueTarget(
   job: SyncJob,
-  { namespace, wanted, memory, tally }: Omit<DueTarget, 'mine'> & { memory: Map<string, Memory> },
+  {
+    namespace,
+    wanted: desiredHash,
+    memory: states,
+    tally,
+  }: Omit<DueTarget, 'mine'> & { memory: Map<string, TargetState> },
 ): DueTarget | undefined {
-  const rival = job.rivalIn(namespace);
-  if (rival !== undefined) return void tally.conflict(namespace, rival);
-  let mine = memory.get(namespace);
-  if (mine === undefined) {
-    mine = { contests: { changed: NO_CONTEST, deleted: NO_CONTEST }, written: undefined, failure: undefined };
-    memory.set(namespace, mine);
+  const otherOwner = job.rivalIn(namespace);
+  if (otherOwner !== undefined) return void tally.conflict(namespace, otherOwner);
+  let state = states.get(namespace);
+  if (state === undefined) {
+    state = {
+      contests: { changed: NO_CONTEST, deleted: NO_CONTEST },
+      written: undefined,
+      failure: undefined,
+    };
+    states.set(namespace, state);
   }
-  const seen = job.targets.get(namespace);
-  if (seen?.hash === wanted) mine.written = wanted;
-  if (seen?.caFits) mine.hasCaFit = true;
-  const one = { namespace, wanted, mine, tally };
-  return isSettled(job, one) ? undefined : one;
+  const existing = job.targets.get(namespace);
+  if (existing?.hash === desiredHash) state.written = desiredHash;
+  if (existing?.caFits) state.hasCaFit = true;
+  const target = { namespace, wanted: desiredHash, mine: state, tally };
+  return tallyIfSkipped(job, target) ? undefined : target;
 }
 
-async function writeOne(
+async function syncTarget(
   client: KubeClient,
   job: SyncJob,
-  watcher: SyncWatcher,
-  one: DueTarget,
+  telemetry: SyncWatcher,
+  target: DueTarget,
 ): Promise<void> {
-  const { namespace, wanted, mine, tally } = one;
+  const { namespace, wanted: desiredHash, mine: state, tally } = target;
   const { secretName, createIfMissing, data, owner } = job;
-  const seen = job.targets.get(namespace);
+  const existing = job.targets.get(namespace);
   const result = await writeTarget(client, {
     namespace,
     secretName,
     data,
-    seen,
+    seen: existing,
     createIfMissing,
     owner,
-    whyKeep: (found) => whyKeep(job, mine, found),
+    whyKeep: (view) => findKeepReason(job, state, view),
   });
   if (result.outcome === 'failed') {
-    const tries = (mine.failure?.wanted === wanted ? mine.failure.tries : 0) + 1;
-    const retryAtMs = Date.now() + backoffMs(tries, RETRY);
-    mine.failure = { reason: result.reason, tries, retryAtMs, wanted, version: seen?.resourceVersion };
-    tally.failed(namespace, mine.failure);
-    return watcher.targetFailed({ namespace, secretName, reason: result.reason });
+    const tries = (state.failure?.wanted === desiredHash ? state.failure.tries : 0) + 1;
+    const retryAtMs = Date.now() + backoffMs(tries, RETRY_BACKOFF);
+    state.failure = {
+      reason: result.reason,
+      tries,
+      retryAtMs,
+      wanted: desiredHash,
+      version: existing?.resourceVersion,
+    };
+    tally.failed(namespace, state.failure);
+    return telemetry.targetFailed({ namespace, secretName, reason: result.reason });
   }
-  mine.failure = undefined;
+  state.failure = undefined;
   tally.add(namespace, result);
-  if (result.outcome === 'missing') watcher.targetMissing({ namespace, secretName });
+  if (result.outcome === 'missing') telemetry.targetMissing({ namespace, secretName });
   if (result.outcome !== 'updated' && result.outcome !== 'created') return;
   job.targets.note(result.secret);
-  watcher.targetWritten({ namespace, secretName, outcome: result.outcome });
+  telemetry.targetWritten({ namespace, secretName, outcome: result.outcome });
   // The Secret had our content and the source is unchanged, so another program changed it.
-  if (mine.written === wanted) {
+  if (state.written === desiredHash) {
     // A deletion also counts as a change. But even while we are backing off from changes, we still recreate a deleted
     // Secret.
-    for (const kind of seen === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
-      if (isContested(mine.contests[kind], Date.now())) continue;
-      const contest = noteFight(mine.contests[kind], Date.now());
-      mine.contests[kind] = contest;
-      const { backOffUntilMs } = contest;
-      if (isContested(contest, Date.now()))
-        watcher.targetContested({ namespace, secretName, untilMs: backOffUntilMs });
+    for (const kind of existing === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
+      if (isContested(state.contests[kind], Date.now())) continue;
+      const contention = noteFight(state.contests[kind], Date.now());
+      state.contests[kind] = contention;
+      const { backOffUntilMs } = contention;
+      if (isContested(contention, Date.now()))
+        telemetry.targetContested({ namespace, secretName, untilMs: backOffUntilMs });
     }
   }
-  mine.written = wanted;
+  state.written = desiredHash;
 }

@@ -36,21 +36,21 @@ export const TLS_TYPE = 'kubernetes.io/tls';
 export type TargetData = { 'tls.crt': string; 'tls.key': string };
 
 /** Caches the last parsed certificate, because thousands of targets hold the same one. */
-let last: { crt: string; leaf: Leaf | undefined } = { crt: '', leaf: undefined };
+let cachedLeaf: { crt: string; leaf: Leaf | undefined } = { crt: '', leaf: undefined };
 
-function leafOf(crt: string): Leaf | undefined {
-  if (last.crt !== crt) last = { crt, leaf: readLeaf(Buffer.from(crt, 'base64')) };
-  return last.leaf;
+function parseLeafCached(crt: string): Leaf | undefined {
+  if (cachedLeaf.crt !== crt) cachedLeaf = { crt, leaf: readLeaf(Buffer.from(crt, 'base64')) };
+  return cachedLeaf.leaf;
 }
 
-let lastFit = { crt: '', ca: '', fits: false };
+let cachedMatch = { crt: '', ca: '', fits: false };
 
-function caFits(crt: string, ca: string): boolean | undefined {
+function isCaMatching(crt: string, ca: string): boolean | undefined {
   if (ca === '') return undefined;
-  const textOf = (base64: string) => Buffer.from(base64, 'base64').toString();
-  if (lastFit.crt !== crt || lastFit.ca !== ca)
-    lastFit = { crt, ca, fits: isTrustedBy(textOf(crt), textOf(ca)) };
-  return lastFit.fits;
+  const decodeBase64 = (base64: string) => Buffer.from(base64, 'base64').toString();
+  if (cachedMatch.crt !== crt || cachedMatch.ca !== ca)
+    cachedMatch = { crt, ca, fits: isTrustedBy(decodeBase64(crt), decodeBase64(ca)) };
+  return cachedMatch.fits;
 }
 
 export function viewOf(secret: Secret): TargetView {
@@ -59,8 +59,8 @@ export function viewOf(secret: Secret): TargetView {
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
     hash: dataHash({ 'tls.crt': data?.['tls.crt'] ?? '', 'tls.key': data?.['tls.key'] ?? '' }),
-    leaf: leafOf(data?.['tls.crt'] ?? ''),
-    caFits: caFits(data?.['tls.crt'] ?? '', data?.['ca.crt'] ?? ''),
+    leaf: parseLeafCached(data?.['tls.crt'] ?? ''),
+    caFits: isCaMatching(data?.['tls.crt'] ?? '', data?.['ca.crt'] ?? ''),
     immutable: immutable === true,
     type: type ?? 'Opaque',
     createdFor: metadata.annotations?.[CREATED_FOR],
@@ -90,7 +90,7 @@ type WriteJob = {
   /** The UID of the IngressTLS. */
   owner: string;
   /** Returns the reason, if any, that the existing Secret must not be overwritten. */
-  whyKeep?(seen: TargetView | undefined): string | undefined;
+  whyKeep?(existing: TargetView | undefined): string | undefined;
 };
 
 export type WriteResult =
@@ -99,7 +99,7 @@ export type WriteResult =
   | { outcome: 'failed'; reason: string };
 
 /** A write that hits a version conflict is retried against the latest version. */
-const TRIES = 4;
+const MAX_ATTEMPTS = 4;
 
 /**
  * Copies the source's fields to one Secret. In an existing Secret, only `tls.crt` and `tls.key` are written, and only
@@ -107,32 +107,35 @@ const TRIES = 4;
  * @throws ColonnadeError `unavailable`, `rate_limited` or `unauthorized` for problems with the API server
  */
 export async function writeTarget(client: KubeClient, job: WriteJob): Promise<WriteResult> {
-  const wanted = dataHash(job.data);
-  let { seen } = job;
+  const desiredHash = dataHash(job.data);
+  let { seen: existing } = job;
   for (let tries = 1; ; tries += 1) {
-    if (seen?.hash === wanted) return { outcome: 'unchanged' };
-    if (seen?.immutable) return { outcome: 'failed', reason: immutableReason(job.namespace, job.secretName) };
-    const kept = job.whyKeep?.(seen);
-    if (kept !== undefined) return { outcome: 'failed', reason: kept };
-    if (seen === undefined && !job.createIfMissing) return { outcome: 'missing' };
+    if (existing?.hash === desiredHash) return { outcome: 'unchanged' };
+    if (existing?.immutable)
+      return { outcome: 'failed', reason: immutableReason(job.namespace, job.secretName) };
+    const keepReason = job.whyKeep?.(existing);
+    if (keepReason !== undefined) return { outcome: 'failed', reason: keepReason };
+    if (existing === undefined && !job.createIfMissing) return { outcome: 'missing' };
     try {
-      return seen === undefined ? await create(client, job) : await patch(client, job, seen);
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
+      return existing === undefined
+        ? await createSecret(client, job)
+        : await patchSecret(client, job, existing);
+    } catch (cause) {
+      const error = toColonnadeError(cause);
       // A failing admission webhook may cover only this namespace, so it must not hold up the others.
       if (error.message.includes('failed calling webhook'))
         return { outcome: 'failed', reason: error.message };
       if (error.retryable || error.code === 'unauthorized' || error.code === 'internal') throw error;
-      if ((error.code !== 'conflict' && error.code !== 'not_found') || tries === TRIES)
+      if ((error.code !== 'conflict' && error.code !== 'not_found') || tries === MAX_ATTEMPTS)
         return { outcome: 'failed', reason: error.message };
-      if (error.code === 'not_found' && seen === undefined)
+      if (error.code === 'not_found' && existing === undefined)
         return { outcome: 'failed', reason: 'the namespace no longer exists' };
     }
-    seen = await look(client, job);
+    existing = await fetchTargetView(client, job);
   }
 }
 
-async function create(
+async function createSecret(
   client: KubeClient,
   { namespace, secretName, data, owner }: WriteJob,
 ): Promise<WriteResult> {
@@ -147,14 +150,14 @@ async function create(
   return { outcome: 'created', secret };
 }
 
-async function patch(client: KubeClient, job: WriteJob, seen: TargetView): Promise<WriteResult> {
-  const body = { metadata: { resourceVersion: seen.resourceVersion }, data: job.data };
+async function patchSecret(client: KubeClient, job: WriteJob, existing: TargetView): Promise<WriteResult> {
+  const body = { metadata: { resourceVersion: existing.resourceVersion }, data: job.data };
   const path = secretPath(job.namespace, job.secretName);
   const secret = await client.request<Secret>('PATCH', path, { body, type: MERGE_PATCH });
   return { outcome: 'updated', secret };
 }
 
-async function look(
+async function fetchTargetView(
   client: KubeClient,
   { namespace, secretName }: WriteJob,
 ): Promise<TargetView | undefined> {
@@ -173,12 +176,12 @@ export async function deleteOurs(
   {
     namespace,
     secretName,
-    seen,
+    seen: existing,
     owner,
   }: { namespace: string; secretName: string; seen: TargetView; owner: string },
 ): Promise<boolean> {
-  if (seen.createdFor !== owner) return false;
-  const preconditions = { uid: seen.uid, resourceVersion: seen.resourceVersion };
-  const gone = client.request('DELETE', secretPath(namespace, secretName), { body: { preconditions } });
-  return await gone.then(() => true).catch((thrown) => undefinedIfNotFound(thrown) ?? false);
+  if (existing.createdFor !== owner) return false;
+  const preconditions = { uid: existing.uid, resourceVersion: existing.resourceVersion };
+  const deletion = client.request('DELETE', secretPath(namespace, secretName), { body: { preconditions } });
+  return await deletion.then(() => true).catch((error) => undefinedIfNotFound(error) ?? false);
 }

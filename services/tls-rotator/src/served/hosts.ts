@@ -18,10 +18,10 @@ type Ingress = KubeObject & {
   status?: { loadBalancer?: { ingress?: readonly { ip?: string; hostname?: string }[] } };
 };
 
-const HANDSHAKE_MS = 5000;
-const AT_ONCE = 16;
-const MAX_CHECKED = 5000;
-const MAX_SHOWN = 100;
+const HANDSHAKE_TIMEOUT_MS = 5000;
+const CONCURRENCY = 16;
+const MAX_CHECKED_HOSTS = 5000;
+const MAX_REPORTED_HOSTS = 100;
 
 /**
  * Connects to each ingress host and compares its certificate with the source. Failures are returned rather than thrown.
@@ -31,44 +31,45 @@ export async function checkHosts(client: KubeClient, check: HostCheck, stop: Abo
     spec: { verify },
     expected,
   } = check;
-  const wanted: ServedHost[] = verify.hosts.map((host) => ({
+  const allHosts: ServedHost[] = verify.hosts.map((host) => ({
     namespace: '',
     host,
     address: verify.address ?? host,
   }));
   let error: string | undefined;
   try {
-    for await (const host of listHosts(client, check, stop)) wanted.push(host);
-  } catch (thrown) {
-    const { code, message } = toColonnadeError(thrown);
+    for await (const host of listHosts(client, check, stop)) allHosts.push(host);
+  } catch (cause) {
+    const { code, message } = toColonnadeError(cause);
     error =
       code === 'forbidden'
         ? 'tls-rotator is not allowed to list Ingresses; run: kubectl apply -f rbac.yaml'
         : message;
   }
-  if (wanted.length > MAX_CHECKED) error = `only ${MAX_CHECKED} of ${wanted.length} hosts are checked`;
-  const hosts = wanted.slice(0, MAX_CHECKED);
+  if (allHosts.length > MAX_CHECKED_HOSTS)
+    error = `only ${MAX_CHECKED_HOSTS} of ${allHosts.length} hosts are checked`;
+  const hosts = allHosts.slice(0, MAX_CHECKED_HOSTS);
   const queue = hosts.values();
-  const work = async () => {
+  const runWorker = async () => {
     for (const host of queue) if (!stop.aborted) Object.assign(host, await handshake(host, verify.port));
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, runWorker));
   const {
     other = [],
     unnamed = [],
     unreachable = [],
     matching = [],
-  } = Object.groupBy(hosts, ({ fingerprint, error: fault }) => {
+  } = Object.groupBy(hosts, ({ fingerprint, error: hostError }) => {
     if (fingerprint === undefined) return 'unreachable';
     if (fingerprint !== expected) return 'other';
-    return fault === undefined ? 'matching' : 'unnamed';
+    return hostError === undefined ? 'matching' : 'unnamed';
   });
   return {
     expected,
     matching: matching.length,
     other: other.length + unnamed.length,
     unreachable: unreachable.length,
-    hosts: [...other, ...unnamed, ...unreachable, ...matching].slice(0, MAX_SHOWN),
+    hosts: [...other, ...unnamed, ...unreachable, ...matching].slice(0, MAX_REPORTED_HOSTS),
     ...(error === undefined ? {} : { error }),
   };
 }
@@ -83,33 +84,36 @@ async function* listHosts(
     `${source.namespace}/${source.name}`,
     ...namespaces.map((name) => `${name}/${secretName}`),
   ]);
-  let next = '';
+  let continueToken = '';
   do {
     const page = await client.request<KubeList<Ingress>>('GET', '/apis/networking.k8s.io/v1/ingresses', {
-      query: { limit: '500', continue: next },
+      query: { limit: '500', continue: continueToken },
       signal,
     });
-    for (const ingress of page.items) yield* hostsOf(ingress, secrets, verify.address);
-    next = page.metadata.continue ?? '';
-  } while (next !== '');
+    for (const ingress of page.items) yield* listIngressHosts(ingress, secrets, verify.address);
+    continueToken = page.metadata.continue ?? '';
+  } while (continueToken !== '');
 }
 
 /**
  * Lists the hosts to check. Their addresses come from the ingress controller and never from DNS, because any tenant can
  * put any host in an Ingress.
  */
-function hostsOf(
+function listIngressHosts(
   { metadata, spec, status }: Ingress,
   secrets: ReadonlySet<string>,
-  fixed: string | undefined,
+  fixedAddress: string | undefined,
 ): ServedHost[] {
   const { namespace = '' } = metadata;
-  const ofRules = (spec?.rules ?? []).flatMap(({ host }) => host ?? []);
-  const names = (spec?.tls ?? []).flatMap(({ secretName, hosts = ofRules }) =>
+  const ruleHosts = (spec?.rules ?? []).flatMap(({ host }) => host ?? []);
+  const names = (spec?.tls ?? []).flatMap(({ secretName, hosts = ruleHosts }) =>
     secrets.has(`${namespace}/${secretName}`) ? hosts : [],
   );
-  const published = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, hostname }) => ip ?? hostname ?? []);
-  const addresses = fixed === undefined && published.length > 0 ? published : [fixed ?? ''];
+  const publishedAddresses = (status?.loadBalancer?.ingress ?? []).flatMap(
+    ({ ip, hostname }) => ip ?? hostname ?? [],
+  );
+  const addresses =
+    fixedAddress === undefined && publishedAddresses.length > 0 ? publishedAddresses : [fixedAddress ?? ''];
   return [...new Set(names)].flatMap((host) => addresses.map((address) => ({ namespace, host, address })));
 }
 
@@ -121,17 +125,17 @@ async function handshake(
   if (address === '') return { error: 'the Ingress has no address in its status: set spec.verify.address' };
   const servername = isIP(host) === 0 ? host.replace('*', 'wildcard') : '';
   const socket = connect({ host: address, port, servername, rejectUnauthorized: false });
-  const timer = setTimeout(() => socket.destroy(new Error('no answer')), HANDSHAKE_MS);
+  const timer = setTimeout(() => socket.destroy(new Error('no answer')), HANDSHAKE_TIMEOUT_MS);
   try {
     await new Promise((resolve, reject) => socket.on('secureConnect', resolve).on('error', reject));
     const { raw } = socket.getPeerCertificate();
-    const isNamed = namesHost(readLeaf(raw) ?? { hosts: [] }, host);
+    const isCovered = namesHost(readLeaf(raw) ?? { hosts: [] }, host);
     return {
       fingerprint: hashOf(raw),
-      ...(isNamed ? {} : { error: 'the certificate does not name this host' }),
+      ...(isCovered ? {} : { error: 'the certificate does not name this host' }),
     };
-  } catch (thrown) {
-    const { code, message } = thrown as NodeJS.ErrnoException;
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
     return { error: `port ${port}: ${code ?? message}` };
   } finally {
     clearTimeout(timer);

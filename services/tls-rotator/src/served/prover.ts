@@ -14,47 +14,49 @@ export type HostChecker = Disposable & {
   forget(uid: string): void;
 };
 
-type Memory = { sign: string; served?: Served; dueAtMs: number; tries: number; stop: AbortController };
+type CheckState = { sign: string; served?: Served; dueAtMs: number; tries: number; stop: AbortController };
 
 /**
- * @param everyMs the interval between checks. Failed checks are retried sooner, backing off to this interval.
+ * @param intervalMs the interval between checks. Failed checks are retried sooner, backing off to this interval.
  * @param onResult called with the IngressTLS's name when a check finishes
  */
 export function createHostChecker(
   client: KubeClient,
-  everyMs: number,
+  intervalMs: number,
   onResult: (name: string) => void,
 ): HostChecker {
-  const memories = new Map<string, Memory>();
+  const states = new Map<string, CheckState>();
   const forget = (uid: string) => {
-    memories.get(uid)?.stop.abort();
-    memories.delete(uid);
+    states.get(uid)?.stop.abort();
+    states.delete(uid);
   };
-  const run = async (name: string, check: HostCheck, memory: Memory) => {
-    memory.dueAtMs = Number.POSITIVE_INFINITY;
-    const served = await checkHosts(client, check, memory.stop.signal);
-    if (memory.stop.signal.aborted) return;
-    const isProven = served.other + served.unreachable === 0 && served.error === undefined;
-    memory.served = served;
-    memory.tries = isProven ? 0 : memory.tries + 1;
-    memory.dueAtMs =
+  const run = async (name: string, check: HostCheck, state: CheckState) => {
+    state.dueAtMs = Number.POSITIVE_INFINITY;
+    const served = await checkHosts(client, check, state.stop.signal);
+    if (state.stop.signal.aborted) return;
+    const isVerified = served.other + served.unreachable === 0 && served.error === undefined;
+    state.served = served;
+    state.tries = isVerified ? 0 : state.tries + 1;
+    state.dueAtMs =
       performance.now() +
-      (isProven ? everyMs : backoffMs(memory.tries, { firstMs: 1000, maxMs: everyMs, jitter: JITTER }));
+      (isVerified
+        ? intervalMs
+        : backoffMs(state.tries, { firstMs: 1000, maxMs: intervalMs, jitter: JITTER }));
     onResult(name);
   };
   return {
     forget,
     latest(ingress, check) {
       const { uid, name } = ingress.metadata;
-      const sign = `${check.expected} ${retryOf(ingress)}`;
-      if (memories.get(uid)?.sign !== sign) forget(uid);
-      const memory = memories.get(uid) ?? { sign, dueAtMs: 0, tries: 0, stop: new AbortController() };
-      memories.set(uid, memory);
-      if (memory.dueAtMs <= performance.now()) void run(name, check, memory);
-      return { served: memory.served, againMs: Math.min(memory.dueAtMs - performance.now(), everyMs) };
+      const signature = `${check.expected} ${retryOf(ingress)}`;
+      if (states.get(uid)?.sign !== signature) forget(uid);
+      const state = states.get(uid) ?? { sign: signature, dueAtMs: 0, tries: 0, stop: new AbortController() };
+      states.set(uid, state);
+      if (state.dueAtMs <= performance.now()) void run(name, check, state);
+      return { served: state.served, againMs: Math.min(state.dueAtMs - performance.now(), intervalMs) };
     },
     [Symbol.dispose]() {
-      for (const uid of memories.keys()) forget(uid);
+      for (const uid of states.keys()) forget(uid);
     },
   };
 }

@@ -4,20 +4,20 @@ import type { Status, Verdict } from '../status.ts';
 export function servedVerdict({ served, source }: Status): Verdict {
   if (served === undefined || served.expected !== source?.fingerprint)
     return { status: 'Unknown', reason: 'NotChecked' };
-  const [first] = served.hosts;
-  const where = [first?.host, first?.address].filter(Boolean).join(' at ');
-  if (served.other > 0 && first?.fingerprint === served.expected) {
-    const message = `${where} serves the source's certificate, which does not name that host`;
+  const [firstHost] = served.hosts;
+  const hostLabel = [firstHost?.host, firstHost?.address].filter(Boolean).join(' at ');
+  if (served.other > 0 && firstHost?.fingerprint === served.expected) {
+    const message = `${hostLabel} serves the source's certificate, which does not name that host`;
     return { status: 'False', reason: 'HostNotNamed', message };
   }
   if (served.other > 0) {
-    const message = `${where} serves the certificate ${first?.fingerprint} instead of the source's`;
+    const message = `${hostLabel} serves the certificate ${firstHost?.fingerprint} instead of the source's`;
     return { status: 'False', reason: 'OtherCertificate', message };
   }
   if (served.unreachable > 0)
-    return { status: 'Unknown', reason: 'HostsUnreachable', message: `${where}: ${first?.error}` };
+    return { status: 'Unknown', reason: 'HostsUnreachable', message: `${hostLabel}: ${firstHost?.error}` };
   if (served.error !== undefined) return { status: 'Unknown', reason: 'NotChecked', message: served.error };
-  return first === undefined
+  return firstHost === undefined
     ? { status: 'Unknown', reason: 'NoHosts' }
     : { status: 'True', reason: 'Served' };
 }
@@ -27,8 +27,8 @@ export function servedVerdict({ served, source }: Status): Verdict {
  * reload.
  */
 export function overdueVerdict(before: Status, served: Verdict, graceSeconds: number): Verdict | undefined {
-  const old = before.conditions?.find(({ type }) => type === 'Served');
-  const sinceMs = old?.status === 'False' ? Date.parse(old.lastTransitionTime) : Date.now();
+  const previous = before.conditions?.find(({ type }) => type === 'Served');
+  const sinceMs = previous?.status === 'False' ? Date.parse(previous.lastTransitionTime) : Date.now();
   if (served.status !== 'False' || Date.now() - sinceMs < graceSeconds * 1000) return undefined;
   return { ...served, status: 'True' };
 }

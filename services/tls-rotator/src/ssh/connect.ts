@@ -12,7 +12,7 @@ import { connectOpenSsh } from './openssh.ts';
 
 /** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED, from RFC 4254. */
 const PROHIBITED = 1;
-const CONNECT_MS = 15_000;
+const CONNECT_TIMEOUT_MS = 15_000;
 /** The signature algorithms for each key type. SHA-1 is deliberately excluded. */
 const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = {
   'ssh-ed25519': ['ssh-ed25519'],
@@ -30,36 +30,38 @@ const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = 
  */
 export async function connectSsh(target: SshTarget): Promise<Ssh> {
   const { host, port, user, knownHosts } = target;
-  const where = `${host}:${port}`;
+  const endpoint = `${host}:${port}`;
   const types = pinnedTypes(knownHosts, host, port);
   const serverHostKey = types.flatMap((type) => ALGORITHMS[type] ?? []);
   if (hasOnlyAuthority(knownHosts, host, port)) return connectOpenSsh(target);
-  if (serverHostKey.length === 0) throw unpinned(target);
+  if (serverHostKey.length === 0) throw createUnpinnedError(target);
   const client = new Client();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   let refusal: ColonnadeError | undefined;
-  let open = false;
+  let isOpen = false;
   client.on('ready', () => {
-    open = true;
+    isOpen = true;
     resolve();
   });
   client.on('close', () => {
-    open = false;
-    reject(refusal ?? new ColonnadeError('unavailable', `${where}: the connection was closed`));
+    isOpen = false;
+    reject(refusal ?? new ColonnadeError('unavailable', `${endpoint}: the connection was closed`));
   });
-  client.on('error', (cause: Error & { level?: string }) => reject(refusal ?? sshError(cause, where, user)));
+  client.on('error', (cause: Error & { level?: string }) =>
+    reject(refusal ?? toSshError(cause, endpoint, user)),
+  );
   const config: ConnectConfig = {
     host,
     port,
     username: user,
     privateKey: readSshKey(target.privateKey),
-    readyTimeout: CONNECT_MS,
+    readyTimeout: CONNECT_TIMEOUT_MS,
     keepaliveInterval: 5000,
     keepaliveCountMax: 3,
     algorithms: { serverHostKey },
     hostVerifier: (key: Buffer) => {
       const verdict = checkHostKey(knownHosts, { host, port, key });
-      if (!verdict.ok) refusal = refused(where, verdict.why);
+      if (!verdict.ok) refusal = createHostKeyError(endpoint, verdict.why);
       return verdict.ok;
     },
   };
@@ -73,11 +75,11 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
   client.on('error', () => {});
   let isProhibited = false;
   return {
-    isOpen: () => open,
+    isOpen: () => isOpen,
     refusesForwarding: () => isProhibited,
-    run: (command, input, timeoutMs) => runCommand(client, { command, input, timeoutMs, where }),
-    forward: (address, to) =>
-      forward(client, address, to).catch((error: Error) => {
+    run: (command, input, timeoutMs) => runCommand(client, { command, input, timeoutMs, where: endpoint }),
+    forward: (address, targetPort) =>
+      forward(client, address, targetPort).catch((error: Error) => {
         isProhibited = (error.cause as { reason?: number } | undefined)?.reason === PROHIBITED;
         throw error;
       }),
@@ -88,7 +90,7 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
   };
 }
 
-function unpinned({ host, port }: SshTarget): ColonnadeError {
+function createUnpinnedError({ host, port }: SshTarget): ColonnadeError {
   const option = port === 22 ? '' : `-p ${port} `;
   return new ColonnadeError(
     'forbidden',
@@ -96,34 +98,42 @@ function unpinned({ host, port }: SshTarget): ColonnadeError {
   );
 }
 
-function refused(where: string, why: 'revoked' | 'changed' | 'new'): ColonnadeError {
-  const what = { revoked: 'is revoked', changed: 'is not the pinned one', new: 'is not pinned' }[why];
-  return new ColonnadeError('forbidden', `the host key of ${where} ${what}`);
+function createHostKeyError(endpoint: string, reason: 'revoked' | 'changed' | 'new'): ColonnadeError {
+  const problem = { revoked: 'is revoked', changed: 'is not the pinned one', new: 'is not pinned' }[reason];
+  return new ColonnadeError('forbidden', `the host key of ${endpoint} ${problem}`);
 }
 
-function sshError(cause: Error & { level?: string }, where: string, user: string): ColonnadeError {
+function toSshError(cause: Error & { level?: string }, endpoint: string, user: string): ColonnadeError {
   if (cause.level === 'client-authentication')
-    return new ColonnadeError('unauthorized', `${where} does not accept the key for ${user}`, { cause });
+    return new ColonnadeError('unauthorized', `${endpoint} does not accept the key for ${user}`, { cause });
   if (/no matching key exchange/iu.test(cause.message)) {
     const fix =
       'add curve25519-sha256 to KexAlgorithms in its sshd_config, because tls-rotator has no post-quantum key exchange';
-    return new ColonnadeError('unavailable', `${where} offers no usable key exchange: ${fix}`, { cause });
+    return new ColonnadeError('unavailable', `${endpoint} offers no usable key exchange: ${fix}`, { cause });
   }
   if (/no matching.*host key/iu.test(cause.message))
-    return new ColonnadeError('forbidden', `${where} has no key of any pinned type`, { cause });
-  return new ColonnadeError('unavailable', `${where} cannot be reached by SSH: ${cause.message}`, { cause });
+    return new ColonnadeError('forbidden', `${endpoint} has no key of any pinned type`, { cause });
+  return new ColonnadeError('unavailable', `${endpoint} cannot be reached by SSH: ${cause.message}`, {
+    cause,
+  });
 }
 
-type Job = { command: string; input: string; timeoutMs: number; where: string };
+type CommandOptions = { command: string; input: string; timeoutMs: number; where: string };
 
-function runCommand(client: Client, { command, input, timeoutMs, where }: Job): Promise<SshResult> {
+function runCommand(
+  client: Client,
+  { command, input, timeoutMs, where: endpoint }: CommandOptions,
+): Promise<SshResult> {
   const { promise, resolve, reject } = Promise.withResolvers<SshResult>();
-  const broken = () => reject(new ColonnadeError('unavailable', `${where}: the connection was lost`));
+  const onConnectionLost = () =>
+    reject(new ColonnadeError('unavailable', `${endpoint}: the connection was lost`));
   const timer = setTimeout(() => {
-    reject(new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`));
+    reject(
+      new ColonnadeError('unavailable', `${endpoint}: the command did not finish within ${timeoutMs} ms`),
+    );
     client.destroy();
   }, timeoutMs);
-  client.once('close', broken);
+  client.once('close', onConnectionLost);
   const start = (channel: ClientChannel) => {
     const stdout = collect();
     const stderr = collect();
@@ -131,35 +141,44 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
     channel.stderr.on('data', stderr.keep);
     // With no exit code, the command was cut off or killed, so its outcome is unknown.
     channel.on('close', (code?: number | null) =>
-      typeof code === 'number' ? resolve({ code, stdout: stdout.text(), stderr: stderr.text() }) : broken(),
+      typeof code === 'number'
+        ? resolve({ code, stdout: stdout.text(), stderr: stderr.text() })
+        : onConnectionLost(),
     );
-    channel.on('error', broken);
+    channel.on('error', onConnectionLost);
     channel.end(input);
   };
-  openChannel((opened) => client.exec(command, opened), `${where}: could not start a command`, start, reject);
+  openChannel(
+    (onOpen) => client.exec(command, onOpen),
+    `${endpoint}: could not start a command`,
+    start,
+    reject,
+  );
   return promise.finally(() => {
     clearTimeout(timer);
-    client.removeListener('close', broken);
+    client.removeListener('close', onConnectionLost);
   });
 }
 
 function forward(client: Client, host: string, port: number): Promise<ClientChannel> {
-  const ask = (opened: ClientCallback) => client.forwardOut('127.0.0.1', 0, host, port, opened);
-  return new Promise((resolve, reject) => openChannel(ask, 'the node could not connect', resolve, reject));
+  const requestChannel = (onOpen: ClientCallback) => client.forwardOut('127.0.0.1', 0, host, port, onOpen);
+  return new Promise((resolve, reject) =>
+    openChannel(requestChannel, 'the node could not connect', resolve, reject),
+  );
 }
 
 /** On a connection that is closing, ssh2 throws instead of calling back. */
 function openChannel(
-  ask: (opened: ClientCallback) => void,
-  fault: string,
-  use: (channel: ClientChannel) => void,
-  fail: (error: ColonnadeError) => void,
+  requestChannel: (onOpen: ClientCallback) => void,
+  errorPrefix: string,
+  onChannel: (channel: ClientChannel) => void,
+  onError: (error: ColonnadeError) => void,
 ): void {
-  const refuse = (cause: Error) =>
-    fail(new ColonnadeError('unavailable', `${fault}: ${cause.message}`, { cause }));
+  const fail = (cause: Error) =>
+    onError(new ColonnadeError('unavailable', `${errorPrefix}: ${cause.message}`, { cause }));
   try {
-    ask((cause, channel) => (cause ? refuse(cause) : use(channel)));
+    requestChannel((cause, channel) => (cause ? fail(cause) : onChannel(channel)));
   } catch (cause) {
-    refuse(cause as Error);
+    fail(cause as Error);
   }
 }

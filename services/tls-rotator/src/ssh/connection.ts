@@ -29,20 +29,20 @@ export function joinHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-const MAX_OUTPUT = 1024 * 1024;
+const MAX_OUTPUT_BYTES = 1024 * 1024;
 
 /**
  * Collects a program's output up to a limit. It is decoded at the end, because a character may be split across chunks.
  */
 export function collect() {
-  const parts: Buffer[] = [];
+  const chunks: Buffer[] = [];
   let bytes = 0;
   return {
-    keep(part: Buffer) {
-      if (bytes < MAX_OUTPUT) parts.push(part);
-      bytes += part.length;
+    keep(chunk: Buffer) {
+      if (bytes < MAX_OUTPUT_BYTES) chunks.push(chunk);
+      bytes += chunk.length;
     },
-    text: () => Buffer.concat(parts).toString('utf8'),
+    text: () => Buffer.concat(chunks).toString('utf8'),
   };
 }
 
@@ -61,7 +61,7 @@ export function readSshKey(text: string): string {
   }
   if (key.asymmetricKeyType === 'rsa') return key.export({ type: 'pkcs1', format: 'pem' }).toString();
   if (key.asymmetricKeyType === 'ec') return key.export({ type: 'sec1', format: 'pem' }).toString();
-  if (key.asymmetricKeyType === 'ed25519') return writeOpenSsh(key);
+  if (key.asymmetricKeyType === 'ed25519') return encodeOpenSshKey(key);
   throw new ColonnadeError(
     'unprocessable',
     `the SSH key has an unsupported type: ${key.asymmetricKeyType ?? 'unknown'}`,
@@ -72,27 +72,32 @@ export function readSshKey(text: string): string {
  * Encodes a key in OpenSSH's own format (PROTOCOL.key), which is the only format that SSH programs accept for Ed25519
  * keys.
  */
-function writeOpenSsh(key: KeyObject): string {
+function encodeOpenSshKey(key: KeyObject): string {
   const { x = '', d = '' } = key.export({ format: 'jwk' });
-  const [open, secret] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
-  const publicKey = fields('ssh-ed25519', open);
+  const [publicBytes, privateBytes] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
+  const publicKey = encodeFields('ssh-ed25519', publicBytes);
   const check = randomBytes(4);
-  const plain = Buffer.concat([check, check, publicKey, fields(Buffer.concat([secret, open]), '')]);
+  const plain = Buffer.concat([
+    check,
+    check,
+    publicKey,
+    encodeFields(Buffer.concat([privateBytes, publicBytes]), ''),
+  ]);
   const padding = Buffer.from([1, 2, 3, 4, 5, 6, 7]).subarray(0, (8 - (plain.length % 8)) % 8);
-  const unencrypted = fields('none', 'none', '');
-  const one = Buffer.from([0, 0, 0, 1]);
-  const keys = fields(publicKey, Buffer.concat([plain, padding]));
-  const all = Buffer.concat([Buffer.from('openssh-key-v1\0'), unencrypted, one, keys]);
-  const lines = all.toString('base64').match(/.{1,70}/gu) ?? [];
+  const unencrypted = encodeFields('none', 'none', '');
+  const keyCount = Buffer.from([0, 0, 0, 1]);
+  const keys = encodeFields(publicKey, Buffer.concat([plain, padding]));
+  const payload = Buffer.concat([Buffer.from('openssh-key-v1\0'), unencrypted, keyCount, keys]);
+  const lines = payload.toString('base64').match(/.{1,70}/gu) ?? [];
   return `-----BEGIN OPENSSH PRIVATE KEY-----\n${lines.join('\n')}\n-----END OPENSSH PRIVATE KEY-----\n`;
 }
 
 /** Concatenates the parts, prefixing each with its length. */
-function fields(...parts: readonly (string | Buffer)[]): Buffer {
-  const written = parts.map(Buffer.from).flatMap((bytes) => {
+function encodeFields(...parts: readonly (string | Buffer)[]): Buffer {
+  const chunks = parts.map(Buffer.from).flatMap((bytes) => {
     const length = Buffer.alloc(4);
     length.writeUInt32BE(bytes.length);
     return [length, bytes];
   });
-  return Buffer.concat(written);
+  return Buffer.concat(chunks);
 }

@@ -27,9 +27,9 @@ describe('known_hosts', () => {
   });
   after(() => dir[Symbol.asyncDispose]());
 
-  const blob = (name: string) => Buffer.from(keys[name]?.split(' ')[1] ?? '', 'base64');
+  const getKeyBlob = (name: string) => Buffer.from(keys[name]?.split(' ')[1] ?? '', 'base64');
   const check = (text: string, host: string, key: string, port = 22) => {
-    const verdict = checkHostKey(parseKnownHosts(text), { host, port, key: blob(key) });
+    const verdict = checkHostKey(parseKnownHosts(text), { host, port, key: getKeyBlob(key) });
     return verdict.ok ? 'ok' : verdict.why;
   };
 
@@ -69,7 +69,7 @@ describe('known_hosts', () => {
       ['fd00::1', 22],
       ['fd00::1', 2222],
     ];
-    let found = 0;
+    let matchCount = 0;
     for (const field of fields) {
       for (const hashed of [false, true]) {
         writeFileSync(file, `${field} ${keys.a}\n`);
@@ -80,14 +80,14 @@ describe('known_hosts', () => {
         const lines = parseKnownHosts(readFileSync(file, 'utf8'));
         for (const [host, port] of names) {
           const name = lookupName(host, port);
-          const theirs = spawnSync(keygen, ['-F', name, '-f', file]).status === 0;
-          const ours = lines.some((line) => hostMatches(line.hosts, name));
-          assert.equal(ours, theirs, `${field} against ${name}`);
-          found += theirs ? 1 : 0;
+          const expected = spawnSync(keygen, ['-F', name, '-f', file]).status === 0;
+          const actual = lines.some((line) => hostMatches(line.hosts, name));
+          assert.equal(actual, expected, `${field} against ${name}`);
+          matchCount += expected ? 1 : 0;
         }
       }
     }
-    assert.ok(found > 30);
+    assert.ok(matchCount > 30);
   });
 
   test('accepts any pinned key, and treats any other key as changed regardless of its type', () => {
@@ -127,7 +127,7 @@ describe('known_hosts', () => {
 
   test('ignores lines that OpenSSH skips', () => {
     const [type, encoded] = (keys.a ?? '').split(' ');
-    const bad = [
+    const invalidLines = [
       '',
       '# node',
       `node ssh-rsa ${encoded}`,
@@ -138,7 +138,7 @@ describe('known_hosts', () => {
       '@revoked',
       `|2|x|y ${keys.a}`,
     ];
-    for (const line of bad) assert.equal(check(`${line}\n`, 'node', 'a'), 'new', line);
+    for (const line of invalidLines) assert.equal(check(`${line}\n`, 'node', 'a'), 'new', line);
     assert.equal(check(`\t node\t${type}  ${encoded} a comment\r\n`, 'node', 'a'), 'ok');
   });
 });

@@ -34,22 +34,22 @@ function parseLine(line: string): KnownHost | undefined {
   const fields = line.split(/[ \t]+/u);
   let marker: KnownHost['marker'] = 'none';
   if (line.startsWith('@')) {
-    const known = MARKERS[fields.shift() as string];
-    if (known === undefined) return undefined;
-    marker = known;
+    const parsedMarker = MARKERS[fields.shift() as string];
+    if (parsedMarker === undefined) return undefined;
+    marker = parsedMarker;
   }
   const [hosts, type, encoded] = fields;
   if (!hosts || !type || !encoded || !/^[A-Za-z0-9+/]+={0,2}$/u.test(encoded)) return undefined;
   const key = Buffer.from(encoded, 'base64');
-  if (encoded.length % 4 !== 0 || typeOfKey(key) !== type) return undefined;
+  if (encoded.length % 4 !== 0 || readKeyType(key) !== type) return undefined;
   // Skip a truncated key, so that it doesn't prevent the fallback to a line without a port.
   if (ssh2.utils.parseKey(`${type} ${encoded}`) instanceof Error) return undefined;
   return { marker, hosts, type, key };
 }
 
 /** Formats the entries as a known_hosts file, without comments. */
-export function writeKnownHosts(known: readonly KnownHost[]): string {
-  return known
+export function writeKnownHosts(knownHosts: readonly KnownHost[]): string {
+  return knownHosts
     .map(({ marker, hosts, type, key }) =>
       [...(marker === 'none' ? [] : [`@${marker}`]), hosts, type, key.toString('base64')].join(' '),
     )
@@ -58,7 +58,7 @@ export function writeKnownHosts(known: readonly KnownHost[]): string {
 }
 
 /** Reads the key type from the first field of a wire-format key. */
-function typeOfKey(key: Buffer): string | undefined {
+function readKeyType(key: Buffer): string | undefined {
   if (key.length < 4) return undefined;
   const length = key.readUInt32BE(0);
   return length <= 64 && key.length >= 4 + length ? key.toString('latin1', 4, 4 + length) : undefined;
@@ -69,12 +69,12 @@ function typeOfKey(key: Buffer): string | undefined {
  * so `127.1` becomes `127.0.0.1`.
  */
 export function lookupName(host: string, port: number): string {
-  const name = spellAddress(host) ?? host.toLowerCase();
+  const name = normalizeAddress(host) ?? host.toLowerCase();
   return port === DEFAULT_PORT ? name : `[${name}]:${port}`;
 }
 
 /** Normalizes an IP address. Returns undefined for anything else. */
-function spellAddress(host: string): string | undefined {
+function normalizeAddress(host: string): string | undefined {
   if (isIP(host) === 6) return new SocketAddress({ address: host, family: 'ipv6' }).address;
   // URLs allow the same short, octal and hexadecimal forms as inet_aton.
   const url = host.includes(':') ? null : URL.parse(`http://${host}`);
@@ -84,15 +84,15 @@ function spellAddress(host: string): string | undefined {
 /** Whether a line's first field matches a name in the format of `lookupName`. */
 export function hostMatches(hosts: string, name: string): boolean {
   if (hosts.startsWith('|')) return matchesHashed(hosts, name);
-  let found = false;
+  let isMatch = false;
   for (const pattern of hosts.split(',')) {
     const negated = pattern.startsWith('!');
     if (!matchesPattern((negated ? pattern.slice(1) : pattern).toLowerCase(), name)) continue;
     // A matching negated pattern overrides every other pattern on the line.
     if (negated) return false;
-    found = true;
+    isMatch = true;
   }
-  return found;
+  return isMatch;
 }
 
 /** `|1|salt|HMAC-SHA1(salt, name)`, as HashKnownHosts writes it. */
@@ -105,25 +105,28 @@ function matchesHashed(hosts: string, name: string): boolean {
 
 /** Matches a pattern with `*` and `?`. It avoids recursion, so that no pattern can take exponential time. */
 function matchesPattern(pattern: string, text: string): boolean {
-  let [p, t, star, mark] = [0, 0, -1, 0];
-  while (t < text.length) {
-    if (pattern[p] === '*') {
-      star = p;
-      mark = t;
-      p += 1;
-    } else if (p < pattern.length && (pattern[p] === '?' || pattern[p] === text[t])) {
-      p += 1;
-      t += 1;
-    } else if (star >= 0) {
-      mark += 1;
-      p = star + 1;
-      t = mark;
+  let [patternIndex, textIndex, starIndex, resumeIndex] = [0, 0, -1, 0];
+  while (textIndex < text.length) {
+    if (pattern[patternIndex] === '*') {
+      starIndex = patternIndex;
+      resumeIndex = textIndex;
+      patternIndex += 1;
+    } else if (
+      patternIndex < pattern.length &&
+      (pattern[patternIndex] === '?' || pattern[patternIndex] === text[textIndex])
+    ) {
+      patternIndex += 1;
+      textIndex += 1;
+    } else if (starIndex >= 0) {
+      resumeIndex += 1;
+      patternIndex = starIndex + 1;
+      textIndex = resumeIndex;
     } else {
       return false;
     }
   }
-  while (pattern[p] === '*') p += 1;
-  return p === pattern.length;
+  while (pattern[patternIndex] === '*') patternIndex += 1;
+  return patternIndex === pattern.length;
 }
 
 /**
@@ -132,28 +135,29 @@ function matchesPattern(pattern: string, text: string): boolean {
  * matches the host.
  */
 export function checkHostKey(
-  known: readonly KnownHost[],
+  knownHosts: readonly KnownHost[],
   { host, port, key }: { host: string; port: number; key: Buffer },
 ): HostKeyVerdict {
-  const verdict = checkUnderName(known, lookupName(host, port), key);
+  const verdict = checkUnderName(knownHosts, lookupName(host, port), key);
   if (verdict.ok || verdict.why !== 'new' || port === DEFAULT_PORT) return verdict;
-  const plain = checkUnderName(known, lookupName(host, DEFAULT_PORT), key);
-  return plain.ok || plain.why === 'revoked' ? plain : verdict;
+  const portlessVerdict = checkUnderName(knownHosts, lookupName(host, DEFAULT_PORT), key);
+  return portlessVerdict.ok || portlessVerdict.why === 'revoked' ? portlessVerdict : verdict;
 }
 
-function checkUnderName(known: readonly KnownHost[], name: string, key: Buffer): HostKeyVerdict {
-  const lines = known.filter((line) => hostMatches(line.hosts, name));
-  const isThis = (line: KnownHost) => line.key.equals(key);
-  if (lines.some((line) => line.marker === 'revoked' && isThis(line))) return { ok: false, why: 'revoked' };
+function checkUnderName(knownHosts: readonly KnownHost[], name: string, key: Buffer): HostKeyVerdict {
+  const lines = knownHosts.filter((line) => hostMatches(line.hosts, name));
+  const isSameKey = (line: KnownHost) => line.key.equals(key);
+  if (lines.some((line) => line.marker === 'revoked' && isSameKey(line)))
+    return { ok: false, why: 'revoked' };
   const pinned = lines.filter((line) => line.marker === 'none');
-  if (pinned.some(isThis)) return { ok: true };
+  if (pinned.some(isSameKey)) return { ok: true };
   return { ok: false, why: pinned.length > 0 ? 'changed' : 'new' };
 }
 
 /** Whether a host is trusted only through a `@cert-authority` line. */
-export function hasOnlyAuthority(known: readonly KnownHost[], host: string, port: number): boolean {
+export function hasOnlyAuthority(knownHosts: readonly KnownHost[], host: string, port: number): boolean {
   const names = [lookupName(host, port), lookupName(host, DEFAULT_PORT)];
-  const lines = known.filter((line) => names.some((name) => hostMatches(line.hosts, name)));
+  const lines = knownHosts.filter((line) => names.some((name) => hostMatches(line.hosts, name)));
   return (
     lines.some((line) => line.marker === 'cert-authority') && lines.every((line) => line.marker !== 'none')
   );
@@ -163,10 +167,10 @@ export function hasOnlyAuthority(known: readonly KnownHost[], host: string, port
  * Returns the key types pinned for a host. Requesting only these makes a host with several keys present one that we can
  * verify.
  */
-export function pinnedTypes(known: readonly KnownHost[], host: string, port: number): string[] {
+export function pinnedTypes(knownHosts: readonly KnownHost[], host: string, port: number): string[] {
   const names = [lookupName(host, port), lookupName(host, DEFAULT_PORT)];
   for (const name of names) {
-    const lines = known.filter((line) => line.marker === 'none' && hostMatches(line.hosts, name));
+    const lines = knownHosts.filter((line) => line.marker === 'none' && hostMatches(line.hosts, name));
     if (lines.length > 0) return [...new Set(lines.map((line) => line.type))];
   }
   return [];

@@ -7,9 +7,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { collect, joinHostPort, readSshKey, type Ssh, type SshResult, type SshTarget } from './connection.ts';
 import { writeKnownHosts } from './known-hosts.ts';
 
-const CONNECT_MS = 15_000;
+const CONNECT_TIMEOUT_MS = 15_000;
 /** The exit code that `ssh` uses for its own errors. */
-const OWN_FAULT = 255;
+const SSH_ERROR_EXIT_CODE = 255;
 /** Accept only host certificates, because only their authority is pinned. */
 const ALGORITHMS = [
   'ssh-ed25519',
@@ -26,7 +26,7 @@ const OPTIONS = {
   IdentitiesOnly: 'yes',
   IdentityAgent: 'none',
   PreferredAuthentications: 'publickey',
-  ConnectTimeout: String(CONNECT_MS / 1000),
+  ConnectTimeout: String(CONNECT_TIMEOUT_MS / 1000),
   ServerAliveInterval: '5',
   ServerAliveCountMax: '3',
   EscapeChar: 'none',
@@ -42,42 +42,47 @@ const OPTIONS = {
  */
 export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promise<Ssh> {
   const { host, port } = target;
-  const where = `${host}:${port}`;
+  const endpoint = `${host}:${port}`;
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-ssh-'));
-  const clean = () => rm(dir, { recursive: true, force: true });
+  const cleanUp = () => rm(dir, { recursive: true, force: true });
   const start = (args: readonly string[]) => startSsh(program, dir, target, args);
   try {
     await writeFiles(dir, target);
     // The master exits whenever this process does, because its input pipe closes.
     const master = start(['-M', '-i', 'key', host, 'cat']);
-    const ended = new Promise((resolve) => master.once('close', resolve)).then(clean);
-    await waitForLogin(master, where, target);
+    const exited = new Promise((resolve) => master.once('close', resolve)).then(cleanUp);
+    await waitForLogin(master, endpoint, target);
     await Promise.all(['key', 'known_hosts'].map((name) => rm(path.join(dir, name), { force: true })));
     // These commands must use the master's connection, and never open a new one.
-    const through = (args: readonly string[]) => start(['-o', 'ProxyCommand=false', ...args]);
+    const startViaMaster = (args: readonly string[]) => start(['-o', 'ProxyCommand=false', ...args]);
     let isProhibited = false;
-    master.stderr.on('data', (said: Buffer) => {
-      isProhibited ||= said.includes('administratively prohibited');
+    master.stderr.on('data', (chunk: Buffer) => {
+      isProhibited ||= chunk.includes('administratively prohibited');
     });
     return {
       refusesForwarding: () => isProhibited,
       isOpen: () => master.exitCode === null && master.signalCode === null,
       run: (command, input, timeoutMs) =>
-        runChild(through([host, command]), { input, timeoutMs, where, giveUp: () => master.kill() }),
-      async forward(address, to) {
-        const child = through(['-W', joinHostPort(address, to), host]);
+        runChild(startViaMaster([host, command]), {
+          input,
+          timeoutMs,
+          where: endpoint,
+          giveUp: () => master.kill(),
+        }),
+      async forward(address, targetPort) {
+        const child = startViaMaster(['-W', joinHostPort(address, targetPort), host]);
         const stream = Duplex.from({ readable: child.stdout, writable: child.stdin });
         stream.on('close', () => child.kill());
         return stream;
       },
       async [Symbol.asyncDispose]() {
         master.kill();
-        await ended;
+        await exited;
       },
     };
-  } catch (thrown) {
-    await clean();
-    throw thrown;
+  } catch (error) {
+    await cleanUp();
+    throw error;
   }
 }
 
@@ -88,9 +93,9 @@ function startSsh(
   args: readonly string[],
 ): ChildProcessWithoutNullStreams {
   const options = Object.entries(OPTIONS).flatMap(([name, value]) => ['-o', `${name}=${value}`]);
-  const all = ['-F', 'none', ...options, '-S', 'control', '-T', '-l', user, '-p', String(port), ...args];
+  const allArgs = ['-F', 'none', ...options, '-S', 'control', '-T', '-l', user, '-p', String(port), ...args];
   const env = { PATH: process.env.PATH ?? '', HOME: dir, LC_ALL: 'C' };
-  const child = spawn(program, all, { cwd: dir, env });
+  const child = spawn(program, allArgs, { cwd: dir, env });
   // Callers notice when the process exits, so spawn and pipe errors can be ignored.
   child.on('error', () => {});
   for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.on('error', () => {});
@@ -107,61 +112,63 @@ async function writeFiles(dir: string, { privateKey, knownHosts }: SshTarget): P
 /** Waits until the login succeeds, which is when the node echoes our input. */
 async function waitForLogin(
   master: ChildProcessWithoutNullStreams,
-  where: string,
+  endpoint: string,
   { host, user }: SshTarget,
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const said = collect();
-  master.stderr.on('data', said.keep);
+  const stderr = collect();
+  master.stderr.on('data', stderr.keep);
   master.stdout.once('data', () => resolve());
-  master.on('close', () => reject(refusal(said.text(), where, user)));
-  master.on('error', (cause) => reject(missing(host, cause)));
+  master.on('close', () => reject(classifyLoginFailure(stderr.text(), endpoint, user)));
+  master.on('error', (cause) => reject(createMissingSshError(host, cause)));
   const timer = setTimeout(() => {
-    reject(new ColonnadeError('unavailable', `${where} cannot be reached by SSH: the connection timed out`));
-  }, CONNECT_MS);
+    reject(
+      new ColonnadeError('unavailable', `${endpoint} cannot be reached by SSH: the connection timed out`),
+    );
+  }, CONNECT_TIMEOUT_MS);
   master.stdin.write('entered\n');
   try {
     await promise;
-  } catch (thrown) {
+  } catch (error) {
     master.kill();
-    throw thrown;
+    throw error;
   } finally {
     clearTimeout(timer);
   }
 }
 
-function missing(host: string, cause: unknown): ColonnadeError {
+function createMissingSshError(host: string, cause: unknown): ColonnadeError {
   const message = `${host} is pinned only through the authority of its host certificate (@cert-authority). That needs OpenSSH, but ssh was not found. Install it, or pin the node's plain key too`;
   return new ColonnadeError('forbidden', message, { cause });
 }
 
 /** Classifies a failure by `ssh`'s error text, which is all that it provides. Unrecognized text is passed through. */
-function refusal(said: string, where: string, user: string): ColonnadeError {
+function classifyLoginFailure(stderr: string, endpoint: string, user: string): ColonnadeError {
   // Skip the banners of `@` signs that surround warnings.
-  const lines = said.split(/\r?\n/u).filter((line) => line.trim() !== '' && !line.startsWith('@'));
-  const first = (lines[0] ?? 'ssh gave no reason').slice(0, 300);
-  if (/^Load key/mu.test(said)) return new ColonnadeError('unprocessable', 'the SSH key cannot be read');
-  if (/Permission denied/u.test(said))
-    return new ColonnadeError('unauthorized', `${where} does not accept the key for ${user}`);
-  if (/host key|certificate/iu.test(said))
-    return new ColonnadeError('forbidden', `the host certificate of ${where} is refused: ${first}`);
-  if (/No user exists/u.test(said))
-    return new ColonnadeError('forbidden', `ssh cannot run here: ${first} (in /etc/passwd)`);
-  return new ColonnadeError('unavailable', `${where} cannot be reached by SSH: ${first}`);
+  const lines = stderr.split(/\r?\n/u).filter((line) => line.trim() !== '' && !line.startsWith('@'));
+  const firstLine = (lines[0] ?? 'ssh gave no reason').slice(0, 300);
+  if (/^Load key/mu.test(stderr)) return new ColonnadeError('unprocessable', 'the SSH key cannot be read');
+  if (/Permission denied/u.test(stderr))
+    return new ColonnadeError('unauthorized', `${endpoint} does not accept the key for ${user}`);
+  if (/host key|certificate/iu.test(stderr))
+    return new ColonnadeError('forbidden', `the host certificate of ${endpoint} is refused: ${firstLine}`);
+  if (/No user exists/u.test(stderr))
+    return new ColonnadeError('forbidden', `ssh cannot run here: ${firstLine} (in /etc/passwd)`);
+  return new ColonnadeError('unavailable', `${endpoint} cannot be reached by SSH: ${firstLine}`);
 }
 
-type Job = { input: string; timeoutMs: number; where: string; giveUp: () => void };
+type RunOptions = { input: string; timeoutMs: number; where: string; giveUp: () => void };
 
 async function runChild(
   child: ChildProcessWithoutNullStreams,
-  { input, timeoutMs, where, giveUp }: Job,
+  { input, timeoutMs, where: endpoint, giveUp }: RunOptions,
 ): Promise<SshResult> {
   const [stdout, stderr] = [collect(), collect()];
   child.stdout.on('data', stdout.keep);
   child.stderr.on('data', stderr.keep);
-  let isLate = false;
+  let hasTimedOut = false;
   const timer = setTimeout(() => {
-    isLate = true;
+    hasTimedOut = true;
     child.kill();
     giveUp();
   }, timeoutMs);
@@ -170,10 +177,10 @@ async function runChild(
   child.on('close', resolve);
   const code = await promise;
   clearTimeout(timer);
-  if (isLate)
-    throw new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`);
+  if (hasTimedOut)
+    throw new ColonnadeError('unavailable', `${endpoint}: the command did not finish within ${timeoutMs} ms`);
   // Without an exit code, the outcome is unknown. A negative code means that `ssh` never started.
-  if (code === null || code < 0 || code === OWN_FAULT)
-    throw new ColonnadeError('unavailable', `${where}: the connection was lost`);
+  if (code === null || code < 0 || code === SSH_ERROR_EXIT_CODE)
+    throw new ColonnadeError('unavailable', `${endpoint}: the connection was lost`);
   return { code, stdout: stdout.text(), stderr: stderr.text() };
 }

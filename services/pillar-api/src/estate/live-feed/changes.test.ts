@@ -16,7 +16,7 @@ const snapshot: EstateSnapshot = {
   tasks: new Map(),
 };
 
-function caller(renew: () => Promise<Principal>): Principal {
+function buildCaller(renew: () => Promise<Principal>): Principal {
   const tree = { getBranch: async () => [], listCollections: async () => [] };
   return {
     sub: 'ann',
@@ -32,17 +32,17 @@ function caller(renew: () => Promise<Principal>): Principal {
 test('a stream ends once its token is no longer valid', async () => {
   const store = { snapshot: async () => snapshot };
   using changes = createChanges(store);
-  let isGone = false;
+  let isTokenDeleted = false;
   const renew = async (): Promise<Principal> => {
-    if (isGone) throw new ColonnadeError('unauthorized', 'gone');
-    return caller(renew);
+    if (isTokenDeleted) throw new ColonnadeError('unauthorized', 'gone');
+    return buildCaller(renew);
   };
-  const body = await changes.open(caller(renew), undefined);
-  const all = text(body);
-  isGone = true;
+  const body = await changes.open(buildCaller(renew), undefined);
+  const output = text(body);
+  isTokenDeleted = true;
   changes.beat();
   assert.match(
-    await all,
+    await output,
     /^id: life\.7\nevent: ready[\s\S]*event: end\ndata: \{"code":"unauthorized"\}\n\n$/u,
   );
 });
@@ -53,7 +53,7 @@ test('rejects a new stream while the store is down, without using up a slot', as
   for (let i = 0; i < 20; i += 1) {
     await assert.rejects(
       changes.open(
-        caller(async () => caller(async () => undefined as never)),
+        buildCaller(async () => buildCaller(async () => undefined as never)),
         undefined,
       ),
       {

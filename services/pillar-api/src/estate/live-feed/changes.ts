@@ -24,7 +24,7 @@ export type Changes = Disposable & {
   beat(): void;
 };
 
-type Reader = {
+type Client = {
   principal: Principal;
   stream: EventStream;
   heard: Change[] | undefined;
@@ -34,93 +34,96 @@ type Reader = {
 
 export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
   const feed: Feed = createFeed(store);
-  const readers = new Set<Reader>();
+  const clients = new Set<Client>();
 
-  const renew = async (reader: Reader) => {
+  const renew = async (client: Client) => {
     try {
-      reader.principal = await reader.principal.renew();
-      reader.stream.beat();
-    } catch (thrown) {
+      client.principal = await client.principal.renew();
+      client.stream.beat();
+    } catch (error) {
       // End the stream if the token cannot be verified.
-      reader.stream.end(toColonnadeError(thrown).code);
+      client.stream.end(toColonnadeError(error).code);
     }
   };
-  const tell = (reader: Reader, change: Change) => {
-    if (change.changed !== 'all' && change.clock.tick <= reader.told) return;
-    reader.told = change.clock.tick;
+  const sendChange = (client: Client, change: Change) => {
+    if (change.changed !== 'all' && change.clock.tick <= client.told) return;
+    client.told = change.clock.tick;
     // Chain the sends to keep them in order, because the filter may query the store.
-    reader.telling = reader.telling.then(async () => {
-      const event = await eventOf(reader.principal, change);
-      if (event !== undefined) reader.stream.send(event);
+    client.telling = client.telling.then(async () => {
+      const event = await toVisibleEvent(client.principal, change);
+      if (event !== undefined) client.stream.send(event);
     });
-    reader.telling = reader.telling.catch((thrown) => reader.stream.end(toColonnadeError(thrown).code));
+    client.telling = client.telling.catch((error) => client.stream.end(toColonnadeError(error).code));
   };
   return {
     async open(principal, since) {
-      checkRoom(readers, principal);
+      assertStreamLimits(clients, principal);
       const stream = createEventStream(LIMITS.changeBacklogBytes);
-      const reader: Reader = { principal, stream, heard: [], told: -1, telling: Promise.resolve() };
-      readers.add(reader);
-      stream.body.once('close', () => readers.delete(reader));
+      const client: Client = { principal, stream, heard: [], told: -1, telling: Promise.resolve() };
+      clients.add(client);
+      stream.body.once('close', () => clients.delete(client));
       // Start listening first and buffer new changes until the earlier ones are sent, so that none is missed.
       try {
-        const leave = await feed.listen((change) => {
-          if (reader.heard === undefined) tell(reader, change);
-          else reader.heard.push(change);
+        const unsubscribe = await feed.listen((change) => {
+          if (client.heard === undefined) sendChange(client, change);
+          else client.heard.push(change);
         });
-        stream.body.once('close', leave);
-        const first = await readChange(store, since);
-        stream.send({ name: 'ready', id: writeEventId(since ?? first.clock), data: {} });
-        reader.told = since?.tick ?? first.clock.tick;
-        tell(reader, first);
-        const { heard = [] } = reader;
-        reader.heard = undefined;
-        for (const change of heard) tell(reader, change);
+        stream.body.once('close', unsubscribe);
+        const initialChange = await readChange(store, since);
+        stream.send({ name: 'ready', id: writeEventId(since ?? initialChange.clock), data: {} });
+        client.told = since?.tick ?? initialChange.clock.tick;
+        sendChange(client, initialChange);
+        const { heard = [] } = client;
+        client.heard = undefined;
+        for (const change of heard) sendChange(client, change);
         return stream.body;
-      } catch (thrown) {
-        readers.delete(reader);
+      } catch (error) {
+        clients.delete(client);
         stream.body.destroy();
-        throw thrown;
+        throw error;
       }
     },
     async once(principal, since) {
       const stream = createEventStream(LIMITS.changeBacklogBytes);
-      const first = await readChange(store, since);
-      stream.send({ name: 'ready', id: writeEventId(since ?? first.clock), data: {} });
-      const event = await eventOf(principal, first);
-      if (event !== undefined && (first.changed === 'all' || first.changed.length > 0)) stream.send(event);
+      const initialChange = await readChange(store, since);
+      stream.send({ name: 'ready', id: writeEventId(since ?? initialChange.clock), data: {} });
+      const event = await toVisibleEvent(principal, initialChange);
+      if (event !== undefined && (initialChange.changed === 'all' || initialChange.changed.length > 0))
+        stream.send(event);
       return String(stream.body.read() ?? '');
     },
     poll: feed.poll,
     beat() {
       // One slow check must not delay the others.
-      for (const reader of readers) void renew(reader);
+      for (const client of clients) void renew(client);
     },
     [Symbol.dispose]() {
-      for (const { stream } of readers) stream.end('unavailable');
+      for (const { stream } of clients) stream.end('unavailable');
     },
   };
 }
 
-function checkRoom(readers: ReadonlySet<Reader>, { rateKey }: Principal): void {
-  if (readers.size >= LIMITS.changeStreams) {
+function assertStreamLimits(clients: ReadonlySet<Client>, { rateKey }: Principal): void {
+  if (clients.size >= LIMITS.changeStreams) {
     throw new ColonnadeError('overloaded', `this process already has ${LIMITS.changeStreams} open streams`);
   }
-  const own = [...readers].filter(({ principal }) => principal.rateKey === rateKey).length;
-  if (own < LIMITS.changeStreamsPerCaller) return;
-  throw new ColonnadeError('rate_limited', `you already have ${own} open change streams`);
+  const callerStreams = [...clients].filter(({ principal }) => principal.rateKey === rateKey).length;
+  if (callerStreams < LIMITS.changeStreamsPerCaller) return;
+  throw new ColonnadeError('rate_limited', `you already have ${callerStreams} open change streams`);
 }
 
 /** Returns the part of a change that this client may see, if any. */
-async function eventOf(principal: Principal, { clock, changed }: Change) {
+async function toVisibleEvent(principal: Principal, { clock, changed }: Change) {
   const id = writeEventId(clock);
   if (changed === 'all') return { name: 'reset', id, data: { clock: clock.tick } };
   const isVisible = await selectOn(principal, 'estate:read');
-  const isWhole = principal.access.whole.has('estate:read');
-  const seen = changed.filter((key) => {
+  const canReadAll = principal.access.whole.has('estate:read');
+  const visibleKeys = changed.filter((key) => {
     const subject = subjectOfKey(key);
-    if (subject === 'estate') return isWhole;
+    if (subject === 'estate') return canReadAll;
     return subject === 'tree' || isVisible(subject);
   });
-  return seen.length === 0 ? undefined : { name: 'changed', id, data: { clock: clock.tick, changed: seen } };
+  return visibleKeys.length === 0
+    ? undefined
+    : { name: 'changed', id, data: { clock: clock.tick, changed: visibleKeys } };
 }

@@ -19,7 +19,7 @@ export type Feed = {
    * @returns a function that unsubscribes
    * @throws ColonnadeError `unavailable`
    */
-  listen(hear: (change: Change) => void): Promise<() => void>;
+  listen(listener: (change: Change) => void): Promise<() => void>;
   /**
    * Notifies listeners of the changes since the last call. Called by a background job.
    * @throws ColonnadeError `unavailable`
@@ -43,26 +43,26 @@ export async function readChange(
 
 export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
   const listeners = new Set<(change: Change) => void>();
-  let at: Clock | undefined;
+  let lastClock: Clock | undefined;
   return {
-    async listen(hear) {
-      if (at === undefined) {
+    async listen(listener) {
+      if (lastClock === undefined) {
         const { clock } = await readChange(store, undefined);
-        at ??= clock;
+        lastClock ??= clock;
       }
-      listeners.add(hear);
-      return () => listeners.delete(hear);
+      listeners.add(listener);
+      return () => listeners.delete(listener);
     },
     async poll() {
       if (listeners.size === 0) {
         // The next listener starts from the clock at the time it subscribes.
-        at = undefined;
+        lastClock = undefined;
         return;
       }
-      const change = await readChange(store, at);
-      const isNew = change.changed === 'all' || change.clock.tick > (at?.tick ?? 0);
-      at = change.clock;
-      if (isNew) for (const hear of listeners) hear(change);
+      const change = await readChange(store, lastClock);
+      const isNew = change.changed === 'all' || change.clock.tick > (lastClock?.tick ?? 0);
+      lastClock = change.clock;
+      if (isNew) for (const listener of listeners) listener(change);
     },
   };
 }
@@ -83,6 +83,6 @@ export function subjectOfKey(key: ChangeKey): ScopeTarget | 'tree' | 'estate' {
 }
 
 function splitOnce(text: string, separator: string): [string, string] {
-  const at = text.indexOf(separator);
-  return at === -1 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)];
+  const index = text.indexOf(separator);
+  return index === -1 ? [text, ''] : [text.slice(0, index), text.slice(index + 1)];
 }

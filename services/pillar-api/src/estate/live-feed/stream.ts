@@ -48,11 +48,11 @@ export function writeEventId({ incarnation, tick }: Clock): string {
 /** Reads Last-Event-ID. @throws ColonnadeError `bad_request` */
 export function readEventId(header: string | string[] | undefined): Clock | undefined {
   if (header === undefined || header === '') return undefined;
-  const found = typeof header === 'string' ? /^([\w-]{1,64})\.(\d{1,15})$/u.exec(header) : null;
-  if (found?.[1] === undefined) {
+  const match = typeof header === 'string' ? /^([\w-]{1,64})\.(\d{1,15})$/u.exec(header) : null;
+  if (match?.[1] === undefined) {
     throw new ColonnadeError('bad_request', 'Last-Event-ID is not a valid event ID for this stream', {
       field: 'Last-Event-ID',
     });
   }
-  return { incarnation: found[1], tick: Number(found[2]) };
+  return { incarnation: match[1], tick: Number(match[2]) };
 }

@@ -25,7 +25,7 @@ export async function* readWithFacts(
   keys?: readonly string[],
   isWanted: (minion: MinionRecord) => boolean = () => true,
 ): AsyncGenerator<WithFacts[]> {
-  for await (const page of keys === undefined ? readAll(store) : readSome(store, keys)) {
+  for await (const page of keys === undefined ? readAll(store) : readByKeys(store, keys)) {
     const minions = page.filter(isWanted);
     const inventories = await store.pickInventories(minions.map(keyOf));
     yield minions.map((minion) => {
@@ -46,8 +46,8 @@ export async function* readConcerned(store: Store, collections: ById): AsyncGene
 }
 
 export function sortedList(collections: ById): CollectionRecord[] {
-  const all = [...collections.values()].filter((one) => one !== undefined);
-  return all.sort((a, b) => compareCodePoints(a.id, b.id));
+  const existing = [...collections.values()].filter((collection) => collection !== undefined);
+  return existing.sort((a, b) => compareCodePoints(a.id, b.id));
 }
 
 /** Returns the minions whose record or inventory has been written since then. Undefined stands for all minions. */
@@ -69,9 +69,9 @@ async function* readAll(store: Store): AsyncGenerator<readonly MinionRecord[]> {
   } while (after !== undefined);
 }
 
-async function* readSome(store: Store, keys: readonly string[]): AsyncGenerator<readonly MinionRecord[]> {
-  for (let at = 0; at < keys.length; at += LIMITS.pageRows) {
-    const found = await store.pickMinions(keys.slice(at, at + LIMITS.pageRows));
-    yield [...found.values()].filter((minion) => minion !== undefined);
+async function* readByKeys(store: Store, keys: readonly string[]): AsyncGenerator<readonly MinionRecord[]> {
+  for (let offset = 0; offset < keys.length; offset += LIMITS.pageRows) {
+    const minions = await store.pickMinions(keys.slice(offset, offset + LIMITS.pageRows));
+    yield [...minions.values()].filter((minion) => minion !== undefined);
   }
 }

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { doubtRules } from './doubts.ts';
 
 test('the search for a field stops reading inventories when its time is up', async () => {
-  const limit = new AbortController();
+  const controller = new AbortController();
   let pages = 0;
   const listInventories = async () => {
     pages += 1;
-    limit.abort();
+    controller.abort();
     return { rows: [], next: pages < 3 ? 'more' : undefined };
   };
   const rules = [{ id: 'web', conditions: [{ field: 'hostname', op: 'exists' }] }] as const;
-  await assert.rejects(doubtRules({ listInventories }, rules, [], limit.signal), { name: 'AbortError' });
+  await assert.rejects(doubtRules({ listInventories }, rules, [], controller.signal), { name: 'AbortError' });
   assert.equal(pages, 1);
 });

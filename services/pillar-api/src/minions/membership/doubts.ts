@@ -5,29 +5,29 @@ import { factOf } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import { type Estate, everyRow } from '../../estate/estate.ts';
 
-type Kind = 'text' | 'a number' | 'other';
-type RuleOf = { id: string; conditions: readonly RuleCondition[] };
+type ValueKind = 'text' | 'a number' | 'other';
+type RuleConditions = { id: string; conditions: readonly RuleCondition[] };
 
 /**
  * Warns about fields that no inventory has, and about text that is compared with a number. It stops reading inventories
  * as soon as they have cleared every condition.
- * @param sent the facts of inventories that are not stored yet
+ * @param incomingFacts the facts of inventories that are not stored yet
  */
 export async function doubtRules(
   store: Pick<Estate['store'], 'listInventories'>,
-  rules: readonly RuleOf[],
-  sent: readonly Value[],
+  rules: readonly RuleConditions[],
+  incomingFacts: readonly Value[],
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const byField = Map.groupBy(
     rules.flatMap(({ conditions }) => conditions),
     ({ field }) => field,
   );
-  const kinds = new Map<string, Set<Kind>>();
-  const open = new Set(byField.keys()).difference(new Set(['minion_id', 'master']));
+  const kinds = new Map<string, Set<ValueKind>>();
+  const unresolvedFields = new Set(byField.keys()).difference(new Set(['minion_id', 'master']));
   let hasInventories = false;
   async function* readFacts() {
-    yield* sent;
+    yield* incomingFacts;
     // Yield before each page, or the signal's timer could not fire while SQLite is being read.
     const rows = everyRow(async (page) => {
       await setImmediate(undefined, { signal });
@@ -35,30 +35,30 @@ export async function doubtRules(
     });
     for await (const { facts } of rows) yield facts;
   }
-  for await (const facts of open.size === 0 ? [] : readFacts()) {
+  for await (const facts of unresolvedFields.size === 0 ? [] : readFacts()) {
     hasInventories = true;
-    for (const field of open) {
+    for (const field of unresolvedFields) {
       const fact = factOf(field, facts as InventoryFacts);
       if (fact === undefined || fact === null) continue;
-      const found = new Set([
+      const fieldKinds = new Set([
         ...(kinds.get(field) ?? []),
-        ...(Array.isArray(fact) ? fact : [fact]).map(kindOf),
+        ...(Array.isArray(fact) ? fact : [fact]).map(classifyValue),
       ]);
-      kinds.set(field, found);
-      if (!isProperty(field) || !byField.get(field)?.some((one) => findMismatch(one, found)))
-        open.delete(field);
+      kinds.set(field, fieldKinds);
+      if (!isProperty(field) || !byField.get(field)?.some((condition) => findMismatch(condition, fieldKinds)))
+        unresolvedFields.delete(field);
     }
-    if (open.size === 0) break;
+    if (unresolvedFields.size === 0) break;
   }
   const describe = (condition: RuleCondition): string[] => {
     const { field } = condition;
     const kind = findMismatch(condition, isProperty(field) ? kinds.get(field) : new Set(['text']));
     if (kind !== undefined) return [describeMismatch(field, kind)];
     // Rules are often written before the first minion reports.
-    return hasInventories && open.has(field) && !kinds.has(field) ? [describeAbsence(field)] : [];
+    return hasInventories && unresolvedFields.has(field) && !kinds.has(field) ? [describeAbsence(field)] : [];
   };
   return rules.flatMap(({ id, conditions }) =>
-    [...new Set(conditions.flatMap(describe))].map((doubt) => `the rule of ${id} ${doubt}`),
+    [...new Set(conditions.flatMap(describe))].map((warning) => `the rule of ${id} ${warning}`),
   );
 }
 
@@ -67,23 +67,28 @@ function isProperty(field: string): boolean {
   return field.startsWith('properties.');
 }
 
-function kindOf(value: Value | RuleValue): Kind {
+function classifyValue(value: Value | RuleValue): ValueKind {
   if (typeof value === 'string') return 'text';
   return typeof value === 'number' || typeof value === 'bigint' ? 'a number' : 'other';
 }
 
 /** Returns the field's only kind, if the condition tests it for equality with the opposite one. */
-function findMismatch(condition: RuleCondition, kinds: ReadonlySet<Kind> | undefined): Kind | undefined {
+function findMismatch(
+  condition: RuleCondition,
+  kinds: ReadonlySet<ValueKind> | undefined,
+): ValueKind | undefined {
   const [kind, other] = kinds ?? [];
   if (kind === undefined || kind === 'other' || other !== undefined) return undefined;
   const { op } = condition;
   const values = op === 'in' ? condition.values : op === 'eq' || op === 'ne' ? [condition.value] : [];
   // A list such as [12, "12"] covers both.
-  const fitting = new Set(values.filter((one) => kindOf(one) === kind).map(String));
-  return values.some((one) => kindOf(one) !== 'other' && !fitting.has(String(one))) ? kind : undefined;
+  const matchingValues = new Set(values.filter((value) => classifyValue(value) === kind).map(String));
+  return values.some((value) => classifyValue(value) !== 'other' && !matchingValues.has(String(value)))
+    ? kind
+    : undefined;
 }
 
-function describeMismatch(field: string, kind: Kind): string {
+function describeMismatch(field: string, kind: ValueKind): string {
   const [other, advice] =
     kind === 'text' ? ['a number', 'Put the number in quotes'] : ['text', 'Write a number without quotes'];
   return `compares ${field}, which is ${kind}, with ${other}, so the two are never equal. ${advice}`;

@@ -9,7 +9,7 @@ import { REGISTRAR } from '../register-minion.ts';
 import { warnIfUnplaced } from '../unplaced.ts';
 import { ruleText } from './rule.ts';
 
-const MINIONS_NAMED = 100;
+const MAX_LISTED_MINIONS = 100;
 
 /**
  * Lists the registered minions that a collection's rule matches, and those that would join or leave. Pass null for no
@@ -17,48 +17,61 @@ const MINIONS_NAMED = 100;
  */
 export async function previewRule(
   estate: Estate,
-  by: string,
+  author: string,
   id: string,
   rule: CollectionRule | null,
 ): Promise<RulePreview> {
-  const { outcome, warnings } = await foretellOutcome(estate, by, {
+  const { outcome, warnings } = await foretellOutcome(estate, author, {
     door: 'rule',
     mutations: [{ kind: 'collection.rule', id, expect: undefined, rule: ruleText(rule) ?? undefined }],
     showsMatches: true,
   });
   const { matches = [] } = outcome;
-  const some = (isWanted: (match: (typeof matches)[number]) => boolean | undefined) => {
-    const found = matches.filter(isWanted);
-    return { count: found.length, minions: found.slice(0, MINIONS_NAMED).map(({ minion }) => keyOf(minion)) };
+  const sample = (isWanted: (match: (typeof matches)[number]) => boolean | undefined) => {
+    const selected = matches.filter(isWanted);
+    return {
+      count: selected.length,
+      minions: selected.slice(0, MAX_LISTED_MINIONS).map(({ minion }) => keyOf(minion)),
+    };
   };
   return {
-    matching: some(({ held }) => held.includes(id)),
-    joining: some(({ minion, collections }) => collections.includes(id) && !minion.collections.includes(id)),
-    leaving: some(({ minion, collections }) => minion.byRule?.includes(id) && !collections.includes(id)),
+    matching: sample(({ held }) => held.includes(id)),
+    joining: sample(
+      ({ minion, collections }) => collections.includes(id) && !minion.collections.includes(id),
+    ),
+    leaving: sample(({ minion, collections }) => minion.byRule?.includes(id) && !collections.includes(id)),
     ...(warnings.length > 0 && { warnings }),
   };
 }
 
 /**
  * Returns a minion as a `PUT` would leave it, whether or not it is registered, and the warnings about that write.
- * @param wanted its explicit memberships, or undefined to keep the current ones
+ * @param desiredCollections its explicit memberships, or undefined to keep the current ones
  */
 export async function previewMemberships(
   estate: Estate,
-  by: string,
+  author: string,
   { master, minion_id: id }: { master: string; minion_id: string },
-  wanted: readonly string[] | undefined,
+  desiredCollections: readonly string[] | undefined,
 ): Promise<{ minion: MinionRecord; warnings: string[] }> {
   const before = await estate.store.getMinion(master, id);
-  const named = before === undefined ? [] : namedCollections(before);
-  const record = { master, id, collections: wanted ?? named, registeredBy: before?.registeredBy ?? by };
-  const { outcome, warnings } = await foretellOutcome(estate, by, {
+  const explicitCollections = before === undefined ? [] : namedCollections(before);
+  const record = {
+    master,
+    id,
+    collections: desiredCollections ?? explicitCollections,
+    registeredBy: before?.registeredBy ?? author,
+  };
+  const { outcome, warnings } = await foretellOutcome(estate, author, {
     door: 'membership',
     mutations: [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }],
     showsEffects: true,
   });
   // Saving a new minion unchanged confirms that it needs no other collections.
-  if (!before || (before.registeredBy === REGISTRAR && record.collections.join() !== named.join()))
+  if (
+    !before ||
+    (before.registeredBy === REGISTRAR && record.collections.join() !== explicitCollections.join())
+  )
     warnings.push(...((await warnIfUnplaced(estate.store, record)).warnings ?? []));
   return { minion: ofKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
 }

@@ -20,55 +20,62 @@ type Collections = readonly CollectionRecord[];
  */
 export function createMembershipRepair(estate: Estate, onRepaired: (changed: number) => void) {
   const { store } = estate;
-  let seen: { clock: Clock; collections: Collections } | undefined;
+  let lastSnapshot: { clock: Clock; collections: Collections } | undefined;
   let secondPass: { since: Clock; dueAtMs: number } | undefined;
-  let isAsked = true;
+  let isFullCheckRequested = true;
 
   async function repair(checksAll: boolean): Promise<void> {
-    const { clock, changed } = await readChanges(store, seen?.clock);
-    const isKnown = changed !== 'all' && !changed.includes('collections');
-    const collections = (isKnown ? seen?.collections : undefined) ?? (await store.listCollections());
-    const reruled = findReruled(seen?.collections ?? collections, collections);
+    const { clock, changed } = await readChanges(store, lastSnapshot?.clock);
+    const isCacheValid = changed !== 'all' && !changed.includes('collections');
+    const collections =
+      (isCacheValid ? lastSnapshot?.collections : undefined) ?? (await store.listCollections());
+    const changedRules = findChangedRules(lastSnapshot?.collections ?? collections, collections);
     const isDue = secondPass !== undefined && secondPass.dueAtMs <= performance.now();
-    if (checksAll || reruled.size > 0 || isDue) {
-      const written = checksAll ? undefined : await findWritten(store, secondPass?.since ?? seen?.clock);
-      const keys = written && [
-        ...new Set([...written, ...(await findUnsettled(store, collections, reruled))]),
+    if (checksAll || changedRules.size > 0 || isDue) {
+      const changedKeys = checksAll
+        ? undefined
+        : await findWritten(store, secondPass?.since ?? lastSnapshot?.clock);
+      const keys = changedKeys && [
+        ...new Set([...changedKeys, ...(await findOutdatedMinions(store, collections, changedRules))]),
       ];
       onRepaired(await settleAll(estate, 'pillar-api', keys));
-      if (reruled.size > 0) secondPass = { since: clock, dueAtMs: performance.now() + SECOND_PASS_MS };
+      if (changedRules.size > 0) secondPass = { since: clock, dueAtMs: performance.now() + SECOND_PASS_MS };
       else if (isDue) secondPass = undefined;
     }
-    seen = { clock, collections };
+    lastSnapshot = { clock, collections };
   }
 
   return {
     ask(): void {
-      isAsked = true;
+      isFullCheckRequested = true;
     },
     async run(): Promise<void> {
-      const checksAll = isAsked;
-      isAsked = false;
-      await repair(checksAll).catch((thrown: unknown) => {
-        isAsked ||= checksAll;
-        throw thrown;
+      const checksAll = isFullCheckRequested;
+      isFullCheckRequested = false;
+      await repair(checksAll).catch((error: unknown) => {
+        isFullCheckRequested ||= checksAll;
+        throw error;
       });
     },
   };
 }
 
 /** Compares ticks, because a rule may have been changed and changed back. */
-function findReruled(before: Collections, after: Collections): ById {
+function findChangedRules(before: Collections, after: Collections): ById {
   if (before === after) return new Map();
   const [earlier, later] = [indexCollections(before).collections, indexCollections(after).collections];
-  const ruled = [...before, ...after].filter(({ rule }) => rule !== undefined);
-  const changed = ruled.filter(({ id }) => earlier.get(id)?.tick !== later.get(id)?.tick);
+  const withRules = [...before, ...after].filter(({ rule }) => rule !== undefined);
+  const changed = withRules.filter(({ id }) => earlier.get(id)?.tick !== later.get(id)?.tick);
   return new Map(changed.map(({ id }) => [id, later.get(id)]));
 }
 
-async function findUnsettled(store: Estate['store'], all: Collections, reruled: ById): Promise<string[]> {
+async function findOutdatedMinions(
+  store: Estate['store'],
+  collections: Collections,
+  changedRules: ById,
+): Promise<string[]> {
   const keys: string[] = [];
-  for await (const one of readConcerned(store, reruled))
-    if (isChange(matchRules(one, rulingOf(all)))) keys.push(keyOf(one.minion));
+  for await (const candidate of readConcerned(store, changedRules))
+    if (isChange(matchRules(candidate, rulingOf(collections)))) keys.push(keyOf(candidate.minion));
   return keys;
 }

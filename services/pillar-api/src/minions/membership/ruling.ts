@@ -17,12 +17,12 @@ const parsed = new WeakMap<CollectionRecord, CollectionRule>();
 
 /** The collections must be sorted by ID. */
 export const rulingOf = oncePerList((collections): Ruling => {
-  const ruled = collections.filter(({ rule }) => rule !== undefined);
-  const rules = ruled.map((collection) => {
+  const withRules = collections.filter(({ rule }) => rule !== undefined);
+  const rules = withRules.map((collection) => {
     const rule = parsed.get(collection) ?? readRule(collection.rule ?? '');
     parsed.set(collection, rule);
     return { id: collection.id, rule };
   });
-  const mark = ruled.map(({ id, tick }) => `${id}@${tick}`).join();
-  return { hasRules: rules.length > 0, heldBy: createMatcher(rules), mark };
+  const version = withRules.map(({ id, tick }) => `${id}@${tick}`).join();
+  return { hasRules: rules.length > 0, heldBy: createMatcher(rules), mark: version };
 });

@@ -9,10 +9,10 @@ import { readWithFacts, type WithFacts } from './candidates.ts';
 import { type Ruling, rulingOf } from './ruling.ts';
 
 type Store = Estate['store'];
-type Change = WithFacts & { collections: readonly string[] };
+type MembershipUpdate = WithFacts & { collections: readonly string[] };
 
 /** The maximum number of attempts when concurrent changes keep interfering. */
-const TRIES = 20;
+const MAX_ATTEMPTS = 20;
 
 /** Returns the rule-based memberships of a minion that has no explicit ones, sorted by ID. */
 export async function findRuled(
@@ -27,12 +27,12 @@ export async function findRuled(
  * @param minion the minion with its new explicit memberships
  */
 export function withJoined(
-  ruling: Ruling,
+  ruleSet: Ruling,
   minion: Candidate & Pick<MinionRecord, 'collections'>,
   byRule: readonly string[] = [],
 ): string[] | undefined {
-  const held = [...new Set([...byRule, ...ruling.heldBy(minion)])].sort(compareCodePoints);
-  const joined = fitRuled(minion.collections, held);
+  const matchedIds = [...new Set([...byRule, ...ruleSet.heldBy(minion)])].sort(compareCodePoints);
+  const joined = fitRuled(minion.collections, matchedIds);
   return joined.length === 0 ? undefined : joined;
 }
 
@@ -41,20 +41,25 @@ export function withJoined(
  * again after writing, so that the later of two concurrent changes wins.
  * @throws ColonnadeError `conflict` if they keep changing
  */
-export async function settleMinion(estate: Estate, master: string, id: string, by: string): Promise<void> {
-  let seen = '';
-  for (let i = 0; i < TRIES; i++) {
-    const ruling = await readRules(estate.store);
+export async function settleMinion(
+  estate: Estate,
+  master: string,
+  id: string,
+  author: string,
+): Promise<void> {
+  let reconciledVersion = '';
+  for (let i = 0; i < MAX_ATTEMPTS; i++) {
+    const ruleSet = await readRules(estate.store);
     const minion = await estate.store.getMinion(master, id);
     const inventory = await estate.store.getInventory(master, id);
     if (minion === undefined) return;
-    const now = `${ruling.mark} ${inventory?.tick ?? ''}`;
-    if (now === seen) return;
+    const currentVersion = `${ruleSet.mark} ${inventory?.tick ?? ''}`;
+    if (currentVersion === reconciledVersion) return;
     const matched = matchRules(
       { minion, facts: inventory && decodeTree(zInventoryFacts, inventory.facts) },
-      ruling,
+      ruleSet,
     );
-    if (!isChange(matched) || (await write(estate, [matched], by))) seen = now;
+    if (!isChange(matched) || (await tryWrite(estate, [matched], author))) reconciledVersion = currentVersion;
   }
   throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
@@ -65,30 +70,32 @@ export async function settleMinion(estate: Estate, master: string, id: string, b
  * @returns the number of minions changed
  * @throws ColonnadeError `conflict`
  */
-export async function settleAll(estate: Estate, by: string, keys?: readonly string[]): Promise<number> {
+export async function settleAll(estate: Estate, author: string, keys?: readonly string[]): Promise<number> {
   let changed = 0;
-  for (let i = 0; i < TRIES; i++) {
+  for (let i = 0; i < MAX_ATTEMPTS; i++) {
     const changes = await findChanges(estate.store, keys);
     if (changes.length === 0) return changed;
-    for (let at = 0; at < changes.length; at += LIMITS.batchPillars) {
-      const some = changes.slice(at, at + LIMITS.batchPillars);
+    for (let offset = 0; offset < changes.length; offset += LIMITS.batchPillars) {
+      const batch = changes.slice(offset, offset + LIMITS.batchPillars);
       // A concurrent change to one minion fails the whole batch, so fall back to one minion at a time.
-      if (await write(estate, some, by)) changed += some.length;
-      else for (const one of some) await settleMinion(estate, one.minion.master, one.minion.id, by);
+      if (await tryWrite(estate, batch, author)) changed += batch.length;
+      else
+        for (const change of batch)
+          await settleMinion(estate, change.minion.master, change.minion.id, author);
     }
   }
   throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
 
-async function findChanges(store: Store, keys: readonly string[] | undefined): Promise<Change[]> {
-  const ruling = await readRules(store);
-  const changes: Change[] = [];
+async function findChanges(store: Store, keys: readonly string[] | undefined): Promise<MembershipUpdate[]> {
+  const ruleSet = await readRules(store);
+  const changes: MembershipUpdate[] = [];
   for await (const page of readWithFacts(
     store,
     keys,
-    ({ byRule }) => ruling.hasRules || byRule !== undefined,
+    ({ byRule }) => ruleSet.hasRules || byRule !== undefined,
   ))
-    changes.push(...page.map((one) => matchRules(one, ruling)).filter(isChange));
+    changes.push(...page.map((candidate) => matchRules(candidate, ruleSet)).filter(isChange));
   return changes;
 }
 
@@ -99,13 +106,13 @@ async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling>
 /** Returns the rule-based memberships that a minion should have. `held` also has the matches that it can't use. */
 export function matchRules(
   { minion, facts }: WithFacts,
-  ruling: Ruling,
-): Change & { held: readonly string[] } {
-  const held = ruling.heldBy({ master: minion.master, id: minion.id, facts });
-  return { minion, facts, held, collections: fitRuled(namedCollections(minion), held) };
+  ruleSet: Ruling,
+): MembershipUpdate & { held: readonly string[] } {
+  const matchedIds = ruleSet.heldBy({ master: minion.master, id: minion.id, facts });
+  return { minion, facts, held: matchedIds, collections: fitRuled(namedCollections(minion), matchedIds) };
 }
 
-export function isChange({ minion, collections }: Change): boolean {
+export function isChange({ minion, collections }: MembershipUpdate): boolean {
   return collections.join() !== (minion.byRule ?? []).join();
 }
 
@@ -113,7 +120,7 @@ export function isChange({ minion, collections }: Change): boolean {
  * Builds the write that sets rule-based memberships. A tick of 0 means that the minion is written earlier in the same
  * change.
  */
-export function writeRuled(changes: readonly Change[]): Outcome['ruled'] {
+export function writeRuled(changes: readonly MembershipUpdate[]): Outcome['ruled'] {
   return {
     records: changes.map(({ minion: before, collections }) => {
       const { byRule: _, ...rest } = before;
@@ -124,28 +131,32 @@ export function writeRuled(changes: readonly Change[]): Outcome['ruled'] {
       return { kind: 'minion.ruled', master, id, expect: tick || undefined, collections };
     }),
     events: changes.map(({ minion, facts, collections }) => {
-      const now = { ...minion, collections: [...collections, ...namedCollections(minion)] };
-      return minionEvent('minion.updated', now, facts);
+      const updatedMinion = { ...minion, collections: [...collections, ...namedCollections(minion)] };
+      return minionEvent('minion.updated', updatedMinion, facts);
     }),
   };
 }
 
 /** @returns false if any of the minions has changed since it was read */
-async function write(estate: Estate, changes: readonly Change[], by: string): Promise<boolean> {
+async function tryWrite(
+  estate: Estate,
+  changes: readonly MembershipUpdate[],
+  author: string,
+): Promise<boolean> {
   try {
     // The write that changed the rule or inventory has already passed the guard.
-    await estate.submit({ door: 'automatic', actor: actorNamed(by), ...writeRuled(changes) });
+    await estate.submit({ door: 'automatic', actor: actorNamed(author), ...writeRuled(changes) });
     return true;
-  } catch (thrown) {
-    if (!isOutdated(thrown)) throw thrown;
+  } catch (error) {
+    if (!isOutdated(error)) throw error;
     return false;
   }
 }
 
 /** Whether a write may have failed because a minion or collection was changed or deleted after it was read. */
-export function isOutdated(thrown: unknown): boolean {
+export function isOutdated(error: unknown): boolean {
   return (
-    thrown instanceof ColonnadeError &&
-    ['precondition_failed', 'not_found', 'unprocessable'].includes(thrown.code)
+    error instanceof ColonnadeError &&
+    ['precondition_failed', 'not_found', 'unprocessable'].includes(error.code)
   );
 }

@@ -24,22 +24,22 @@ test('states are trusted only while generations run and report, and a lost repor
     isRefused: () => runner.isRefused,
     nowMs: () => runner.nowMs,
   });
-  const look = async (change: Partial<typeof runner>) => {
+  const refreshWith = async (change: Partial<typeof runner>) => {
     Object.assign(runner, change);
     await evidence.look(new AbortController().signal);
     return evidence.gap()?.kind;
   };
 
   assert.deepEqual(
-    [await look({}), await look({ nowMs: 5000 }), runner.asked],
+    [await refreshWith({}), await refreshWith({ nowMs: 5000 }), runner.asked],
     ['unreported', 'unreported', 1],
   );
-  assert.deepEqual([await look({ isRefused: true }), runner.asked], ['nats', 1]);
-  assert.deepEqual([await look({ isRefused: false }), runner.asked], ['unreported', 2]);
+  assert.deepEqual([await refreshWith({ isRefused: true }), runner.asked], ['nats', 1]);
+  assert.deepEqual([await refreshWith({ isRefused: false }), runner.asked], ['unreported', 2]);
   await noteMinions(store, { generation: { id: 'g1', verdicts: [], end: {} } });
-  assert.equal(await look({ isDue: true }), undefined);
-  assert.equal(await look({ nowMs: 200_000 }), 'overdue');
-  assert.equal(await look({ isDue: false }), undefined);
-  assert.equal(await look({ status: 'failed' }), 'failed');
-  assert.equal(await look({ isDown: true }), 'absent');
+  assert.equal(await refreshWith({ isDue: true }), undefined);
+  assert.equal(await refreshWith({ nowMs: 200_000 }), 'overdue');
+  assert.equal(await refreshWith({ isDue: false }), undefined);
+  assert.equal(await refreshWith({ status: 'failed' }), 'failed');
+  assert.equal(await refreshWith({ isDown: true }), 'absent');
 });

@@ -30,7 +30,7 @@ export type StateEvidence = {
   look(signal: AbortSignal): Promise<void>;
 };
 
-type Parts = {
+type Deps = {
   store: EstateStore;
   bus: Pick<Bus, 'listServices' | 'request'>;
   /** Whether NATS refuses the subjects on which reports arrive. */
@@ -41,14 +41,14 @@ type Parts = {
 const REPORTERS = ['pillar-merger', 'hook-runner'];
 const BUDGET_MS = 5000;
 /** Compiling every minion is costly, and doesn't help while hook-runner's reports can't get through. */
-const ASK_AGAIN_MS = 600_000;
+const REQUEST_INTERVAL_MS = 600_000;
 
 export function watchEvidence({
   store,
   bus,
   isRefused,
   nowMs = () => performance.now(),
-}: Parts): StateEvidence {
+}: Deps): StateEvidence {
   let gap: Gap | undefined = { kind: 'absent' };
   /** Since when changes have waited while no generation ran, and the last generation at that time. */
   let waiting: { last: string | null; sinceMs: number } | undefined;
@@ -63,13 +63,13 @@ export function watchEvidence({
       return { kind: isRefused() ? 'nats' : 'role' };
     }
     // A process that was too slow to describe itself seems to have no abilities.
-    const older = services.filter(
+    const olderServices = services.filter(
       ({ name, description, abilities }) =>
         REPORTERS.includes(name) && description !== '' && !abilities.includes('outcomes'),
     );
-    if (older.length > 0)
-      return { kind: 'older', services: [...new Set(older.map(({ name }) => name))].sort() };
-    const incarnation = await noteNewMasters(store);
+    if (olderServices.length > 0)
+      return { kind: 'older', services: [...new Set(olderServices.map(({ name }) => name))].sort() };
+    const incarnation = await recordNewMasters(store);
     const call = startCall(BUDGET_MS);
     const { running, is_due: isDue, last: lastId } = await bus.request(hooksProgress, {}, call);
     if (!isDue || running !== null) waiting = undefined;
@@ -79,18 +79,18 @@ export function watchEvidence({
     if (last?.status === 'failed' && last.failed_count === 0) return { kind: 'failed' };
     if (waitedMs > HEALTH_CHECKS.minion_states.limits.overdueMs) return { kind: 'overdue', forMs: waitedMs };
     // A generation reports before it ends, so read the report second.
-    const reported = (await store.getReportedGeneration(incarnation)) ?? '';
-    if (last !== undefined && reported < last.id) return await askForAll(running !== null);
+    const reportedGeneration = (await store.getReportedGeneration(incarnation)) ?? '';
+    if (last !== undefined && reportedGeneration < last.id) return await requestFullReport(running !== null);
     unreported = undefined;
     return undefined;
   }
 
-  async function askForAll(isRunning: boolean): Promise<Gap> {
+  async function requestFullReport(isRunning: boolean): Promise<Gap> {
     unreported ??= { sinceMs: nowMs() };
     const { sinceMs, askedMs = Number.NEGATIVE_INFINITY } = unreported;
     // The running generation may be the one that was asked for, and can take minutes in a large estate.
     if (isRunning) return { kind: 'unreported', forMs: 0 };
-    if (nowMs() - askedMs > ASK_AGAIN_MS) {
+    if (nowMs() - askedMs > REQUEST_INTERVAL_MS) {
       const call = { ...startCall(BUDGET_MS), user: "pillar-api, to learn every minion's state" };
       await bus.request(hooksGenerate, { all: false }, call);
       unreported = { sinceMs, askedMs: nowMs() };
@@ -105,9 +105,9 @@ export function watchEvidence({
       using _listener = addAbortListener(signal, () => stopped.resolve({ kind: 'absent' }));
       try {
         gap = await Promise.race([findGap(), stopped.promise]);
-      } catch (thrown) {
+      } catch (error) {
         gap = { kind: 'absent' };
-        if (!(thrown instanceof ColonnadeError && thrown.retryable)) throw thrown;
+        if (!(error instanceof ColonnadeError && error.retryable)) throw error;
       }
     },
   };
@@ -117,7 +117,7 @@ export function watchEvidence({
  * Starts the silence timer of each master that has none.
  * @returns the estate's incarnation
  */
-async function noteNewMasters(store: EstateStore): Promise<string> {
+async function recordNewMasters(store: EstateStore): Promise<string> {
   const { incarnation } = await readClock(store);
   const ids = (await store.listMasters()).map(({ id }) => id);
   const reports = await store.getMasterReports(incarnation, ids);

@@ -21,20 +21,27 @@ const master = 'm1';
 const summary = { causes: [], failures: [] };
 
 async function start(ids: readonly string[] = ['web']) {
-  const owned = new AsyncDisposableStack();
-  const path = `${owned.use(await tempDir('master-status')).path}/estate.sqlite`;
-  const store = owned.use(await openSqliteStore({ path }));
+  const resources = new AsyncDisposableStack();
+  const path = `${resources.use(await tempDir('master-status')).path}/estate.sqlite`;
+  const store = resources.use(await openSqliteStore({ path }));
   await writeTick(store, putMaster(master), ...ids.map((id) => putMinion(master, id)));
   const clock = await readClock(store);
-  /** `answer` is hook-runner's description of any generation, or its error. */
-  const report = (status: Partial<MasterStatus>, answer: object = {}) => {
-    const request = async () => (answer instanceof Error ? Promise.reject(answer) : answer);
+  /** `reply` is hook-runner's description of any generation, or its error. */
+  const report = (status: Partial<MasterStatus>, reply: object = {}) => {
+    const request = async () => (reply instanceof Error ? Promise.reject(reply) : reply);
     const findLost = watchRefreshes({ store, bus: { request } as unknown as Bus });
     return answerStatus({ store, findLost }, { master, host: 'a', at_ms: Date.now(), ...status }, clock);
   };
-  const rowOf = async (id: string) => (await store.getMinionStates(clock.incarnation, [{ master, id }]))[0];
+  const readRow = async (id: string) => (await store.getMinionStates(clock.incarnation, [{ master, id }]))[0];
   const readMaster = async () => (await store.getMasterReports(clock.incarnation, [master]))[0];
-  return { store, clock, report, rowOf, readMaster, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return {
+    store,
+    clock,
+    report,
+    rowOf: readRow,
+    readMaster,
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
+  };
 }
 
 test('a refresh is repeated only if its hook queued every minion, and long lists come in pages', async () => {
@@ -50,12 +57,12 @@ test('a refresh is repeated only if its hook queued every minion, and long lists
     outcomes: ids.map((id) => ({ master, id, at_ms: 1, clock: 0 })),
     generation: { id: new Date(Date.now() - 11 * MINUTE_MS).toISOString(), verdicts },
   });
-  for (const answer of [
+  for (const reply of [
     ...['off', 'waiting', 'notified'].map((refresh) => ({ refresh, is_fully_queued: false })),
     new ColonnadeError('unavailable', 'down'),
     new ColonnadeError('bad_request', 'an earlier release'),
   ])
-    assert.deepEqual((await world.report({ summary }, answer)).behind, []);
+    assert.deepEqual((await world.report({ summary }, reply)).behind, []);
   const queued = { refresh: 'notified', is_fully_queued: true };
   const { behind, behind_after } = await world.report({ summary }, queued);
   assert.deepEqual(behind, ids.slice(0, -1));
@@ -88,39 +95,39 @@ test("a reported failure replaces neither a merger's own reason nor a later succ
 test('a minion that is still served after its key was deleted does not become gone again', async () => {
   await using world = await start();
   const { store, clock } = world;
-  const goneAfter = async (nowMs: number, id: string) => {
+  const readGoneAfter = async (nowMs: number, id: string) => {
     await store.noteMinions({ clock, nowMs, status: { master, host: 'a', keys: { accepted: [{ id }] } } });
     return (await world.rowOf('web'))?.goneAtMs;
   };
-  assert.deepEqual([await goneAfter(1, 'web'), await goneAfter(2, 'other')], [undefined, 2]);
+  assert.deepEqual([await readGoneAfter(1, 'web'), await readGoneAfter(2, 'other')], [undefined, 2]);
   await noteMinions(store, { outcomes: [{ master, id: 'web', at_ms: 3, clock: 1 }] });
-  assert.equal(await goneAfter(4, 'other'), undefined);
-  assert.deepEqual([await goneAfter(5, 'web'), await goneAfter(6, 'other')], [undefined, 6]);
+  assert.equal(await readGoneAfter(4, 'other'), undefined);
+  assert.deepEqual([await readGoneAfter(5, 'web'), await readGoneAfter(6, 'other')], [undefined, 6]);
 });
 
 test('silence counts only while Colonnade can listen, and a working master forgets a silent host', async () => {
   await using world = await start();
   const { store, clock } = world;
   await world.report({ summary });
-  let look = watchSilence({ store });
+  let markSilentHosts = watchSilence({ store });
   let nowMs = Date.now();
-  const isSilentAfter = async (minutes: number, hearing: Hearing = 'yes') => {
+  const isSilentAfter = async (minutes: number, reception: Hearing = 'yes') => {
     for (let i = 0; i < minutes; i++) {
       nowMs += MINUTE_MS;
-      await look(hearing, nowMs);
+      await markSilentHosts(reception, nowMs);
     }
     return findSilence(await world.readMaster(), nowMs) !== undefined;
   };
   assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(4)], [false, false]);
   nowMs += 60 * MINUTE_MS;
   assert.equal(await isSilentAfter(5), false, 'after a step of the clock');
-  look = watchSilence({ store });
+  markSilentHosts = watchSilence({ store });
   assert.equal(await isSilentAfter(5), false, 'after a restart');
   assert.deepEqual([await isSilentAfter(9, 'older'), await isSilentAfter(64)], [false, false]);
   assert.equal(await isSilentAfter(1), true);
 
   nowMs += 8 * 24 * 60 * MINUTE_MS;
-  look = watchSilence({ store });
+  markSilentHosts = watchSilence({ store });
   assert.deepEqual([await isSilentAfter(1), await isSilentAfter(9)], [true, true]);
   await store.noteMinions({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
   assert.equal(await isSilentAfter(1), false);
@@ -133,8 +140,8 @@ test('a master without keys gets a warning only while it has minions', async () 
   await store.noteMinions({ clock, nowMs: 1, masters: [{ id: master, servedAtMs: 1 }] });
   await world.report({ summary: { ...summary, keys_fault: 'there are no accepted keys' } });
   const fleet = { masters: [master], reports: [await world.readMaster()] };
-  const seen = { store, fleet } as unknown as Seen;
-  assert.deepEqual(await unlistedKeys.run(seen), []);
+  const evidence = { store, fleet } as unknown as Seen;
+  assert.deepEqual(await unlistedKeys.run(evidence), []);
   await writeTick(store, putMinion(master, 'web'));
-  assert.match(JSON.stringify(await unlistedKeys.run(seen)), /colonnade minion delete m1 ID/u);
+  assert.match(JSON.stringify(await unlistedKeys.run(evidence)), /colonnade minion delete m1 ID/u);
 });

@@ -4,9 +4,9 @@ import type { FindLostRefreshes } from './lost-refreshes.ts';
 import { findNewFailures } from './reported-failures.ts';
 
 /** A minion that is still behind after this long has probably missed its refresh. */
-const LOST_MS = 600_000;
+const REFRESH_LOST_AFTER_MS = 600_000;
 /** Keeps the transaction small when a page's range has many more minions than keys. */
-const COMPARED_MINIONS = 1000;
+const MAX_COMPARED_MINIONS = 1000;
 
 /** Stores one message of a master's report, and returns the reply. @throws ColonnadeError `unavailable` */
 export async function answerStatus(
@@ -15,18 +15,19 @@ export async function answerStatus(
   clock: Clock,
 ): Promise<StatusReply> {
   const [{ master, summary, keys: page }, { incarnation }, nowMs] = [status, clock, Date.now()];
-  const cut =
-    page && (await store.findNthMinion(master, { above: page.after, below: page.up_to }, COMPARED_MINIONS));
-  const keys = page && { ...page, up_to: cut ?? page.up_to };
+  const cutoffId =
+    page &&
+    (await store.findNthMinion(master, { above: page.after, below: page.up_to }, MAX_COMPARED_MINIONS));
+  const keys = page && { ...page, up_to: cutoffId ?? page.up_to };
   const outcomes = await findNewFailures(store, incarnation, status);
   await store.noteMinions({ clock, nowMs, outcomes, status: { ...status, keys } });
-  const reply = cut === undefined ? {} : { keys_up_to: cut };
+  const reply = cutoffId === undefined ? {} : { keys_up_to: cutoffId };
   if (summary === undefined) return reply;
   const { rows, next } = await findLost({
     incarnation,
     master,
     after: summary.behind_after,
-    beforeMs: nowMs - LOST_MS,
+    beforeMs: nowMs - REFRESH_LOST_AFTER_MS,
   });
   return { ...reply, behind: rows.map(({ id }) => id), ...(next !== undefined && { behind_after: next }) };
 }

@@ -6,12 +6,12 @@ import type { Refusal } from '../../http/refusal.ts';
 import { watchRefreshes } from './lost-refreshes.ts';
 import { answerStatus } from './master-status.ts';
 
-const REASON_CHARS = 2048;
+const MAX_REASON_CHARS = 2048;
 
 /** Returns the estate's clock as it is now, whichever process wrote last. */
 export async function readClock(store: Pick<EstateStore, 'snapshot'>) {
-  const nothing = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
-  const { incarnation, tick } = (await store.snapshot(nothing)).clock;
+  const emptyQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+  const { incarnation, tick } = (await store.snapshot(emptyQuery)).clock;
   return { incarnation, tick };
 }
 
@@ -38,7 +38,7 @@ export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): rea
       await noteMinions(store, { generation: { id, verdicts, end } });
       return {};
     }),
-  ].map((one) => ({ ...one, mayBeRefused: true }));
+  ].map((reportRoute) => ({ ...reportRoute, mayBeRefused: true }));
 }
 
 /**
@@ -51,7 +51,7 @@ export async function noteRefusedInventory(
   { principal, error, body }: Refusal,
 ) {
   const at_ms = Date.now();
-  const minion = readMinion(body);
+  const minion = parseMinion(body);
   if (minion === undefined) return;
   const { master, id } = minion;
   const isAllowed = await requireSender(principal, master, id).then(
@@ -59,12 +59,12 @@ export async function noteRefusedInventory(
     () => false,
   );
   if (!isAllowed) return;
-  const reason = clipText(`its inventory was refused: ${error.message.toWellFormed()}`, REASON_CHARS);
+  const reason = clipText(`its inventory was refused: ${error.message.toWellFormed()}`, MAX_REASON_CHARS);
   const fault = error.retryable ? 'passing' : 'refusal';
   await noteMinions(store, { outcomes: [{ master, id, at_ms, fault, code: error.code, reason }] });
 }
 
-function readMinion(body: string): { master: string; id: string } | undefined {
+function parseMinion(body: string): { master: string; id: string } | undefined {
   try {
     const { master, minion_id: id } = JSON.parse(body);
     return zMinionPath.parse({ master, id });

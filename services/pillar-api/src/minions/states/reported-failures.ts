@@ -7,7 +7,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow } from '@colonnade/estate-store';
 
-type Failure = StatusSummary['failures'][number];
+type ReportedFailure = StatusSummary['failures'][number];
 
 /** The causes that Colonnade usually cannot see for itself. Each text follows the name of the master's host. */
 const CAUSES: ReadonlyMap<string, readonly [MinionFault, string]> = new Map([
@@ -25,9 +25,9 @@ const CAUSES: ReadonlyMap<string, readonly [MinionFault, string]> = new Map([
 ]);
 
 /** A failure that is stored for about the same time is taken to be the same one. */
-const SAME_MS = 15_000;
+const DUPLICATE_WINDOW_MS = 15_000;
 /** By this time, a merger has reported the failures that it saw, with a better reason than the master has. */
-const MERGER_FIRST_MS = 60_000;
+const MERGER_REPORT_DELAY_MS = 60_000;
 
 /** Turns the failures in a master's report into outcomes, leaving out those that are known or superseded. */
 export async function findNewFailures(
@@ -43,7 +43,7 @@ export async function findNewFailures(
     failures.map(({ id }) => ({ master, id })),
   );
   return failures
-    .filter((failure, index) => isNews(failure, rows[index], reportedMs))
+    .filter((failure, index) => isNewFailure(failure, rows[index], reportedMs))
     .map(({ id, cause: code, age_ms }) => {
       const [fault, text] = CAUSES.get(code) ?? ['passing', `logged the error ${code}`];
       return {
@@ -57,9 +57,13 @@ export async function findNewFailures(
     });
 }
 
-function isNews({ cause, age_ms }: Failure, row: MinionStateRow | undefined, reportedMs: number): boolean {
+function isNewFailure(
+  { cause, age_ms }: ReportedFailure,
+  row: MinionStateRow | undefined,
+  reportedMs: number,
+): boolean {
   // A merger knows whether these were routine, as a mistyped pillarenv is.
   if (cause === 'forbidden' || cause === 'unknown_minion') return false;
-  if (!CAUSES.has(cause) && (row === undefined || age_ms < MERGER_FIRST_MS)) return false;
-  return reportedMs - age_ms > (row?.askedAtMs ?? 0) + (row?.fault === undefined ? 0 : SAME_MS);
+  if (!CAUSES.has(cause) && (row === undefined || age_ms < MERGER_REPORT_DELAY_MS)) return false;
+  return reportedMs - age_ms > (row?.askedAtMs ?? 0) + (row?.fault === undefined ? 0 : DUPLICATE_WINDOW_MS);
 }

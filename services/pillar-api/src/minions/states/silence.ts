@@ -7,16 +7,16 @@ export type Hearing = 'yes' | 'no' | 'older';
 
 const { silentMs, forgottenMs } = HEALTH_CHECKS.master_reports.limits;
 /** A longer pause between two looks means that this process was suspended, or that its clock was stepped. */
-const PAUSE_MS = 150_000;
+const MAX_PAUSE_MS = 150_000;
 /** An engine waits this long after an earlier release has refused its report. */
-const REFUSED_MS = 3_600_000;
+const REFUSAL_BACKOFF_MS = 3_600_000;
 
 /** Returns when a master was last heard, if it used to report but now neither reports nor receives pillars. */
 export function findSilence(report: ReportRow | undefined, nowMs: number): number | undefined {
   const { hosts } = readHosts(report);
   if (hosts.length === 0 || !hosts.every(({ isSilent }) => isSilent)) return undefined;
-  const heardMs = lastHeardMs(report);
-  return Math.abs(nowMs - heardMs) > silentMs ? heardMs : undefined;
+  const lastContactMs = lastHeardMs(report);
+  return Math.abs(nowMs - lastContactMs) > silentMs ? lastContactMs : undefined;
 }
 
 /** Returns the time of a master's last report or pillar, or else when Colonnade began to wait for one. */
@@ -29,29 +29,31 @@ export function lastHeardMs(report: ReportRow | undefined): number {
  * Colonnade's hearing restarts the wait, so an outage or a restart is never blamed on a master.
  */
 export function watchSilence({ store }: { store: EstateStore }) {
-  let lookedMs = 0;
-  let hearsSinceMs = 0;
+  let lastCheckMs = 0;
+  let receivingSinceMs = 0;
   let olderAtMs = 0;
-  return async (hearing: Hearing, nowMs = Date.now()): Promise<void> => {
-    if (hearing !== 'yes' || Math.abs(nowMs - lookedMs) > PAUSE_MS) hearsSinceMs = nowMs;
-    olderAtMs = hearing === 'older' ? nowMs : Math.min(olderAtMs, nowMs);
-    lookedMs = nowMs;
+  return async (reception: Hearing, nowMs = Date.now()): Promise<void> => {
+    if (reception !== 'yes' || Math.abs(nowMs - lastCheckMs) > MAX_PAUSE_MS) receivingSinceMs = nowMs;
+    olderAtMs = reception === 'older' ? nowMs : Math.min(olderAtMs, nowMs);
+    lastCheckMs = nowMs;
     try {
       const clock = await readClock(store);
-      if (nowMs - Math.max(hearsSinceMs, olderAtMs + REFUSED_MS) < silentMs) return;
+      if (nowMs - Math.max(receivingSinceMs, olderAtMs + REFUSAL_BACKOFF_MS) < silentMs) return;
       const masters = (await store.listMasters()).map(({ id }) => id);
       const reports = await store.getMasterReports(clock.incarnation, masters);
-      for (const silence of masters.flatMap((master, index) => findChange(master, reports[index], nowMs)))
+      for (const silence of masters.flatMap((master, index) =>
+        findSilenceChange(master, reports[index], nowMs),
+      ))
         await store.noteMinions({ clock, nowMs, silence });
-    } catch (thrown) {
+    } catch (error) {
       // Reports cannot be stored either.
-      hearsSinceMs = nowMs;
-      throw thrown;
+      receivingSinceMs = nowMs;
+      throw error;
     }
   };
 }
 
-function findChange(master: string, report: ReportRow | undefined, nowMs: number) {
+function findSilenceChange(master: string, report: ReportRow | undefined, nowMs: number) {
   const silentBeforeMs = nowMs - silentMs;
   // Counting from the master's last sign of life keeps the hosts of one that is entirely silent.
   const forgetBeforeMs = Math.min(lastHeardMs(report), nowMs) - forgottenMs;

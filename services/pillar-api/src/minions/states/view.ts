@@ -26,9 +26,9 @@ export type StatusQuery = {
 };
 
 /** Caps the pages scanned for one response, in case few minions are in the wanted states. */
-const PAGES = 40;
+const MAX_PAGES = 40;
 /** A minion that has never asked is just new for this long, so its view doesn't call it unseen. */
-const NEW_MS = 3_600_000;
+const NEW_MINION_GRACE_MS = 3_600_000;
 
 /** Bad news needs no further evidence, but `current` and `behind` hold only if no report is missing. */
 export function shownState(state: MinionStateName, hasGap: boolean): MinionStateName {
@@ -45,32 +45,41 @@ export async function addStatus(
     estate.store.getMinionStates(incarnation, minions),
     estate.store.getMasterReports(incarnation, ids),
   ]);
-  const masters = new Map(ids.map((id, index) => [id, viewMaster(reports[index], config.masterSilenceS)]));
+  const masters = new Map(
+    ids.map((id, index) => [id, getMasterActivity(reports[index], config.masterSilenceS)]),
+  );
   const hasGap = evidence.gap() !== undefined;
   return minions.map((minion, index) => {
     const master = masters.get(minion.master);
-    const status = { ...viewStatus(rows[index], hasGap), ...viewLife(rows[index], master) };
+    const status = { ...toStatusView(rows[index], hasGap), ...toLifecycleFields(rows[index], master) };
     if (master?.hasStopped && status.state === 'current') status.state = 'unknown';
     const { askedAtMs, knownAtMs } = rows[index] ?? {};
     const unseenSinceMs = askedAtMs ?? knownAtMs ?? master?.seenAtMs;
-    if (unseenSinceMs !== undefined && (askedAtMs !== undefined || Date.now() - unseenSinceMs > NEW_MS))
+    if (
+      unseenSinceMs !== undefined &&
+      (askedAtMs !== undefined || Date.now() - unseenSinceMs > NEW_MINION_GRACE_MS)
+    )
       status.unseen_since = viewTime(unseenSinceMs);
     return { ...minion, status, unseenSinceMs };
   });
 }
 
 /** A master that has never reported may just be idle, so its silence doesn't change its minions' states. */
-function viewMaster(report: ReportRow | undefined, silenceS: number) {
+function getMasterActivity(report: ReportRow | undefined, silenceS: number) {
   if (report === undefined) return undefined;
-  const [nowMs, heardMs] = [Date.now(), lastHeardMs(report)];
+  const [nowMs, lastContactMs] = [Date.now(), lastHeardMs(report)];
   const hasStopped = findSilence(report, nowMs) !== undefined;
-  const isIdle = silenceS > 0 && nowMs - heardMs > 1000 * silenceS;
-  return { hasStopped, seenAtMs: report.seenAtMs, silentSinceMs: hasStopped || isIdle ? heardMs : undefined };
+  const isIdle = silenceS > 0 && nowMs - lastContactMs > 1000 * silenceS;
+  return {
+    hasStopped,
+    seenAtMs: report.seenAtMs,
+    silentSinceMs: hasStopped || isIdle ? lastContactMs : undefined,
+  };
 }
 
-function viewLife(
+function toLifecycleFields(
   row: MinionStateRow | undefined,
-  master: ReturnType<typeof viewMaster>,
+  master: ReturnType<typeof getMasterActivity>,
 ): Omit<MinionStatus, 'state'> {
   return {
     ...(row?.goneAtMs !== undefined && { key_gone_since: viewTime(row.goneAtMs) }),
@@ -79,48 +88,48 @@ function viewLife(
   };
 }
 
-function testsOf({ state, gone, gone_s, rekeyed, unseen_s }: StatusQuery) {
-  const tests: ((status: MinionStatus, unseenSinceMs: number) => boolean)[] = [];
-  if (state !== undefined) tests.push((one) => state.split(',').includes(one.state));
-  if (gone !== undefined) tests.push((one) => String('key_gone_since' in one) === gone);
+function buildStatusFilters({ state, gone, gone_s, rekeyed, unseen_s }: StatusQuery) {
+  const filters: ((status: MinionStatus, unseenSinceMs: number) => boolean)[] = [];
+  if (state !== undefined) filters.push((status) => state.split(',').includes(status.state));
+  if (gone !== undefined) filters.push((status) => String('key_gone_since' in status) === gone);
   if (gone_s !== undefined)
-    tests.push((one) => Date.now() - Date.parse(one.key_gone_since ?? '') >= 1000 * Number(gone_s));
-  if (rekeyed !== undefined) tests.push((one) => String('key_changed_at' in one) === rekeyed);
+    filters.push((status) => Date.now() - Date.parse(status.key_gone_since ?? '') >= 1000 * Number(gone_s));
+  if (rekeyed !== undefined) filters.push((status) => String('key_changed_at' in status) === rekeyed);
   if (unseen_s !== undefined)
-    tests.push((_, unseenSinceMs) => Date.now() - unseenSinceMs >= 1000 * Number(unseen_s));
-  return tests;
+    filters.push((_, unseenSinceMs) => Date.now() - unseenSinceMs >= 1000 * Number(unseen_s));
+  return filters;
 }
 
 /** Lists the minions whose status matches `query`. A short or empty page is not necessarily the last. */
 export async function listWithStatus(
-  parts: StatusParts,
+  deps: StatusParts,
   { query, ...filter }: MinionFilter & { query: StatusQuery },
   { after, limit }: { after: string | undefined; limit: number },
 ): Promise<Page<WithStatus>> {
-  const tests = testsOf(query);
-  const found: WithStatus[] = [];
+  const filters = buildStatusFilters(query);
+  const matches: WithStatus[] = [];
   let next = after;
-  for (let pages = 0; pages < PAGES; pages++) {
-    const page = await parts.estate.store.listMinions(filter, {
+  for (let pages = 0; pages < MAX_PAGES; pages++) {
+    const page = await deps.estate.store.listMinions(filter, {
       after: next,
-      limit: tests.length === 0 ? limit : LIMITS.pageRows,
+      limit: filters.length === 0 ? limit : LIMITS.pageRows,
     });
-    const rows = await addStatus(parts, page.rows);
-    if (tests.length === 0) return { rows, next: page.next };
-    found.push(
+    const rows = await addStatus(deps, page.rows);
+    if (filters.length === 0) return { rows, next: page.next };
+    matches.push(
       ...rows.filter(({ status, unseenSinceMs = Date.now() }) =>
-        tests.every((test) => test(status, unseenSinceMs)),
+        filters.every((accepts) => accepts(status, unseenSinceMs)),
       ),
     );
-    const last = found[limit - 1];
-    if (last !== undefined && found.length > limit)
-      return { rows: found.slice(0, limit), next: `${last.master}/${last.id}` };
+    const last = matches[limit - 1];
+    if (last !== undefined && matches.length > limit)
+      return { rows: matches.slice(0, limit), next: `${last.master}/${last.id}` };
     next = page.next;
     if (next === undefined || last !== undefined) break;
     // SQLite reads on this thread, so let other requests run.
     await yieldTurn();
   }
-  return { rows: found, next };
+  return { rows: matches, next };
 }
 
 /** A cause can name any pillar of the merge, which a scoped role may not be allowed to see. */
@@ -130,17 +139,17 @@ export function withoutCause(status: MinionStatus): MinionStatus {
   return { ...status, error: { code: status.error.code, message } };
 }
 
-function viewStatus(row: MinionStateRow | undefined, hasGap: boolean): MinionStatus {
+function toStatusView(row: MinionStateRow | undefined, hasGap: boolean): MinionStatus {
   if (row === undefined) return { state: 'unknown' };
   const { askedAtMs, servedAtMs, pillarenv, code, reason = '', rejectedGeneration } = row;
-  const lacking = findLacking(row);
+  const missingGeneration = findLacking(row);
   return {
     state: shownState(row.state, hasGap),
     ...(askedAtMs !== undefined && { last_request_at: viewTime(askedAtMs) }),
     ...(pillarenv !== undefined && { last_pillarenv: pillarenv }),
     ...(servedAtMs !== undefined && { last_served_at: viewTime(servedAtMs) }),
     ...(code !== undefined && { error: { code, message: reason } }),
-    ...(lacking !== undefined && { lacks_generation: lacking }),
+    ...(missingGeneration !== undefined && { lacks_generation: missingGeneration }),
     ...(rejectedGeneration !== undefined && { rejected_by_generation: rejectedGeneration }),
   };
 }

@@ -24,11 +24,11 @@ export const certificateNames: Check = {
     const protections = await store.listProtections();
     if (protections.length === 0) return [];
     const { claims, ...fleet } = await findClaims(store, mutations);
-    const [taken] = (await findTakenNames(store, { protections, ...fleet }, claims)).values();
-    if (taken === undefined) return [];
+    const [conflict] = (await findTakenNames(store, { protections, ...fleet }, claims)).values();
+    if (conflict === undefined) return [];
     const advice = "Nothing was written. Use another minion ID, or change the recipe's names";
-    const error = new ColonnadeError('conflict', `${taken.message}. ${advice}`);
-    return [{ detail: taken.message, error }];
+    const error = new ColonnadeError('conflict', `${conflict.message}. ${advice}`);
+    return [{ detail: conflict.message, error }];
   },
 };
 

@@ -18,7 +18,7 @@ export type Check = {
    */
   reads: 'records' | 'minions';
   /** @throws ColonnadeError to end the request at once, even if it is a preview */
-  run(parts: CheckParts, subject: Subject): Promise<readonly Finding[]>;
+  run(deps: CheckParts, subject: Subject): Promise<readonly Finding[]>;
 };
 
 export type CheckParts = {

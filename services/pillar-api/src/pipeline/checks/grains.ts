@@ -10,15 +10,16 @@ export function checkGrainReferences({ name, value }: PillarDraft): void {
   for (const { tag, path, marker } of markersIn(outline.value)) {
     const grains = referencesOf(marker).filter(isGrainReference);
     if (grains.length === 0) continue;
-    const refuse = (why: string) => new ColonnadeError('unprocessable', `${showPath(path, name)}: ${why}`);
+    const toError = (reason: string) =>
+      new ColonnadeError('unprocessable', `${showPath(path, name)}: ${reason}`);
     if (grains.some(({ keys }) => keys.length === 1))
-      throw refuse('name one grain, as in colonnade:grains:site');
+      throw toError('name one grain, as in colonnade:grains:site');
     if (tag === '!secret-text')
-      throw refuse(
+      throw toError(
         'minions control their own grains, so !secret-text cannot use a grain. Set the value in a collection',
       );
     if (isSaltControlName(name))
-      throw refuse(
+      throw toError(
         'minions control their own grains, so a pillar that controls Salt cannot use a grain. Set the value in a collection',
       );
   }

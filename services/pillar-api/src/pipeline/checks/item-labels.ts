@@ -5,7 +5,7 @@ import { markersIn, memberOf, recipeOf, type Tag, tagOf } from '@colonnade/value
 
 /** A plain field with its value, or a key that holds a mapping or a list. `nameKey` is set for one of `NAME_KEYS`. */
 type Trait = { id: string; nameKey?: string | undefined };
-type Labeled = { at: number; nameKey: string | undefined };
+type LabelMatch = { at: number; nameKey: string | undefined };
 
 /** These keys are tried first, and then the others in the order in which they are written. */
 export const NAME_KEYS: readonly string[] = ['name', 'id', 'user', 'username', 'path'];
@@ -18,33 +18,34 @@ export function isSecretField(value: Value): boolean {
 
 /**
  * Returns a function that finds the earlier item that had an edited item's label and all its secrets, except new ones.
- * @param free the indexes that are not paired yet. Each match is removed from it
+ * @param unpaired the indexes that are not paired yet. Each match is removed from it
  */
 export function createLabelMatcher(
   before: readonly Value[],
-  free: Set<number>,
-): (item: Value) => Labeled | undefined {
-  const traits = before.map((item) => [...traitsOf(item)]);
+  unpaired: Set<number>,
+): (item: Value) => LabelMatch | undefined {
+  const traits = before.map((item) => [...iterateTraits(item)]);
   const holders = Map.groupBy(traits.flat(), ({ id }) => id);
-  const held = before.map(secretsOf);
-  const known = new Set(held.flatMap((secrets) => [...secrets]));
-  const byLabel = new Map<string | undefined, Labeled>();
-  for (const at of free) {
-    const label = traits[at]?.find(({ id }) => holders.get(id)?.length === 1);
-    byLabel.set(label?.id, { at, nameKey: label?.nameKey });
+  const secretsByItem = before.map(collectSecrets);
+  const knownSecrets = new Set(secretsByItem.flatMap((secrets) => [...secrets]));
+  const byLabel = new Map<string | undefined, LabelMatch>();
+  for (const index of unpaired) {
+    const label = traits[index]?.find(({ id }) => holders.get(id)?.length === 1);
+    byLabel.set(label?.id, { at: index, nameKey: label?.nameKey });
   }
   return (item) => {
-    const secrets = secretsOf(item).intersection(known);
-    for (const { id } of secrets.size === 0 ? [] : traitsOf(item)) {
-      const found = byLabel.get(id);
-      if (found !== undefined && held[found.at]?.isSupersetOf(secrets) && free.delete(found.at)) return found;
+    const secrets = collectSecrets(item).intersection(knownSecrets);
+    for (const { id } of secrets.size === 0 ? [] : iterateTraits(item)) {
+      const match = byLabel.get(id);
+      if (match !== undefined && secretsByItem[match.at]?.isSupersetOf(secrets) && unpaired.delete(match.at))
+        return match;
     }
     return undefined;
   };
 }
 
 /** @param path a hash, so that a long key is not repeated for every field below it */
-function* traitsOf(value: Value, path = ''): Generator<Trait> {
+function* iterateTraits(value: Value, path = ''): Generator<Trait> {
   const keys = isMapping(value) ? keysOf(value) : [];
   const steps = Array.isArray(value)
     ? value.keys()
@@ -52,18 +53,18 @@ function* traitsOf(value: Value, path = ''): Generator<Trait> {
   for (const step of tagOf(value) === undefined ? steps : []) {
     const member = memberOf(value, step);
     if (isSecretField(member)) continue;
-    const place = hash('sha256', JSON.stringify([path, step]));
+    const pathHash = hash('sha256', JSON.stringify([path, step]));
     if (Array.isArray(member) || (isMapping(member) && tagOf(member) === undefined)) {
-      yield { id: place };
-      yield* traitsOf(member, place);
+      yield { id: pathHash };
+      yield* iterateTraits(member, pathHash);
     } else {
       const nameKey = path === '' ? NAME_KEYS.find((key) => key === step) : undefined;
-      yield { id: place + canonicalText(member), nameKey };
+      yield { id: pathHash + canonicalText(member), nameKey };
     }
   }
 }
 
-function secretsOf(item: Value): Set<string> {
+function collectSecrets(item: Value): Set<string> {
   return new Set(
     markersIn(item)
       .filter(({ marker }) => isSecretField(marker))

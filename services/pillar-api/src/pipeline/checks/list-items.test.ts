@@ -28,10 +28,10 @@ test('a long list can be edited throughout, but edited items stay unpaired once 
 
 test('an item that keeps its label and its secret is found wherever it is', () => {
   const [a, b] = [{ '!sealed': 'a' }, { '!sealed': 'b' }];
-  const shapes: ((who: string, shell: string, pw: Value) => Value)[] = [
+  const shapes: ((userName: string, shell: string, pw: Value) => Value)[] = [
     (name, shell, pw) => ({ shell, name, pw }),
     (login, shell, pw) => ({ uid_min: 'same', login, shell, pw }),
-    (who, shell, pw) => ({ [who]: { shell, pw } }),
+    (userName, shell, pw) => ({ [userName]: { shell, pw } }),
     (name, shell, pw) => ({ name, keys: [{ shell, pw }] }),
   ];
   for (const user of shapes) {
@@ -45,9 +45,9 @@ test('an item that keeps its label and its secret is found wherever it is', () =
 });
 
 test('an item that takes over the label of another one, but keeps its own secret, stays in place', () => {
-  const on = (port: number, id: string) => ({ port, host: id, ca: contents, pw: { '!sealed': id } });
-  const from = (port: number) => [on(port, 'a'), on(port + 1, 'b')];
-  assert.deepEqual(pairItems(from(80), from(81), createBudget()), [0, 1]);
+  const buildServer = (port: number, id: string) => ({ port, host: id, ca: contents, pw: { '!sealed': id } });
+  const buildServers = (port: number) => [buildServer(port, 'a'), buildServer(port + 1, 'b')];
+  assert.deepEqual(pairItems(buildServers(80), buildServers(81), createBudget()), [0, 1]);
 });
 
 test('named items can all be edited at once, whatever the length of the list', () => {

@@ -5,7 +5,7 @@ import { createLabelMatcher, isSecretField, NAME_KEYS } from './item-labels.ts';
 
 const SECRET = Symbol('secret');
 /** A value as a tree whose leaves are secrets and the texts of plain fields. */
-type Fields = typeof SECRET | string | Map<Step, Fields>;
+type FieldTree = typeof SECRET | string | Map<Step, FieldTree>;
 /** The number of field comparisons that remain. */
 type Budget = { left: number };
 
@@ -24,67 +24,76 @@ export function pairItems(
   after: readonly Value[],
   budget: Budget,
 ): (number | undefined)[] {
-  const byText = Map.groupBy(before.keys(), (at) => canonicalText(before[at] as Value));
-  const equal = after.map((item) => byText.get(canonicalText(item))?.shift());
-  if (!equal.includes(undefined)) return equal;
-  const free = new Set(before.keys()).difference(new Set(equal));
-  const takeLabeled = createLabelMatcher(before, free);
-  const labeled = after.map((item, i) => (equal[i] === undefined ? takeLabeled(item) : undefined));
-  const rest = free.values();
-  const earlier = before.map(fieldsOf);
+  const byText = Map.groupBy(before.keys(), (index) => canonicalText(before[index] as Value));
+  const equalIndexes = after.map((item) => byText.get(canonicalText(item))?.shift());
+  if (!equalIndexes.includes(undefined)) return equalIndexes;
+  const unpaired = new Set(before.keys()).difference(new Set(equalIndexes));
+  const takeLabeled = createLabelMatcher(before, unpaired);
+  const labelMatches = after.map((item, i) =>
+    equalIndexes[i] === undefined ? takeLabeled(item) : undefined,
+  );
+  const rest = unpaired.values();
+  const previousTrees = before.map(toFieldTree);
   // An item that keeps its name cannot resemble one with another name, so a list of named items uses no budget.
   const unnamed = new Map(
     NAME_KEYS.map((key) => [
       key,
-      earlier.filter((one) => !(one instanceof Map && typeof one.get(key) === 'string')),
+      previousTrees.filter((tree) => !(tree instanceof Map && typeof tree.get(key) === 'string')),
     ]),
   );
   return after.map((item, i) => {
-    const at = equal[i] ?? labeled[i]?.at ?? rest.next().value;
-    if (at === undefined || at === equal[i]) return at;
-    const others = unnamed.get(labeled[i]?.nameKey ?? '') ?? earlier;
-    return imitates(fieldsOf(item), earlier[at] as Fields, others, budget) ? undefined : at;
+    const index = equalIndexes[i] ?? labelMatches[i]?.at ?? rest.next().value;
+    if (index === undefined || index === equalIndexes[i]) return index;
+    const others = unnamed.get(labelMatches[i]?.nameKey ?? '') ?? previousTrees;
+    return imitatesOtherItem(toFieldTree(item), previousTrees[index] as FieldTree, others, budget)
+      ? undefined
+      : index;
   });
 }
 
 /** Whether an edited item that holds a secret now resembles one of the `others` more than its previous version. */
-function imitates(item: Fields, former: Fields, others: readonly Fields[], budget: Budget): boolean {
+function imitatesOtherItem(
+  item: FieldTree,
+  previous: FieldTree,
+  others: readonly FieldTree[],
+  budget: Budget,
+): boolean {
   if (!hasSecret(item)) return false;
-  const own = likeness(item, former, budget);
-  if (own === EQUAL) return false;
+  const ownScore = scoreSimilarity(item, previous, budget);
+  if (ownScore === EQUAL) return false;
   return others.some((other) => {
     if (budget.left < 0) return true;
-    const now = likeness(item, other, budget);
-    return now > own && now > likeness(former, other, budget);
+    const otherScore = scoreSimilarity(item, other, budget);
+    return otherScore > ownScore && otherScore > scoreSimilarity(previous, other, budget);
   });
 }
 
 /** Returns 1 if one item has all the plain fields of the other, 2 if each does, and otherwise 0. */
-function likeness(a: Fields, b: Fields, budget: Budget): number {
+function scoreSimilarity(a: FieldTree, b: FieldTree, budget: Budget): number {
   return Number(countShared(a, b, budget) > 0) + Number(countShared(b, a, budget) > 0);
 }
 
 /** Counts the plain fields of `a`, except where `b` has a secret. Returns -1 if `b` lacks any of them. */
-function countShared(a: Fields, b: Fields | undefined, budget: Budget): number {
+function countShared(a: FieldTree, b: FieldTree | undefined, budget: Budget): number {
   budget.left -= 1;
   if (a === SECRET || b === SECRET) return 0;
   if (typeof a === 'string') return a === b ? 1 : -1;
   let count = 0;
-  for (const [step, one] of a) {
-    const shared = countShared(one, b instanceof Map ? b.get(step) : undefined, budget);
+  for (const [step, child] of a) {
+    const shared = countShared(child, b instanceof Map ? b.get(step) : undefined, budget);
     if (shared < 0) return -1;
     count += shared;
   }
   return count;
 }
 
-function hasSecret(fields: Fields): boolean {
+function hasSecret(fields: FieldTree): boolean {
   return fields instanceof Map ? [...fields.values()].some(hasSecret) : fields === SECRET;
 }
 
-function fieldsOf(value: Value): Fields {
+function toFieldTree(value: Value): FieldTree {
   if (isSecretField(value)) return SECRET;
-  if (Array.isArray(value)) return new Map<Step, Fields>(value.map(fieldsOf).entries());
+  if (Array.isArray(value)) return new Map<Step, FieldTree>(value.map(toFieldTree).entries());
   if (!isMapping(value) || tagOf(value) !== undefined) return canonicalText(value);
-  return new Map<Step, Fields>(Object.keys(value).map((key) => [key, fieldsOf(memberOf(value, key))]));
+  return new Map<Step, FieldTree>(Object.keys(value).map((key) => [key, toFieldTree(memberOf(value, key))]));
 }

@@ -17,7 +17,7 @@ import type { Check } from './check.ts';
 import { CHECKS } from './list.ts';
 
 // This is the new check's file...
-const names: Check = {
+const nameCheck: Check = {
   name: 'names',
   finds: 'a name that is forbidden or unwise',
   reads: 'records',
@@ -32,14 +32,14 @@ const names: Check = {
   },
 };
 // ...and this stands for its line in list.ts.
-(CHECKS as Check[]).push(names);
+(CHECKS as Check[]).push(nameCheck);
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const store = owned.use(
-  await openSqliteStore({ path: `${owned.use(await tempDir('checks')).path}/estate.sqlite` }),
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const store = resources.use(
+  await openSqliteStore({ path: `${resources.use(await tempDir('checks')).path}/estate.sqlite` }),
 );
-const given = {
+const estateDeps = {
   store,
   references: createReferenceCache(store),
   newCall: () => startCall(60_000),
@@ -49,31 +49,38 @@ const given = {
   schemas: { async check() {} },
   onWritten() {},
 };
-const estate = createEstate(given as unknown as Parameters<typeof createEstate>[0]);
-const parts = { ...given, estate } as unknown as PlanParts;
+const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
+const deps = { ...estateDeps, estate } as unknown as PlanParts;
 const actor = actorNamed('ann');
 const principal = { sub: 'ann', ...rightsOf({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
 const { signal } = new AbortController();
 const REFUSAL = /forbidden is a bad name/u;
 
-function create(door: Door, name: string): Change {
+function create(entryPoint: Door, name: string): Change {
   const record = { pid: name, ...rootTarget, name, value: 1n, isSecret: false };
   const mutations: Mutation[] = [{ kind: 'pillar.create', record }];
-  return { door, actor, mutations };
+  return { door: entryPoint, actor, mutations };
 }
 
 test('a new check refuses and warns at every door, also in a stored proposal', async () => {
-  for (const door of Object.keys(DOORS) as Door[]) {
-    await assert.rejects(estate.submit(create(door, 'forbidden')), REFUSAL, door);
-    await assert.rejects(estate.submit({ ...create(door, 'forbidden'), proposal: {} }), REFUSAL, door);
-    const [unwise, warnings] = [create(door, `unwise-${door}`), [`unwise-${door} is a bad name`]];
+  for (const entryPoint of Object.keys(DOORS) as Door[]) {
+    await assert.rejects(estate.submit(create(entryPoint, 'forbidden')), REFUSAL, entryPoint);
+    await assert.rejects(
+      estate.submit({ ...create(entryPoint, 'forbidden'), proposal: {} }),
+      REFUSAL,
+      entryPoint,
+    );
+    const [unwise, warnings] = [
+      create(entryPoint, `unwise-${entryPoint}`),
+      [`unwise-${entryPoint} is a bad name`],
+    ];
     const proposed = await estate.preview({ ...unwise, proposal: {}, showsEffects: true });
     assert.deepEqual(
       proposed.warnings.map(({ detail }) => detail),
       warnings,
     );
     assert.deepEqual((await estate.submit(unwise)).warnings, warnings);
-    assert.ok(await store.getPillar(`unwise-${door}`));
+    assert.ok(await store.getPillar(`unwise-${entryPoint}`));
   }
   assert.equal(await store.getPillar('forbidden'), undefined);
 });
@@ -88,9 +95,9 @@ test('a new check sees the pillars and the other records of an import', async ()
   const send = (record: object) => {
     const stream = Readable.from([Buffer.from(`${JSON.stringify(record)}\n`)]);
     const flags = { dryRun: false, replaceSecrets: false, showsEffects: false, confirm: undefined };
-    return importEstate(parts, { stream, format: 'json', principal, actor, signal, ...flags });
+    return importEstate(deps, { stream, format: 'json', principal, actor, signal, ...flags });
   };
-  for (const named of [
+  for (const buildRecord of [
     (name: string) => ({ kind: 'pillar', tgt_type: 'root', name, value: 1 }),
     (name: string) => ({ kind: 'collection', id: 'imported', name }),
     (id: string) => ({ kind: 'master', id }),
@@ -98,8 +105,8 @@ test('a new check sees the pillars and the other records of an import', async ()
     (id: string) => ({ kind: 'task', id, tpl_id: 'template', state: 'created', collections: ['imported'] }),
     (id: string) => ({ kind: 'service', id, types: [] }),
   ]) {
-    await assert.rejects(send(named('forbidden')), /line 1: forbidden is a bad name/u);
-    const { warnings } = await send(named('unwise'));
+    await assert.rejects(send(buildRecord('forbidden')), /line 1: forbidden is a bad name/u);
+    const { warnings } = await send(buildRecord('unwise'));
     assert.deepEqual(warnings, [{ line: 1, detail: 'unwise is a bad name' }]);
   }
 });
@@ -112,8 +119,8 @@ test('a new check sees the pillars and the other records of a plan', async () =>
       seen: (await readChanges(store)).clock.tick,
       max_deletions: 100,
     };
-    const ask = { head, records: [{ line: 2, record }], principal, actor, signal };
-    return (await planFiles(parts, ask as unknown as PlanAsk)).report;
+    const request = { head, records: [{ line: 2, record }], principal, actor, signal };
+    return (await planFiles(deps, request as unknown as PlanAsk)).report;
   };
   for (const record of [
     { kind: 'pillar', scope: { kind: 'env', id: 'base' }, form: 1n, hidden: false },

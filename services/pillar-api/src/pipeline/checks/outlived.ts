@@ -15,12 +15,12 @@ export const outlived: Check = {
     const inUse = pillars.flatMap(({ before }) => before ?? []);
     for (const { after, isRestored } of pillars) {
       if (after === undefined || (proposal === undefined && !isRestored)) continue;
-      const [found] = await findOutlived(store, after, inUse);
-      if (found === undefined) continue;
-      const detail = `${showPath(found.path, after.name)} was generated before ${nameEnv(after.pillarenv)} was deleted, so it may have leaked`;
+      const [outlivedValue] = await findOutlived(store, after, inUse);
+      if (outlivedValue === undefined) continue;
+      const detail = `${showPath(outlivedValue.path, after.name)} was generated before ${nameEnv(after.pillarenv)} was deleted, so it may have leaked`;
       const advice = proposal === undefined ? 'Try again' : 'Close the proposal and propose again';
-      const why = `${detail}. ${advice}, which generates a new value`;
-      return [{ detail, error: new ColonnadeError('precondition_failed', why, { reason: 'outdated' }) }];
+      const reason = `${detail}. ${advice}, which generates a new value`;
+      return [{ detail, error: new ColonnadeError('precondition_failed', reason, { reason: 'outdated' }) }];
     }
     return [];
   },

@@ -41,7 +41,7 @@ const HOUR_MS = 3_600_000;
  * @throws ColonnadeError `forbidden`
  */
 export async function requirePlaces(
-  parts: PlaceParts,
+  deps: PlaceParts,
   principal: Principal,
   { before, after, isRestored = false, deferred }: PillarChange,
 ): Promise<void> {
@@ -49,7 +49,7 @@ export async function requirePlaces(
   const move = deferred?.step === 'move' ? deferred : undefined;
   if (move !== undefined && move.carried === undefined) return;
   const carried = new Map(move?.carried);
-  const last = before ?? (isRestored ? await parts.store.getVersion(after.pid) : undefined);
+  const last = before ?? (isRestored ? await deps.store.getVersion(after.pid) : undefined);
   const outline = readOutline(after.value);
   const isUnhidden = last !== undefined && readOutline(last.value)?.hidden === true && !outline?.hidden;
   if (isUnhidden) await requireReveal(principal, last, 'to unhide a pillar');
@@ -60,17 +60,19 @@ export async function requirePlaces(
     await requireReveal(principal, last, 'to move its secret fields');
   if (outline === undefined || (outline.generated && !isMoved)) return;
 
-  const placed = markers.filter(({ path }) => !carried.has(writePath(path)));
+  const placedMarkers = markers.filter(({ path }) => !carried.has(writePath(path)));
   // The fields are compared as if the deferred move had already happened.
-  const compared = move && last ? { ...last, ...move.to } : last;
-  if (!isMoved) await requireFields(parts, principal, { after, last: compared, isRestored }, placed);
+  const baseline = move && last ? { ...last, ...move.to } : last;
+  if (!isMoved)
+    await authorizeFieldMoves(deps, principal, { after, last: baseline, isRestored }, placedMarkers);
   const findEarlier = createMatcher(isMoved || isUnhidden ? undefined : before, after);
-  const isNew = (one: FoundMarker) =>
-    !isSameMarker(findEarlier(one), one) && carried.get(writePath(one.path)) !== markerText(one.marker);
-  for (const found of markers.filter(isNew)) {
-    if (isSecretReference(found)) await requireTargets(parts, principal, found);
+  const isNew = (field: FoundMarker) =>
+    !isSameMarker(findEarlier(field), field) &&
+    carried.get(writePath(field.path)) !== markerText(field.marker);
+  for (const field of markers.filter(isNew)) {
+    if (isSecretReference(field)) await authorizeReferenceTargets(deps, principal, field);
     // `requireFields` has already checked the original location of a restored recipe.
-    else if (found.tag === '!generate' && (isMoved || !isRestored)) requireRecipe(principal, found);
+    else if (field.tag === '!generate' && (isMoved || !isRestored)) authorizeRecipe(principal, field);
   }
 }
 
@@ -78,25 +80,26 @@ export async function requirePlaces(
  * Requires `secret:reveal` for each secret field that moves. A field needs no permission if the change supplies its
  * value, or if it returns to its last location.
  */
-async function requireFields(
+async function authorizeFieldMoves(
   { store }: PlaceParts,
   principal: Principal,
   { after, last, isRestored }: { after: PillarDraft; last: PillarDraft | undefined; isRestored: boolean },
   markers: readonly FoundMarker[],
 ): Promise<void> {
   // Only a restore can move a recipe's ID, and with it the minions' values, to another location.
-  const idsIn = (value: Value = null) =>
-    new Set([...sealedIn(value).map(({ id }) => id), ...(isRestored ? generatedNamesIn(value) : [])]);
-  let fields = markers.flatMap((found) => [...idsIn(found.marker)].map((id) => ({ ...found, id })));
+  const collectIds = (value: Value = null) =>
+    new Set([...sealedIn(value).map(({ id }) => id), ...(isRestored ? listGeneratedNames(value) : [])]);
+  let fields = markers.flatMap((field) => [...collectIds(field.marker)].map((id) => ({ ...field, id })));
   for (let version = last; version !== undefined && fields.length > 0; ) {
-    const [held, findEarlier] = [idsIn(outlineIn(version)), createMatcher(version, after)];
+    const [versionIds, findEarlier] = [collectIds(getOutlineValue(version)), createMatcher(version, after)];
     const isElsewhere = pillarAad(version) !== pillarAad(after);
     const moved = fields.filter(
-      (one) => held.has(one.id) && (isElsewhere || !idsIn(findEarlier(one)).has(one.id)),
+      (field) => versionIds.has(field.id) && (isElsewhere || !collectIds(findEarlier(field)).has(field.id)),
     );
     if (moved[0] !== undefined) await requireReveal(principal, version, describeMove(moved[0]));
-    for (const one of moved) if (isElsewhere && one.tag === '!generate') requireRecipe(principal, one);
-    fields = fields.filter(({ id }) => !held.has(id));
+    for (const field of moved)
+      if (isElsewhere && field.tag === '!generate') authorizeRecipe(principal, field);
+    fields = fields.filter(({ id }) => !versionIds.has(id));
     version = isRestored
       ? await store.getVersionBefore(after.pid, (version as PillarRecord).tick)
       : undefined;
@@ -110,7 +113,7 @@ function describeMove({ path }: FoundMarker): string {
   return `to move a secret field to ${showPath(path)}${advice}`;
 }
 
-function generatedNamesIn(outline: Value): string[] {
+function listGeneratedNames(outline: Value): string[] {
   return markersIn(outline).flatMap(({ tag, marker }) =>
     tag === '!generate' ? (generatedNameOf(marker) ?? []) : [],
   );
@@ -118,29 +121,33 @@ function generatedNamesIn(outline: Value): string[] {
 
 /** Returns a function that takes a marker in `after` and finds the value at the same location in `before`. */
 function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
-  return matchOutlines(before && outlineIn(before), outlineIn(after));
+  return matchOutlines(before && getOutlineValue(before), getOutlineValue(after));
 }
 
 export function matchOutlines(earlier: Value | undefined, later: Value) {
   const pairings = new Map<Value, (number | undefined)[]>();
   const budget = createBudget();
   return ({ path }: FoundMarker): Value | undefined => {
-    let [was, is] = [earlier, later];
+    let [previous, current] = [earlier, later];
     for (const step of path) {
-      if (Array.isArray(was) && Array.isArray(is)) {
-        if (!pairings.has(is)) pairings.set(is, pairItems(was, is, budget));
-        was = was[pairings.get(is)?.[step as number] ?? -1];
+      if (Array.isArray(previous) && Array.isArray(current)) {
+        if (!pairings.has(current)) pairings.set(current, pairItems(previous, current, budget));
+        previous = previous[pairings.get(current)?.[step as number] ?? -1];
       } else {
-        const isThere = typeof step === 'string' && was !== undefined && isMapping(was) && !isMarker(was);
-        was = isThere && Object.hasOwn(was as object, step) ? memberOf(was as Value, step) : undefined;
+        const canDescend =
+          typeof step === 'string' && previous !== undefined && isMapping(previous) && !isMarker(previous);
+        previous =
+          canDescend && Object.hasOwn(previous as object, step)
+            ? memberOf(previous as Value, step)
+            : undefined;
       }
-      is = memberOf(is, step);
+      current = memberOf(current, step);
     }
-    return was;
+    return previous;
   };
 }
 
-function outlineIn({ value }: Pick<PillarDraft, 'value'>): Value {
+function getOutlineValue({ value }: Pick<PillarDraft, 'value'>): Value {
   return readOutline(value)?.value ?? null;
 }
 
@@ -158,15 +165,19 @@ export function isSecretReference({ tag }: FoundMarker): boolean {
 }
 
 /** Requires `secret:reveal` for every secret that a secret reference can reach, through any chain and in any scope. */
-async function requireTargets({ store, references }: PlaceParts, principal: Principal, found: FoundMarker) {
+async function authorizeReferenceTargets(
+  { store, references }: PlaceParts,
+  principal: Principal,
+  secretReference: FoundMarker,
+) {
   const isDenied = (name: string) =>
     name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
   const check = ({ name }: Reference) => {
     if (!isDenied(name)) return;
-    const purpose = `to write the ${found.tag}${found.path.length === 0 ? '' : ` at ${showPath(found.path)}`}`;
-    throw forbidden(`for ${showPath([], name)} in every scope, ${purpose}`);
+    const purpose = `to write the ${secretReference.tag}${secretReference.path.length === 0 ? '' : ` at ${showPath(secretReference.path)}`}`;
+    throw revealForbiddenError(`for ${showPath([], name)} in every scope, ${purpose}`);
   };
-  const targets = referencesOf(found.marker);
+  const targets = referencesOf(secretReference.marker);
   targets.forEach(check);
   const names = follow(
     [await references()],
@@ -177,8 +188,10 @@ async function requireTargets({ store, references }: PlaceParts, principal: Prin
   // The graph tracks only names and keeps stale edges, so check the stored outlines to see which chains really exist.
   const links: (FoundMarker & { name: string })[] = [];
   for await (const pillar of everyRow((page) => store.listOutlines(page))) {
-    const own = names.has(pillar.name) ? markersIn(outlineIn(pillar)).filter(isSecretReference) : [];
-    links.push(...own.map((one) => ({ ...one, name: pillar.name })));
+    const secretReferences = names.has(pillar.name)
+      ? markersIn(getOutlineValue(pillar)).filter(isSecretReference)
+      : [];
+    links.push(...secretReferences.map((field) => ({ ...field, name: pillar.name })));
   }
   const unfollowed = new Set(links);
   for (const target of targets) {
@@ -197,23 +210,25 @@ function overlaps(path: readonly Step[], keys: readonly string[]): boolean {
   });
 }
 
-function requireRecipe(principal: Principal, { path, marker }: FoundMarker): void {
+function authorizeRecipe(principal: Principal, { path, marker }: FoundMarker): void {
   if (holdsEverywhere(principal, 'secret:reveal')) return;
   const { type, every } = recipeOf(marker);
   if (type === 'certificate')
-    throw forbidden(`for the whole estate, to write the certificate at ${showPath(path)}`);
+    throw revealForbiddenError(`for the whole estate, to write the certificate at ${showPath(path)}`);
   // Frequent rotation is costly: each one adds a version, an event and a hook run for every minion.
   if (durationMs(String(every)) < HOUR_MS)
-    throw forbidden(`for the whole estate, to rotate ${showPath(path)} more often than once an hour`);
+    throw revealForbiddenError(
+      `for the whole estate, to rotate ${showPath(path)} more often than once an hour`,
+    );
 }
 
-async function requireReveal(principal: Principal, place: PillarDraft, purpose: string): Promise<void> {
-  if (await findDenial(() => requireOn(principal, 'secret:reveal', place)))
-    throw forbidden(`for this pillar, ${purpose}`);
+async function requireReveal(principal: Principal, pillar: PillarDraft, purpose: string): Promise<void> {
+  if (await findDenial(() => requireOn(principal, 'secret:reveal', pillar)))
+    throw revealForbiddenError(`for this pillar, ${purpose}`);
 }
 
-function forbidden(where: string): ColonnadeError {
-  return new ColonnadeError('forbidden', `this needs the permission secret:reveal ${where}`, {
+function revealForbiddenError(detail: string): ColonnadeError {
+  return new ColonnadeError('forbidden', `this needs the permission secret:reveal ${detail}`, {
     reason: 'needs_right',
     details: { permission: 'secret:reveal', place: 'secret' },
   });

@@ -36,16 +36,16 @@ const LIST_BUDGET_MS = 5000;
 export function checkOwnRecipes({ before, after }: PillarChange): void {
   const count = recipesIn(after).length;
   if (count > LIMITS.recipesPerMinion && count > recipesIn(before).length)
-    throw tooMany('a minion with this pillar', count).error;
+    throw buildLimitFinding('a minion with this pillar', count).error;
 }
 
 export const recipeLimit: Check = {
   name: 'recipeLimit',
   finds: 'too many recipes for one minion',
   reads: 'minions',
-  async run(parts, subject) {
-    for await (const { who, count } of findGainsAbove(LIMITS.recipesPerMinion, parts, subject))
-      if (count > LIMITS.recipesPerMinion) return [tooMany(who, count)];
+  async run(deps, subject) {
+    for await (const { who, count } of findGainsAbove(LIMITS.recipesPerMinion, deps, subject))
+      if (count > LIMITS.recipesPerMinion) return [buildLimitFinding(who, count)];
     return [];
   },
 };
@@ -54,14 +54,14 @@ export const certificates: Check = {
   name: 'certificates',
   finds: 'a certificate that the CA refuses',
   reads: 'minions',
-  async run(parts, subject) {
+  async run(deps, subject) {
     let authorities: readonly Authority[] | undefined;
-    for await (const { who, minion, gained } of findGainsAbove(0, parts, subject)) {
+    for await (const { who, minion, gained } of findGainsAbove(0, deps, subject)) {
       for (const source of gained.filter(({ recipe }) => recipe.type === 'certificate')) {
-        authorities ??= await parts.kms.listAuthorities(startCall(LIST_BUDGET_MS));
-        const why = findUnsigned(authorities, source, minion);
-        if (why === undefined) continue;
-        const detail = `${who} would get no pillar: ${why}`;
+        authorities ??= await deps.kms.listAuthorities(startCall(LIST_BUDGET_MS));
+        const reason = findSigningProblem(authorities, source, minion);
+        if (reason === undefined) continue;
+        const detail = `${who} would get no pillar: ${reason}`;
         const summary = `${detail}. Nothing was written`;
         const message = `${summary}. To write anyway, add --force (?force=true)`;
         const error = new ColonnadeError('conflict', message, {
@@ -75,14 +75,14 @@ export const certificates: Check = {
   },
 };
 
-/** Like `findGains`, but reads no minion unless the whole estate would have more than `fewest` recipes. */
-async function* findGainsAbove(fewest: number, { store, references }: CheckParts, subject: Subject) {
+/** Like `findGains`, but reads no minion unless the whole estate would have more than `threshold` recipes. */
+async function* findGainsAbove(threshold: number, { store, references }: CheckParts, subject: Subject) {
   const { mutations, records } = subject;
-  let most = ofKind(records, 'pillar').reduce((sum, { after }) => sum + recipesIn(after).length, 0);
-  if (most === 0 && !movesMinions(records)) return;
-  if (most <= fewest && (await hasOutlines(store)))
-    for (const count of (await references()).recipes.values()) most += count;
-  if (most <= fewest) return;
+  let maxRecipes = ofKind(records, 'pillar').reduce((sum, { after }) => sum + recipesIn(after).length, 0);
+  if (maxRecipes === 0 && !movesMinions(records)) return;
+  if (maxRecipes <= threshold && (await hasOutlines(store)))
+    for (const count of (await references()).recipes.values()) maxRecipes += count;
+  if (maxRecipes <= threshold) return;
   const hidesMinions = ownNamesOf(subject) !== undefined;
   await using view = await store.openView();
   for await (const gain of findGains(view, await readChange(view, mutations)))
@@ -90,32 +90,40 @@ async function* findGainsAbove(fewest: number, { store, references }: CheckParts
 }
 
 /** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
-export async function* findGains(view: EstateView, change: EstateChange, sourcesOf = recipesIn) {
+export async function* findGains(view: EstateView, change: EstateChange, listSources = recipesIn) {
   const { removed, added } = change.pillars;
-  const [had, has] = both([removed, added], (pillars) =>
-    pillars.flatMap(sourcesOf).map(textOf).sort().join(),
+  const [recipesBefore, recipesAfter] = both([removed, added], (pillars) =>
+    pillars.flatMap(listSources).map(toRecipeKey).sort().join(),
   );
-  if (had === has && !change.movesScopes && change.minions[1].size === 0) return;
-  const changed = new Set(added.filter((one) => sourcesOf(one).length > 0).map(({ pillarenv }) => pillarenv));
-  const named = [...change.minions[1].keys()]
+  if (recipesBefore === recipesAfter && !change.movesScopes && change.minions[1].size === 0) return;
+  const changedScopes = new Set(
+    added.filter((pillar) => listSources(pillar).length > 0).map(({ pillarenv }) => pillarenv),
+  );
+  const minionScopes = [...change.minions[1].keys()]
     .map(splitMinionKey)
     .map(({ master, id }) => minionEnv(id, master));
-  const { byScope, keys, load } = createRecipeReader(view, change, sourcesOf);
-  const reach = findReach(change, changed);
+  const { byScope, keys, load } = createRecipeReader(view, change, listSources);
+  const reach = findReach(change, changedScopes);
   // A moved minion may keep as many recipes as it had under its former name.
-  const former = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
-  const shared = sharedScopesOf(change.fleets, reach === 'all' ? undefined : (former?.collections ?? []));
-  await load([...shared, ...changed, ...named]);
+  const movedMinion = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
+  const sharedScopes = sharedScopesOf(
+    change.fleets,
+    reach === 'all' ? undefined : (movedMinion?.collections ?? []),
+  );
+  await load([...sharedScopes, ...changedScopes, ...minionScopes]);
   if (reach === 'all' && byScope[1].size === 0) return;
-  const recipesOf = ({ master, id }: Minion, collections: readonly string[], side: 0 | 1) => {
+  const listMinionRecipes = ({ master, id }: Minion, collections: readonly string[], side: 0 | 1) => {
     const { tree } = change.fleets[side];
-    const branches = collections.flatMap(tree.branch).map((one) => collectionEnv(one, tree.get(one)?.owner));
+    const branches = collections
+      .flatMap(tree.branch)
+      .map((collectionId) => collectionEnv(collectionId, tree.get(collectionId)?.owner));
     const envs = change.fleets[side].envs.get(master) ?? [];
     const scopes = new Set([BASE_ENV, ...envs, ...branches, minionEnv(id, master)]);
     return [...scopes].flatMap((scope) => byScope[side].get(scope) ?? []);
   };
-  const kept = former === undefined ? 0 : recipesOf(former, former.collections, 0).length;
-  for await (const page of reachedMinions(view, change, changed, reach)) {
+  const previousCount =
+    movedMinion === undefined ? 0 : listMinionRecipes(movedMinion, movedMinion.collections, 0).length;
+  for await (const page of reachedMinions(view, change, changedScopes, reach)) {
     await load(
       sharedScopesOf(
         change.fleets,
@@ -123,60 +131,67 @@ export async function* findGains(view: EstateView, change: EstateChange, sources
       ),
     );
     for (const { minion, collections } of page) {
-      const [before, after] = both(collections, (ids, side) => recipesOf(minion, ids, side));
-      const known = new Set(before.map((one) => keys.get(one)));
-      const gained = after.filter((one) => !known.has(keys.get(one)));
-      const count = after.length > Math.max(before.length, kept) ? after.length : 0;
+      const [before, after] = both(collections, (ids, side) => listMinionRecipes(minion, ids, side));
+      const knownKeys = new Set(before.map((source) => keys.get(source)));
+      const gained = after.filter((source) => !knownKeys.has(keys.get(source)));
+      const count = after.length > Math.max(before.length, previousCount) ? after.length : 0;
       if (gained.length + count > 0) yield { minion, gained, count };
     }
   }
 }
 
 /** Collects the recipes of the scopes that are passed to `load`, before and after the change. */
-function createRecipeReader(view: EstateView, { pillars }: EstateChange, sourcesOf: typeof recipesIn) {
+function createRecipeReader(view: EstateView, { pillars }: EstateChange, listSources: typeof recipesIn) {
   const byScope = [new Map<string, Source[]>(), new Map<string, Source[]>()] as const;
   const keys = new Map<Source, string>();
   const loaded = new Set<string>();
-  const gone = new Set(pillars.removed.map(({ pid }) => pid));
-  const addedTo = Map.groupBy(pillars.added, ({ pillarenv }) => pillarenv);
-  const note = (side: 0 | 1, found: readonly PillarRecord[]) => {
-    for (const [scope, sources] of Map.groupBy(found.flatMap(sourcesOf), ({ pillar }) => pillar.pillarenv)) {
+  const removedPids = new Set(pillars.removed.map(({ pid }) => pid));
+  const addedByScope = Map.groupBy(pillars.added, ({ pillarenv }) => pillarenv);
+  const indexRecipes = (side: 0 | 1, records: readonly PillarRecord[]) => {
+    for (const [scope, sources] of Map.groupBy(
+      records.flatMap(listSources),
+      ({ pillar }) => pillar.pillarenv,
+    )) {
       byScope[side].set(scope, sources);
-      for (const source of sources) keys.set(source, textOf(source));
+      for (const source of sources) keys.set(source, toRecipeKey(source));
     }
   };
   async function load(scopes: Iterable<string>): Promise<void> {
     for await (const pillarenv of inPieces(new Set(scopes).difference(loaded))) {
       const stored = await view.pickPillars({ pillarenv, hasOutline: true });
-      const added = pillarenv.flatMap((scope) => addedTo.get(scope) ?? []);
-      note(0, stored);
-      note(1, [...stored.filter(({ pid }) => !gone.has(pid)), ...added]);
+      const added = pillarenv.flatMap((scope) => addedByScope.get(scope) ?? []);
+      indexRecipes(0, stored);
+      indexRecipes(1, [...stored.filter(({ pid }) => !removedPids.has(pid)), ...added]);
       for (const scope of pillarenv) loaded.add(scope);
     }
   }
   return { byScope, keys, load };
 }
 
-function findUnsigned(authorities: readonly Authority[], source: Source, minion: Minion): string | undefined {
+function findSigningProblem(
+  authorities: readonly Authority[],
+  source: Source,
+  minion: Minion,
+): string | undefined {
   const { pillar, path, recipe } = source;
   if (recipe.type !== 'certificate') return undefined;
   const ca = authorities.find(({ name }) => name === recipe.ca);
   try {
-    const place = minionTarget(minion.id, minion.master);
-    if (ca !== undefined) allowedNames(ca, (recipeAt(recipe, place) as typeof recipe).names, place);
+    const target = minionTarget(minion.id, minion.master);
+    if (ca !== undefined) allowedNames(ca, (recipeAt(recipe, target) as typeof recipe).names, target);
     return undefined;
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    return `${showPath(path, pillar.name)}: ${thrown.message}`;
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    return `${showPath(path, pillar.name)}: ${error.message}`;
   }
 }
 
-function textOf({ pillar, marker }: Source): string {
+function toRecipeKey({ pillar, marker }: Source): string {
   return canonicalText([pillar.pillarenv, recipeOf(marker)]);
 }
 
-function tooMany(who: string, count: number): Pick<Fault, 'detail' | 'error'> {
-  const detail = `${who} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
+function buildLimitFinding(minionLabel: string, count: number): Pick<Fault, 'detail' | 'error'> {
+  const detail = `${minionLabel} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
   const advice = 'Nothing was written. Remove some recipes, or let minions share their values';
   return { detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };
 }

@@ -3,7 +3,7 @@ import { isLive, isSignIn } from '../../auth/api-token.ts';
 import { ofKind } from '../../estate/pipeline-types.ts';
 import type { Check } from './check.ts';
 
-const HOLDERS_NAMED = 5;
+const MAX_LISTED_HOLDERS = 5;
 
 /** Scopes name collections by ID. A rename, whether or not it is declared, deletes one ID and creates another. */
 export const renamedScopes: Check = {
@@ -12,34 +12,38 @@ export const renamedScopes: Check = {
   reads: 'minions',
   async run({ store, listSignInRoles }, { records, actor }) {
     const collections = ofKind(records, 'collection');
-    const gone = collections.filter(({ after }) => after === undefined);
-    const fresh = collections.filter(({ before }) => before === undefined);
-    if (gone.length === 0 || fresh.length === 0) return [];
-    const tokens = (await store.listTokens()).filter((one) => !isSignIn(one) && isLive(one, Date.now()));
-    const held: readonly (Scope & { holder: string })[] = [
+    const deleted = collections.filter(({ after }) => after === undefined);
+    const created = collections.filter(({ before }) => before === undefined);
+    if (deleted.length === 0 || created.length === 0) return [];
+    const tokens = (await store.listTokens()).filter(
+      (token) => !isSignIn(token) && isLive(token, Date.now()),
+    );
+    const scopes: readonly (Scope & { holder: string })[] = [
       ...tokens.flatMap(({ id, sub, scopedRoles }) =>
         scopedRoles.map((role) => ({ ...role, holder: `token ${id} (${sub})` })),
       ),
       ...listSignInRoles(),
     ];
-    const mayName = actor.request?.principal.access.whole.has('token:read') === true;
-    return [...gone, ...fresh].flatMap(({ id, after }) => {
-      const holders = new Set(held.flatMap((one) => (one.collections?.includes(id) ? one.holder : [])));
+    const canNameHolders = actor.request?.principal.access.whole.has('token:read') === true;
+    return [...deleted, ...created].flatMap(({ id, after }) => {
+      const holders = new Set(
+        scopes.flatMap((scope) => (scope.collections?.includes(id) ? scope.holder : [])),
+      );
       if (holders.size === 0) return [];
-      const who = mayName ? nameHolders([...holders]) : 'a token or sign-in role';
+      const holderList = canNameHolders ? formatHolders([...holders]) : 'a token or sign-in role';
       const result =
         after === undefined
           ? `loses its access there, and would apply to any later collection called ${id}`
           : 'gains access to this new collection, including any secrets that its role may read';
-      const advice = mayName
+      const advice = canNameHolders
         ? 'Replace the tokens, and correct the sign-in roles'
         : 'Ask an admin to check "colonnade token list" and the sign-in roles';
-      return { detail: `the scope of ${who} names the collection ${id}, so it ${result}. ${advice}` };
+      return { detail: `the scope of ${holderList} names the collection ${id}, so it ${result}. ${advice}` };
     });
   },
 };
 
-function nameHolders(holders: readonly string[]): string {
-  const more = holders.length - HOLDERS_NAMED;
-  return `${holders.slice(0, HOLDERS_NAMED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+function formatHolders(holders: readonly string[]): string {
+  const omittedCount = holders.length - MAX_LISTED_HOLDERS;
+  return `${holders.slice(0, MAX_LISTED_HOLDERS).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
 }

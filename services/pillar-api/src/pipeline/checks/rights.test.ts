@@ -17,26 +17,26 @@ import { actorNamed, type Door } from '../../estate/pipeline-types.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
 import { createEstate } from '../submit.ts';
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const path = `${owned.use(await tempDir('rights')).path}/estate.sqlite`;
-const store = owned.use(await openSqliteStore({ path }));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const path = `${resources.use(await tempDir('rights')).path}/estate.sqlite`;
+const store = resources.use(await openSqliteStore({ path }));
 const lifecycle = { async beforeDeletion() {} };
-const unused = { lifecycle, checkSyntax: async () => {}, onWritten() {}, onUnsettled() {} };
+const stubs = { lifecycle, checkSyntax: async () => {}, onWritten() {}, onUnsettled() {} };
 const estate = createEstate({
-  ...(unused as unknown as Parameters<typeof createEstate>[0]),
+  ...(stubs as unknown as Parameters<typeof createEstate>[0]),
   store,
   references: createReferenceCache(store),
   maxMutations: 1000,
   createGate: () => (attempt) => attempt.commit({}),
 });
 
-function submit(role: Role | ScopedRole, door: Door, mutation: Mutation) {
-  const held =
+function submit(role: Role | ScopedRole, entryPoint: Door, mutation: Mutation) {
+  const assignedRoles =
     typeof role === 'string' ? { roles: [role], scopedRoles: [] } : { roles: [], scopedRoles: [role] };
-  const principal = { sub: 'ann', ...rightsOf(held, store) } as Principal;
+  const principal = { sub: 'ann', ...rightsOf(assignedRoles, store) } as Principal;
   const request = { principal, call: startCall(60_000), isReviewable: true };
-  return estate.submit({ door, actor: { ...actorNamed('ann'), request }, mutations: [mutation] });
+  return estate.submit({ door: entryPoint, actor: { ...actorNamed('ann'), request }, mutations: [mutation] });
 }
 
 const WEB: ScopedRole = { role: 'editor', collections: ['web'] };
@@ -55,7 +55,7 @@ const create = (name: string, target = rootTarget): Mutation => ({
   kind: 'pillar.create',
   record: { pid: name, ...target, name, value: 'x', isSecret: false },
 });
-const joining = (...collections: string[]): Mutation => ({
+const putMinionIn = (...collections: string[]): Mutation => ({
   kind: 'minion.put',
   expect: 'absent',
   record: { master: 'm', id: 'a', collections, registeredBy: 'ann' },
@@ -83,7 +83,7 @@ const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
   ['membership', putCollection('shop', 'db'), WEB, 'collection:write'],
   ['membership', putForBob('bobs'), 'editor', 'collection:assign-owner'],
   ['import', putForBob('child', 'bobs'), 'editor', 'collection:assign-owner'],
-  ['membership', joining('db'), { role: 'editor', tgt_types: ['minion'] }, 'minion:write'],
+  ['membership', putMinionIn('db'), { role: 'editor', tgt_types: ['minion'] }, 'minion:write'],
   ['pillar', create('port', collectionTarget('db', 'ann')), WEB, 'pillar:write'],
   ['pillar', create('motd'), { role: 'editor', name_prefixes: ['app_'] }, 'pillar:write'],
   ['pillar', create('schedule'), 'editor', 'pillar:salt-control'],
@@ -103,11 +103,11 @@ const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
 ];
 
 test('the pipeline refuses a caller who lacks a permission, before anything is written', async () => {
-  for (const [door, mutation, role, permission] of CHANGES) {
+  for (const [entryPoint, mutation, role, permission] of CHANGES) {
     const { clock } = await readChanges(store);
     const refusal = { code: 'forbidden', message: new RegExp(`needs the permission ${permission} `, 'u') };
-    await assert.rejects(submit(role, door, mutation), refusal, mutation.kind);
+    await assert.rejects(submit(role, entryPoint, mutation), refusal, mutation.kind);
     assert.deepEqual((await readChanges(store)).clock, clock);
-    assert.equal((await submit('admin', door, mutation)).clock.tick, clock.tick + 1);
+    assert.equal((await submit('admin', entryPoint, mutation)).clock.tick, clock.tick + 1);
   }
 });

@@ -27,14 +27,15 @@ export const rights: Check = {
   name: 'rights',
   finds: 'a missing permission',
   reads: 'records',
-  async run(parts, { door, principal, records }) {
-    if (principal !== undefined) for (const one of records) await requireRights(parts, principal, door, one);
+  async run(deps, { door, principal, records }) {
+    if (principal !== undefined)
+      for (const record of records) await requireRights(deps, principal, door, record);
     return [];
   },
 };
 
 /** The permissions for the records that no scope covers. */
-const ESTATE_WIDE = {
+const ESTATE_WIDE_PERMISSIONS = {
   authority: 'key:write',
   history: 'pillar:purge-history',
   master: 'master:write',
@@ -45,26 +46,26 @@ const ESTATE_WIDE = {
 } as const satisfies Record<string, Permission>;
 
 /**
- * A new kind of record doesn't compile until it has a case here or a row in `ESTATE_WIDE`.
+ * A new kind of record doesn't compile until it has a case here or a row in `ESTATE_WIDE_PERMISSIONS`.
  * @throws ColonnadeError `forbidden`
  */
 export async function requireRights(
-  parts: PlaceParts,
+  deps: PlaceParts,
   principal: Principal,
-  door: Door,
+  entryPoint: Door,
   record: RecordChange,
 ): Promise<void> {
   const { id: tgtId, master = '' } = record;
-  if (DOORS[door].copiesRecords)
-    for (const permission of needsOfCopy(principal, record))
+  if (DOORS[entryPoint].copiesRecords)
+    for (const permission of listCopyPermissions(principal, record))
       requirePermission(principal.access.whole, permission);
   switch (record.kind) {
     case 'pillar':
-      return await requirePillar(parts, principal, door, record);
+      return await authorizePillar(deps, principal, entryPoint, record);
     case 'collection':
-      return await requireCollection(principal, record);
+      return await authorizeCollection(principal, record);
     case 'minion':
-      await requireMemberships(principal, record);
+      await authorizeMemberships(principal, record);
       return await requireOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
     case 'inventory':
       if (record.after !== undefined) return await requireSender(principal, master, tgtId);
@@ -74,11 +75,11 @@ export async function requireRights(
     case 'template':
       return await requireOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
     default:
-      return requirePermission(principal.access.whole, ESTATE_WIDE[record.kind]);
+      return requirePermission(principal.access.whole, ESTATE_WIDE_PERMISSIONS[record.kind]);
   }
 }
 
-function* needsOfCopy({ sub }: Principal, record: RecordChange): Generator<Permission> {
+function* listCopyPermissions({ sub }: Principal, record: RecordChange): Generator<Permission> {
   const { kind, before, after } = record;
   if (after === undefined) return;
   if (kind === 'collection' && before === undefined && after.owner !== sub) yield 'collection:assign-owner';
@@ -86,52 +87,57 @@ function* needsOfCopy({ sub }: Principal, record: RecordChange): Generator<Permi
     yield 'secret:reveal';
   if (kind !== 'pillar') return;
   if (record.isCopied) yield 'secret:reveal';
-  const isOfOtherUser = after.tgtType === 'task_tpl' && !after.pillarenv.endsWith(`;user:${sub}`);
-  if (isOfOtherUser) yield 'collection:assign-owner';
+  const belongsToOtherUser = after.tgtType === 'task_tpl' && !after.pillarenv.endsWith(`;user:${sub}`);
+  if (belongsToOtherUser) yield 'collection:assign-owner';
 }
 
-async function requirePillar(parts: PlaceParts, principal: Principal, door: Door, pillar: PillarChange) {
+async function authorizePillar(
+  deps: PlaceParts,
+  principal: Principal,
+  entryPoint: Door,
+  pillar: PillarChange,
+) {
   const { before, after, isPurged, deferred } = pillar;
-  const { saltNames } = DOORS[door];
+  const { saltNames } = DOORS[entryPoint];
   if (isPurged) requirePermission(principal.access.whole, 'pillar:purge-history');
-  for (const side of [before, after].filter((one) => one !== undefined)) {
+  for (const side of [before, after].filter((draft) => draft !== undefined)) {
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
     if (isGenerated(side)) requirePermission(principal.permissions, 'pillar:write');
     else await requireOn(principal, 'pillar:write', side);
     if (saltNames === 'all' || (saltNames === 'written' && side === after))
       requireNamePermission(principal, side.name);
   }
-  await requirePlaces(parts, principal, pillar);
+  await requirePlaces(deps, principal, pillar);
   if (before !== undefined && deferred?.step === 'unseal')
     await requireOn(principal, 'secret:reveal', before);
 }
 
 /** A rule can select any minion, and the top level is outside every scope, so both need the whole estate. */
-async function requireCollection(
+async function authorizeCollection(
   principal: Principal,
   { id, before, after, isRule }: Extract<RecordChange, { kind: 'collection' }>,
 ): Promise<void> {
-  const requireAt = (tgtId: string) =>
+  const requireWrite = (tgtId: string) =>
     requireOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
   if (isRule || (after !== undefined && after.rule !== before?.rule))
     requirePermission(principal.access.whole, 'minion:write');
   // A child inherits its owner.
   if (before === undefined && after && after.parentId === undefined && after.owner !== principal.sub)
     requirePermission(principal.permissions, 'collection:assign-owner');
-  await requireAt(before?.id ?? after?.parentId ?? id);
+  await requireWrite(before?.id ?? after?.parentId ?? id);
   if (before === undefined || after === undefined || before.parentId === after.parentId) return;
   if (after.parentId === undefined) requirePermission(principal.access.whole, 'collection:write');
-  else await requireAt(after.parentId);
+  else await requireWrite(after.parentId);
 }
 
 /**
  * Members receive a collection's pillars, including its secrets, so explicitly joining or leaving one needs permission
  * on that collection. A moved or renamed minion counts as new, and joins all of its collections again.
  */
-async function requireMemberships(principal: Principal, { before, after }: MinionChange): Promise<void> {
+async function authorizeMemberships(principal: Principal, { before, after }: MinionChange): Promise<void> {
   if (after === undefined) return;
-  const named = (minion: MinionRecord | undefined) => new Set(minion && namedCollections(minion));
-  for (const tgtId of named(after).symmetricDifference(named(before))) {
+  const getExplicitIds = (minion: MinionRecord | undefined) => new Set(minion && namedCollections(minion));
+  for (const tgtId of getExplicitIds(after).symmetricDifference(getExplicitIds(before))) {
     const hint = `the minion would join or leave the collection ${tgtId}`;
     await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId }, hint);
   }
@@ -142,14 +148,15 @@ async function requireMemberships(principal: Principal, { before, after }: Minio
  * @throws ColonnadeError `forbidden`
  */
 export async function requireProposalRights(
-  parts: PlaceParts,
+  deps: PlaceParts,
   principal: Principal,
-  door: Door,
+  entryPoint: Door,
   { records, pillars, faults }: Outcome,
 ): Promise<void> {
-  for (const one of records) await requireRights(parts, principal, door, one);
-  const forced = refuses(door, 'references') ? faults.find(isForcible) : undefined;
-  if (forced !== undefined && !(await mayBreakMerges(principal, pillars))) throw asDenied(forced).error;
+  for (const record of records) await requireRights(deps, principal, entryPoint, record);
+  const forcedProblem = refuses(entryPoint, 'references') ? faults.find(isForcible) : undefined;
+  if (forcedProblem !== undefined && !(await mayBreakMerges(principal, pillars)))
+    throw asDenied(forcedProblem).error;
 }
 
 /**
@@ -160,20 +167,20 @@ export async function mayBreakMerges(
   principal: Principal,
   pillars: readonly PillarChange[],
 ): Promise<boolean> {
-  const mayWrite = await selectOn(principal, 'pillar:write');
-  const written = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
-  return written.every(({ tgtType, tgtId }) => mayWrite({ tgtType, tgtId }));
+  const canWrite = await selectOn(principal, 'pillar:write');
+  const writtenPillars = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
+  return writtenPillars.every(({ tgtType, tgtId }) => canWrite({ tgtType, tgtId }));
 }
 
 /** Replaces the advice to use `--force` with the right that it needs. */
-export function asDenied(fault: Fault): Fault {
-  if (!isForcible(fault)) return fault;
-  const why = 'To write anyway, you need the permission pillar:write for all names of this scope';
-  const error = new ColonnadeError('forbidden', `${fault.detail}. Nothing was written. ${why}`, {
+export function asDenied(problem: Fault): Fault {
+  if (!isForcible(problem)) return problem;
+  const reason = 'To write anyway, you need the permission pillar:write for all names of this scope';
+  const error = new ColonnadeError('forbidden', `${problem.detail}. Nothing was written. ${reason}`, {
     reason: 'needs_right',
     details: { permission: 'pillar:write', place: 'scope' },
   });
-  return { ...fault, error };
+  return { ...problem, error };
 }
 
 function isForcible({ check }: Fault): boolean {

@@ -14,25 +14,33 @@ export const ruleFields: Check = {
     const changed = ofKind(records, 'collection').filter(({ before, after }) => before?.rule !== after?.rule);
     if (changed.length === 0) return [];
     // Conditions that stay are not news, even if their collection is renamed.
-    const known = new Set(changed.flatMap(({ before }) => conditionsIn(before?.rule).map(textOf)));
+    const existingConditions = new Set(
+      changed.flatMap(({ before }) => parseConditions(before?.rule).map(toConditionKey)),
+    );
     const rules = changed.map(({ id, after }) => ({
       id,
-      conditions: conditionsIn(after?.rule).filter((one) => !known.has(textOf(one))),
+      conditions: parseConditions(after?.rule).filter(
+        (condition) => !existingConditions.has(toConditionKey(condition)),
+      ),
     }));
-    const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? [one.record.facts] : []));
+    const incomingFacts = mutations.flatMap((mutation) =>
+      mutation.kind === 'inventory.put' ? [mutation.record.facts] : [],
+    );
     // Files and imports get this warning as they are read, along with its line.
-    const ofSubnets = (bulk && !proposal ? [] : rules).flatMap(({ id, conditions }) =>
+    const subnetWarnings = (bulk && !proposal ? [] : rules).flatMap(({ id, conditions }) =>
       warnAboutRule({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
     );
-    return [...ofSubnets, ...(await doubtRules(store, rules, sent, signal))].map((detail) => ({ detail }));
+    return [...subnetWarnings, ...(await doubtRules(store, rules, incomingFacts, signal))].map((detail) => ({
+      detail,
+    }));
   },
 };
 
 /** It doesn't validate, so that a rule from a later release can still be replaced. */
-function conditionsIn(rule: string | undefined): RuleCondition[] {
+function parseConditions(rule: string | undefined): RuleCondition[] {
   return rule === undefined ? [] : conditionsOf(parseValue(rule) as CollectionRule);
 }
 
-function textOf(condition: RuleCondition): string {
+function toConditionKey(condition: RuleCondition): string {
   return canonicalText(condition as Value);
 }

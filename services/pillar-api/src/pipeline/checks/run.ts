@@ -8,21 +8,21 @@ export type Found = Pick<Outcome, 'faults' | 'warnings'>;
 
 /** Runs the checks of one step in order, and sorts their findings by the door's verdicts. */
 export async function runChecks(
-  parts: CheckParts,
+  deps: CheckParts,
   step: Check['reads'],
   subject: Subject,
   verdicts: Verdicts = verdictsOf(subject.door, subject.actor),
 ): Promise<Found> {
-  const [faults, warnings]: [Fault[], MergeWarning[]] = [[], []];
+  const [problems, warnings]: [Fault[], MergeWarning[]] = [[], []];
   for (const { name: check, reads, run } of CHECKS) {
     const verdict = verdicts[check] ?? 'refuse';
     if (reads !== step || verdict === 'skip' || (verdict === 'report' && !subject.showsEffects)) continue;
-    for (const { detail, error, pillarenv = '', name = '' } of await run(parts, subject)) {
+    for (const { detail, error, pillarenv = '', name = '' } of await run(deps, subject)) {
       if (error === undefined || verdict === 'warn') warnings.push({ pillarenv, name, detail });
-      else faults.push({ check, isRefused: verdict === 'refuse', detail, error });
+      else problems.push({ check, isRefused: verdict === 'refuse', detail, error });
     }
   }
-  return { faults, warnings };
+  return { faults: problems, warnings };
 }
 
 /** @throws ColonnadeError the first refusal */

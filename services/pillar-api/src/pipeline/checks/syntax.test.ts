@@ -25,7 +25,9 @@ test('like and a default strategy wait for the last merger of 0.4.0, and its own
   const checkSyntax = createSyntaxCheck({ listServices } as unknown as Bus);
   const stored = { id: 'web', name: 'web', parentId: undefined, owner: 'ann', tick: 1 };
   const check = (mutations: Mutation[]) =>
-    checkSyntax(mutations.flatMap((one) => compareRecord(one, 'rule' in one ? stored : undefined) ?? []));
+    checkSyntax(
+      mutations.flatMap((mutation) => compareRecord(mutation, 'rule' in mutation ? stored : undefined) ?? []),
+    );
   const negation = setRule({ not: { field: 'minion_id', op: 'exists' } });
   const like = setRule({ not: { any: [{ field: 'os.name', op: 'like', pattern: 'debian' }] } });
   const value = { '*': { default: 'deep' } };

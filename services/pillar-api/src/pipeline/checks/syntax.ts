@@ -25,49 +25,50 @@ export const syntax: Check = {
 type Ability = Parameters<typeof requireUpgraded>[1];
 
 /** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
-const TRUSTED_MS = 10_000;
+const ABILITY_CACHE_MS = 10_000;
 
 /** The returned function throws ColonnadeError `conflict` | `bus_unavailable`. */
 export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): CheckParts['checkSyntax'] {
   const trustedUntilMs = new Map<Ability, number>();
   const isTrusted = (ability: Ability) => performance.now() < (trustedUntilMs.get(ability) ?? 0);
-  async function demand(ability: Ability, used: string | undefined): Promise<void> {
-    if (used === undefined) return;
-    await requireUpgraded(bus, ability, `cannot read ${used}`);
-    trustedUntilMs.set(ability, performance.now() + TRUSTED_MS);
+  async function requireAbility(ability: Ability, usedSyntax: string | undefined): Promise<void> {
+    if (usedSyntax === undefined) return;
+    await requireUpgraded(bus, ability, `cannot read ${usedSyntax}`);
+    trustedUntilMs.set(ability, performance.now() + ABILITY_CACHE_MS);
   }
   return async (records) => {
-    if (!isTrusted('stops')) await demand('stops', records.map(stopIn).find(Boolean));
+    if (!isTrusted('stops')) await requireAbility('stops', records.map(findStopSyntax).find(Boolean));
     if (isTrusted('stops')) return;
-    if (!isTrusted('matching')) await demand('matching', records.map(matchingSyntaxIn).find(Boolean));
+    if (!isTrusted('matching'))
+      await requireAbility('matching', records.map(findMatchingSyntax).find(Boolean));
     // A service that has the later ability has the earlier one too.
     if (!isTrusted('matching') && !isTrusted('markers'))
-      await demand('markers', records.map(markerSyntaxIn).find(Boolean));
+      await requireAbility('markers', records.map(findMarkerSyntax).find(Boolean));
   };
 }
 
-function stopIn(record: RecordChange): string | undefined {
+function findStopSyntax(record: RecordChange): string | undefined {
   const isNew = record.kind === 'pillar' && !record.before && isStopName(record.after?.name ?? '');
   return isNew ? 'the stops of an export' : undefined;
 }
 
-function matchingSyntaxIn(record: RecordChange): string | undefined {
-  const rule = ruleIn(record);
+function findMatchingSyntax(record: RecordChange): string | undefined {
+  const rule = findNewRule(record);
   if (rule && conditionsOf(rule).some(({ op }) => op === 'like')) return 'a rule with like';
   const options =
     record.kind === 'pillar' && record.after?.name === MERGE_OPTIONS ? record.after.value : null;
   return defaultStrategyIn(options) === undefined ? undefined : 'a default merge strategy';
 }
 
-function markerSyntaxIn(record: RecordChange): string | undefined {
-  const rule = ruleIn(record);
+function findMarkerSyntax(record: RecordChange): string | undefined {
+  const rule = findNewRule(record);
   if (rule && usesNewerOperators(rule)) return 'a rule with not, gt, ge, lt or le';
   const outline = record.kind === 'pillar' && record.after ? readOutline(record.after.value) : undefined;
   if (outline?.grains.length) return 'references to grains';
   return outline?.hasRemovals ? 'the marker !remove' : undefined;
 }
 
-function ruleIn({ kind, before, after }: RecordChange) {
+function findNewRule({ kind, before, after }: RecordChange) {
   const isNew = kind === 'collection' && after?.rule !== undefined && after.rule !== before?.rule;
   return isNew ? readRule(after.rule as string) : undefined;
 }

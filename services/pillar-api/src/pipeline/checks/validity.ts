@@ -11,10 +11,10 @@ export const validity: Check = {
   name: 'validity',
   finds: 'an invalid policy, merge option or reference to a grain',
   reads: 'records',
-  async run(parts, subject) {
+  async run(deps, subject) {
     for (const pillar of ofKind(subject.records, 'pillar')) {
       try {
-        await checkValidity(parts, subject, pillar);
+        await checkValidity(deps, subject, pillar);
       } catch (cause) {
         if (subject.proposal === undefined || !(cause instanceof ColonnadeError) || cause.retryable)
           throw cause;
@@ -39,7 +39,7 @@ async function checkValidity(
   checkMergeOptions(after);
   checkGrainReferences(after);
   if (refuses(door, 'certificates')) checkOwnRecipes(change);
-  if (!mayDefinePolicy(door, change)) return;
+  if (!shouldValidateAsPolicy(door, change)) return;
   const caller = principal?.rateKey ?? `user:${actor.name}`;
   await checkDefinition({ store: { findPillar }, schemas, caller }, after);
 }
@@ -48,10 +48,10 @@ async function checkValidity(
  * Whether to validate a pillar as a policy definition. Pillars that predate policies may use the same names, and can
  * still be edited, restored and imported.
  */
-function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange): boolean {
+function shouldValidateAsPolicy(entryPoint: Door, { before, after, isRestored }: PillarChange): boolean {
   if (after === undefined || hasOutline(after.value)) return false;
   const isNewName = before?.name !== after.name;
   if (!isNewName && before.value === after.value) return false;
-  if (!DOORS[door].reservesPolicyNames || isRestored) return claimsToDefine(after.name, after.value);
+  if (!DOORS[entryPoint].reservesPolicyNames || isRestored) return claimsToDefine(after.name, after.value);
   return isNewName || [before, after].some(({ value }) => claimsToDefine(after.name, value));
 }

@@ -19,27 +19,34 @@ import { mapMarkers, recipeOf, stateOf, withState } from '@colonnade/value/outli
 /** Returns the marker with these state fields changed. Undefined removes a field. */
 export function changeState(marker: ValueObject, changes: Record<string, Value | undefined>): ValueObject {
   const members = new Map([...entriesOf(stateOf(marker) ?? {}), ...Object.entries(changes)]);
-  const kept = [...members].filter((member): member is [string, Value] => member[1] !== undefined);
-  return withState(recipeOf(marker), objectOf(kept));
+  const definedMembers = [...members].filter((member): member is [string, Value] => member[1] !== undefined);
+  return withState(recipeOf(marker), objectOf(definedMembers));
 }
 
 /**
  * Clears the marker's current value to make room for the next. It becomes `previous` only if the recipe asks for that.
  */
 export function retireValue(marker: ValueObject, dropsPrevious = false): ValueObject {
-  const keeps = recipeOf(marker).previous === true && !dropsPrevious;
-  return changeState(marker, { current: undefined, previous: keeps ? stateOf(marker)?.current : undefined });
+  const keepsPrevious = recipeOf(marker).previous === true && !dropsPrevious;
+  return changeState(marker, {
+    current: undefined,
+    previous: keepsPrevious ? stateOf(marker)?.current : undefined,
+  });
 }
 
 /** Fills these markers in the outline with the values that crypto-kms has just generated. */
-export function fillMade(outline: Value, markers: readonly ValueObject[], made: readonly Value[]): Value {
+export function fillMade(
+  outline: Value,
+  markers: readonly ValueObject[],
+  generatedValues: readonly Value[],
+): Value {
   const nowMs = Date.now();
   return mapMarkers(outline, ({ marker }) => {
-    const current = made[markers.indexOf(marker)];
+    const current = generatedValues[markers.indexOf(marker)];
     if (current === undefined) return marker;
     return changeState(marker, {
       made_at: new Date(nowMs).toISOString(),
-      ...lifeOf(current, nowMs),
+      ...computeCertificateTimes(current, nowMs),
       current,
     });
   });
@@ -49,20 +56,20 @@ export function fillMade(outline: Value, markers: readonly ValueObject[], made: 
  * Returns a certificate's renewal and expiration times. Renewal is randomized to spread out certificates that were
  * issued together.
  */
-function lifeOf(current: Value, nowMs: number): Record<string, string> {
+function computeCertificateTimes(current: Value, nowMs: number): Record<string, string> {
   if (!isMapping(current) || typeof current.cert !== 'string') return {};
-  const end = new X509Certificate(current.cert).validToDate;
-  const renewMs = nowMs + (end.getTime() - nowMs) * (1 / 2 + Math.random() / 6);
-  return { renew_at: new Date(renewMs).toISOString(), expires_at: end.toISOString() };
+  const expiry = new X509Certificate(current.cert).validToDate;
+  const renewMs = nowMs + (expiry.getTime() - nowMs) * (1 / 2 + Math.random() / 6);
+  return { renew_at: new Date(renewMs).toISOString(), expires_at: expiry.toISOString() };
 }
 
 /** Whether two markers ask for different certificates. Other recipe changes take effect at the next rotation. */
 export function isOtherCertificate(a: ValueObject, b: ValueObject): boolean {
-  const subjectOf = (marker: ValueObject) => {
+  const toCertificateKey = (marker: ValueObject) => {
     const { ca = null, names = null, valid = null } = recipeOf(marker);
     return canonicalText([ca, names, valid]);
   };
-  return subjectOf(a) !== subjectOf(b);
+  return toCertificateKey(a) !== toCertificateKey(b);
 }
 
 /**

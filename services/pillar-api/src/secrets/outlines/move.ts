@@ -30,10 +30,10 @@ export async function gatherFields(
   call: Call,
 ): Promise<Value | undefined> {
   let also: { enc: Value; ids: string[] } | undefined;
-  for (const { value, ids } of sources.filter((one) => one.ids.length > 0)) {
+  for (const { value, ids } of sources.filter((source) => source.ids.length > 0)) {
     const keep = { enc: sealedPart(value), ids: [...ids] };
-    const [made] = await kms.changeFields([{ context, keep, also, set: [], generate: [] }], call);
-    also = { enc: made?.enc ?? null, ids: [...(also?.ids ?? []), ...ids] };
+    const [result] = await kms.changeFields([{ context, keep, also, set: [], generate: [] }], call);
+    also = { enc: result?.enc ?? null, ids: [...(also?.ids ?? []), ...ids] };
   }
   return also?.enc;
 }
@@ -49,16 +49,16 @@ export async function readMoveSources(
   { sources }: DeferredMove,
 ): Promise<(PillarRecord & Fields)[]> {
   requirePermission(principal.access.whole, 'secret:reveal');
-  const found: (PillarRecord & Fields)[] = [];
+  const sourcePillars: (PillarRecord & Fields)[] = [];
   for (const { pid, tick, ids } of sources) {
     const pillar = await store.getPillar(pid);
     if (pillar?.tick !== tick) {
-      const why = 'a secret has changed since its move was planned; run "colonnade apply" again';
-      throw new ColonnadeError('precondition_failed', why, { reason: 'outdated' });
+      const reason = 'a secret has changed since its move was planned; run "colonnade apply" again';
+      throw new ColonnadeError('precondition_failed', reason, { reason: 'outdated' });
     }
-    found.push({ ...pillar, ids });
+    sourcePillars.push({ ...pillar, ids });
   }
-  return found;
+  return sourcePillars;
 }
 
 /**
@@ -72,15 +72,15 @@ export async function moveSecrets(
   move: DeferredMove,
   draft: Value,
 ): Promise<Value> {
-  const moved: Fields[] = [];
+  const movedFields: Fields[] = [];
   for (const source of await readMoveSources(store, principal, move))
-    moved.push({ value: await resealOne(kms, principal, source, move.to, call), ids: source.ids });
+    movedFields.push({ value: await resealOne(kms, principal, source, move.to, call), ids: source.ids });
   const outline = readOutline(draft);
-  if (outline === undefined || moved.length === 0) return moved[0]?.value ?? draft;
-  const own = new Set(outline.sealed.map(({ id }) => id)).difference(
-    new Set(moved.flatMap(({ ids }) => ids)),
+  if (outline === undefined || movedFields.length === 0) return movedFields[0]?.value ?? draft;
+  const draftIds = new Set(outline.sealed.map(({ id }) => id)).difference(
+    new Set(movedFields.flatMap(({ ids }) => ids)),
   );
-  const enc = await gatherFields(kms, move.to, [{ value: draft, ids: [...own] }, ...moved], call);
+  const enc = await gatherFields(kms, move.to, [{ value: draft, ids: [...draftIds] }, ...movedFields], call);
   const value = joinOutline(enc ?? draft, outline);
   checkStoredSize(value);
   return value;

@@ -33,25 +33,27 @@ function newFieldId(): string {
 
 /**
  * Compares a client's outline with the stored one.
- * @param stored null if the pillar is new or has no outline
+ * @param storedOutline null if the pillar is new or has no outline
  * @throws ColonnadeError `value_invalid`, naming the path
  */
-export function planOutline(sent: Value, stored: Value): OutlinePlan {
-  checkSent(sent);
-  const before = new Map(markersIn(stored).map((found) => [JSON.stringify(found.path), found]));
-  const storedIds = new Set(sealedIn(stored).map(({ id }) => id));
+export function planOutline(sentOutline: Value, storedOutline: Value): OutlinePlan {
+  checkSent(sentOutline);
+  const storedMarkers = new Map(
+    markersIn(storedOutline).map((foundMarker) => [JSON.stringify(foundMarker.path), foundMarker]),
+  );
+  const storedIds = new Set(sealedIn(storedOutline).map(({ id }) => id));
   const plan: Omit<OutlinePlan, 'outline'> = { set: [], generate: [], authorities: [] };
-  const outline = mapMarkers(sent, (found) => {
-    const { tag, marker, path } = found;
-    const was = before.get(JSON.stringify(path));
-    if (tag === '!generate') return planRecipe(found, was, plan);
+  const outline = mapMarkers(sentOutline, (foundMarker) => {
+    const { tag, marker, path } = foundMarker;
+    const storedMarker = storedMarkers.get(JSON.stringify(path));
+    if (tag === '!generate') return planRecipe(foundMarker, storedMarker, plan);
     if (tag === '!sealed' && !storedIds.has(contentOf(marker) as string))
       throw invalidMarker(
-        found,
+        foundMarker,
         'this pillar no longer has a secret field with this ID; read the pillar again, or use !secret',
       );
     if (tag !== '!secret') return marker;
-    if (contentOf(marker) === null) return keptField(found, was);
+    if (contentOf(marker) === null) return resolveEmptySecret(foundMarker, storedMarker);
     const id = newFieldId();
     plan.set.push({ id, value: contentOf(marker) });
     return markerOf('!sealed', id);
@@ -63,15 +65,15 @@ export function planOutline(sent: Value, stored: Value): OutlinePlan {
  * Resolves an empty `!secret` to the stored field. This is not allowed in a list, where a position doesn't identify a
  * secret.
  */
-function keptField(found: FoundMarker, was: FoundMarker | undefined): Value {
-  if (found.path.some((step) => typeof step === 'number'))
+function resolveEmptySecret(foundMarker: FoundMarker, storedMarker: FoundMarker | undefined): Value {
+  if (foundMarker.path.some((step) => typeof step === 'number'))
     throw invalidMarker(
-      found,
+      foundMarker,
       'an empty !secret is not allowed in a list; keep the field with its !sealed ID, or provide its value',
     );
-  if (was?.tag === '!sealed') return was.marker;
+  if (storedMarker?.tag === '!sealed') return storedMarker.marker;
   throw invalidMarker(
-    found,
+    foundMarker,
     'an empty !secret keeps a stored secret field, but there is none here; provide its value',
   );
 }
@@ -81,24 +83,27 @@ function keptField(found: FoundMarker, was: FoundMarker | undefined): Value {
  * ignored.
  */
 function planRecipe(
-  found: FoundMarker,
-  was: FoundMarker | undefined,
+  foundMarker: FoundMarker,
+  storedMarker: FoundMarker | undefined,
   plan: Omit<OutlinePlan, 'outline'>,
 ): Value {
-  const options = recipeOf(found.marker);
-  const recipe = readRecipe(found);
-  const earlier = was?.tag === '!generate' ? was.marker : undefined;
-  const isSame = earlier && recipeOf(earlier).type === recipe.type && recipeOf(earlier).per === recipe.per;
-  const kept = isSame ? stateOf(earlier) : undefined;
-  const marker = withState(options, kept ?? objectOf([['id', newFieldId()]]));
-  if (earlier && kept && !isOtherCertificate(earlier, marker)) return marker;
+  const options = recipeOf(foundMarker.marker);
+  const recipe = readRecipe(foundMarker);
+  const previousMarker = storedMarker?.tag === '!generate' ? storedMarker.marker : undefined;
+  const isSame =
+    previousMarker &&
+    recipeOf(previousMarker).type === recipe.type &&
+    recipeOf(previousMarker).per === recipe.per;
+  const keptState = isSame ? stateOf(previousMarker) : undefined;
+  const marker = withState(options, keptState ?? objectOf([['id', newFieldId()]]));
+  if (previousMarker && keptState && !isOtherCertificate(previousMarker, marker)) return marker;
   if (recipe.per === 'minion') {
     if (recipe.type === 'certificate') plan.authorities.push(recipe.ca);
     return marker;
   }
-  const emptied = retireValue(marker);
-  plan.generate.push({ recipe, marker: emptied });
-  return emptied;
+  const emptiedMarker = retireValue(marker);
+  plan.generate.push({ recipe, marker: emptiedMarker });
+  return emptiedMarker;
 }
 
 /** Bytes that GCM adds to a plaintext. */

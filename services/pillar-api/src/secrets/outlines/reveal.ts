@@ -31,21 +31,22 @@ export async function revealField(
   outline: Outline,
   field: string,
 ): Promise<{ value: Value; ids: string[] }> {
-  const delivered = mapMarkers(
+  const resolvedOutline = mapMarkers(
     outline.value,
     ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
   );
   const keys = readFieldPath(field);
-  const found = findField(delivered, keys);
-  if (found === undefined)
+  const match = findField(resolvedOutline, keys);
+  if (match === undefined)
     throw new ColonnadeError('unprocessable', `field: the pillar has no field ${showPath(keys)}`, {
       field: 'field',
     });
-  const ids = [...new Set(sealedIn(found.value).map(({ id }) => id))];
-  if (ids.length === 0) throw new ColonnadeError('conflict', `${showPath(keys)} ${whyNoSecret(found.value)}`);
-  const opened = await kms.openFields(principal, pillar, ids, call);
-  const filled = mapMarkers(found.value, ({ tag, marker }) =>
-    tag === '!sealed' ? (opened[contentOf(marker) as string] ?? null) : marker,
+  const ids = [...new Set(sealedIn(match.value).map(({ id }) => id))];
+  if (ids.length === 0)
+    throw new ColonnadeError('conflict', `${showPath(keys)} ${explainMissingSecret(match.value)}`);
+  const plaintexts = await kms.openFields(principal, pillar, ids, call);
+  const filled = mapMarkers(match.value, ({ tag, marker }) =>
+    tag === '!sealed' ? (plaintexts[contentOf(marker) as string] ?? null) : marker,
   );
   return { value: plainOf(filled) ?? filled, ids };
 }
@@ -75,13 +76,13 @@ export async function findFieldType(
 export function readFieldPath(field: string): string[] {
   try {
     return parsePath(field);
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('unprocessable', `field: ${thrown.message}`, { field: 'field' });
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    throw new ColonnadeError('unprocessable', `field: ${error.message}`, { field: 'field' });
   }
 }
 
-function whyNoSecret(field: Value): string {
+function explainMissingSecret(field: Value): string {
   const tags = new Set(markersIn(field).map(({ tag }) => tag));
   if (tags.has('!generate')) return "is generated for each minion: reveal a minion's own value";
   if (tags.has('!secret-ref') || tags.has('!secret-text'))

@@ -7,6 +7,6 @@ import { wasPlain } from './write.ts';
 test('a new secret counts as previously plain if any field in the last version had the same text', () => {
   const value = { users: [{ pin: 1234n }], other: { '!ref': 'db' } };
   const outline = { isSecret: true, value: joinOutline({ $enc: null }, { value, hidden: false }) };
-  const seals = (secret: Value) => wasPlain([{ id: '00000000000a', value: secret }], outline);
-  assert.deepEqual([1234n, '1234', 'db', 'new'].map(seals), [true, true, false, false]);
+  const sealsPlainValue = (secret: Value) => wasPlain([{ id: '00000000000a', value: secret }], outline);
+  assert.deepEqual([1234n, '1234', 'db', 'new'].map(sealsPlainValue), [true, true, false, false]);
 });

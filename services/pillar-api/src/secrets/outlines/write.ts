@@ -17,9 +17,9 @@ import { checkPlainValue } from '../pillar-value.ts';
 import { fillMade, recipeAt } from './made.ts';
 import { checkStoredSize, type OutlinePlan, planOutline } from './plan.ts';
 
-type Stored = { value: Value; isSecret: boolean };
+type StoredValue = { value: Value; isSecret: boolean };
 
-export type OutlineWrite = Stored & {
+export type OutlineWrite = StoredValue & {
   /** Whether the history's values must be purged, because a new secret field was plain in the previous version. */
   purgesHistory: boolean;
 };
@@ -33,25 +33,25 @@ export type OutlineWrite = Stored & {
 export async function prepareOutline(
   kms: Pick<Kms, 'changeFields' | 'listAuthorities'>,
   { principal, call }: { principal: Principal; call: Call },
-  place: PillarContext,
-  stored: Stored | undefined,
-  sent: { outline: Value; hidden?: boolean | undefined },
+  context: PillarContext,
+  stored: StoredValue | undefined,
+  input: { outline: Value; hidden?: boolean | undefined },
 ): Promise<OutlineWrite> {
-  checkSent(sent.outline);
+  checkSent(input.outline);
   // Replacing a whole secret with an outline needs the same permission as `unseal`.
-  if (stored !== undefined && isWholeSecret(stored)) await requireOn(principal, 'secret:reveal', place);
+  if (stored !== undefined && isWholeSecret(stored)) await requireOn(principal, 'secret:reveal', context);
   const before = stored && readOutline(stored.value);
-  const hidden = sent.hidden ?? before?.hidden ?? false;
-  const plan = planOutline(sent.outline, before?.value ?? null);
+  const hidden = input.hidden ?? before?.hidden ?? false;
+  const plan = planOutline(input.outline, before?.value ?? null);
 
   const plain = hidden ? undefined : plainOf(plan.outline);
   if (plain !== undefined) {
     checkPlainValue(plain);
     return { value: plain, isSecret: false, purgesHistory: false };
   }
-  requireOutlinePlace(place);
+  requireOutlinePlace(context);
   await requireAuthorities(kms, plan.authorities, call);
-  const { enc, outline } = await sealFields(kms, place, before && stored?.value, plan, call);
+  const { enc, outline } = await sealFields(kms, context, before && stored?.value, plan, call);
   const value = joinOutline(enc, { value: outline, hidden });
   checkStoredSize(value);
   return { value, isSecret: true, purgesHistory: wasPlain(plan.set, stored) };
@@ -91,35 +91,35 @@ export async function requireAuthorities(
   names: readonly string[],
   call: Call,
 ) {
-  const known = names.length === 0 ? [] : (await kms.listAuthorities(call)).map(({ name }) => name);
-  const unknown = names.find((name) => !known.includes(name));
-  if (unknown === undefined) return;
-  const why = `outline: a certificate names a CA that does not exist, ${JSON.stringify(unknown)}; "colonnade ca list" shows the CAs, and "colonnade ca create" creates one`;
-  throw new ColonnadeError('unprocessable', why, { field: 'outline' });
+  const authorityNames = names.length === 0 ? [] : (await kms.listAuthorities(call)).map(({ name }) => name);
+  const unknownName = names.find((name) => !authorityNames.includes(name));
+  if (unknownName === undefined) return;
+  const reason = `outline: a certificate names a CA that does not exist, ${JSON.stringify(unknownName)}; "colonnade ca list" shows the CAs, and "colonnade ca create" creates one`;
+  throw new ColonnadeError('unprocessable', reason, { field: 'outline' });
 }
 
 /** Whether a new secret equals a plain value in the last version. */
-export function wasPlain(set: OutlinePlan['set'], stored: Stored | undefined): boolean {
+export function wasPlain(set: OutlinePlan['set'], stored: StoredValue | undefined): boolean {
   if (stored === undefined || set.length === 0 || isWholeSecret(stored)) return false;
   return set.some(readableIn(readOutline(stored.value)?.value ?? outlineOf(stored.value)));
 }
 
 /** Returns a function that tests whether a secret field equals a plain value in this outline. */
 export function readableIn(outline: Value): (field: { value: Value }) => boolean {
-  const readable = new Set(scalarsOf(outline));
-  return ({ value }) => readable.has(textOf(value));
+  const plainScalars = new Set(listScalars(outline));
+  return ({ value }) => plainScalars.has(formatScalar(value));
 }
 
-function scalarsOf(outline: Value): string[] {
+function listScalars(outline: Value): string[] {
   if (typeof outline !== 'object' || outline === null || isScalarTag(tagOf(outline)))
-    return [textOf(outline)];
-  return isMarker(outline) ? [] : Object.values(outline).flatMap(scalarsOf);
+    return [formatScalar(outline)];
+  return isMarker(outline) ? [] : Object.values(outline).flatMap(listScalars);
 }
 
 /**
  * Converts a scalar to text for comparison, because `!secret 1234` is a string in YAML even if the plain field was a
  * number.
  */
-function textOf(scalar: Value): string {
+function formatScalar(scalar: Value): string {
   return typeof scalar === 'string' ? scalar : canonicalText(scalar);
 }

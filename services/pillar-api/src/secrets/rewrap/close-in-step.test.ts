@@ -7,7 +7,7 @@ import { tempDir } from '../../../../../test/support/temp.ts';
 import { closeInStep } from './close-in-step.ts';
 import type { Key } from './plan.ts';
 
-const keyAt = (min_version: number): Key => ({
+const buildKey = (min_version: number): Key => ({
   name: 'pillars',
   min_version,
   versions: [1, 2, 3].map((version) => ({
@@ -32,69 +32,72 @@ describe('barring key versions in the store and the KMS', () => {
   after(() => stack.disposeAsync());
   beforeEach(() => store.closeKids(['k1']));
 
-  const read = async () => keyAt(2);
-  const closed = async () => [...(await store.readClosedKids())].sort();
-  const fails = (code: ErrorCode) => async () => {
+  const readKey = async () => buildKey(2);
+  const readClosedKids = async () => [...(await store.readClosedKids())].sort();
+  const failWith = (code: ErrorCode) => async () => {
     throw new ColonnadeError(code, 'no');
   };
 
   test('closes them in the store before telling the KMS', async () => {
-    await closeInStep(store, read, 3, async () => assert.deepEqual(await closed(), ['k1', 'k2']));
-    assert.deepEqual(await closed(), ['k1', 'k2']);
+    await closeInStep(store, readKey, 3, async () => assert.deepEqual(await readClosedKids(), ['k1', 'k2']));
+    assert.deepEqual(await readClosedKids(), ['k1', 'k2']);
   });
 
   test('restores the store if the KMS refuses', async () => {
     for (const code of ['kms_refused', 'conflict', 'not_found', 'bad_request', 'forbidden'] as const) {
-      await assert.rejects(closeInStep(store, read, 3, fails(code)), { code });
-      assert.deepEqual(await closed(), ['k1']);
+      await assert.rejects(closeInStep(store, readKey, 3, failWith(code)), { code });
+      assert.deepEqual(await readClosedKids(), ['k1']);
     }
   });
 
   test('keeps them closed until the next request if the KMS does not answer, since it may have barred them', async () => {
     for (const code of ['kms_unavailable', 'expired', 'internal'] as const) {
-      await assert.rejects(closeInStep(store, read, 3, fails(code)), { code, message: /try again/u });
-      assert.deepEqual(await closed(), ['k1', 'k2']);
+      await assert.rejects(closeInStep(store, readKey, 3, failWith(code)), { code, message: /try again/u });
+      assert.deepEqual(await readClosedKids(), ['k1', 'k2']);
     }
     // The KMS never barred the versions, so the user can go back to the old minimum.
-    await closeInStep(store, read, 2, async () => {});
-    assert.deepEqual(await closed(), ['k1']);
+    await closeInStep(store, readKey, 2, async () => {});
+    assert.deepEqual(await readClosedKids(), ['k1']);
   });
 
   test('reopens them in the store only after the KMS allows them again', async () => {
     for (const code of ['kms_unavailable', 'conflict'] as const) {
-      await assert.rejects(closeInStep(store, read, 1, fails(code)), { code });
-      assert.deepEqual(await closed(), ['k1']);
+      await assert.rejects(closeInStep(store, readKey, 1, failWith(code)), { code });
+      assert.deepEqual(await readClosedKids(), ['k1']);
     }
-    await closeInStep(store, read, 1, async () => assert.deepEqual(await closed(), ['k1']));
-    assert.deepEqual(await closed(), []);
+    await closeInStep(store, readKey, 1, async () => assert.deepEqual(await readClosedKids(), ['k1']));
+    assert.deepEqual(await readClosedKids(), []);
   });
 
   test('handles one request at a time, so that a refused request cannot undo another', async () => {
-    const [asked, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-    const first = closeInStep(store, read, 3, async () => {
-      asked.resolve();
-      await answer.promise;
+    const [kmsCalled, kmsReply] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const first = closeInStep(store, readKey, 3, async () => {
+      kmsCalled.resolve();
+      await kmsReply.promise;
     });
-    await asked.promise;
+    await kmsCalled.promise;
     for (const version of [2, 3])
-      await assert.rejects(closeInStep(store, read, version, fails('conflict')), {
+      await assert.rejects(closeInStep(store, readKey, version, failWith('conflict')), {
         code: 'conflict',
         message: /another request/u,
       });
-    answer.resolve();
+    kmsReply.resolve();
     await first;
-    assert.deepEqual(await closed(), ['k1', 'k2']);
-    await closeInStep(store, read, 2, async () => {});
-    assert.deepEqual(await closed(), ['k1']);
+    assert.deepEqual(await readClosedKids(), ['k1', 'k2']);
+    await closeInStep(store, readKey, 2, async () => {});
+    assert.deepEqual(await readClosedKids(), ['k1']);
   });
 
   test('keeps them closed if the refusal arrives so late that another request may have run', async (t) => {
     const laterMs = performance.now() + 60_000;
-    const late = async () => {
+    const failAfterLeaseExpiry = async () => {
       t.mock.method(performance, 'now', () => laterMs);
-      return fails('conflict')();
+      return failWith('conflict')();
     };
-    await assert.rejects(closeInStep(store, read, 3, late), { code: 'conflict', message: 'no' });
-    assert.deepEqual(await closed(), ['k1', 'k2']);
+    await assert.rejects(closeInStep(store, readKey, 3, failAfterLeaseExpiry), {
+      code: 'conflict',
+      message: 'no',
+    });
+    assert.deepEqual(await readClosedKids(), ['k1', 'k2']);
   });
 });

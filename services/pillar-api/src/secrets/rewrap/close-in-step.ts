@@ -4,7 +4,7 @@ import { type HeldLease, holdLease } from '@colonnade/service-kit/jobs';
 import { barredKids, type Key } from './plan.ts';
 
 /** These errors mean that the KMS changed nothing. */
-const REFUSALS: ReadonlySet<ErrorCode> = new Set([
+const REFUSAL_CODES: ReadonlySet<ErrorCode> = new Set([
   ...(['kms_refused', 'forbidden', 'unauthorized', 'bad_request', 'not_found', 'conflict'] as const),
 ]);
 
@@ -23,46 +23,47 @@ export async function closeInStep(
   store: Pick<EstateStore, 'readClosedKids' | 'closeKids' | 'acquireLease' | 'releaseLease'>,
   readKey: () => Promise<Pick<Key, 'versions' | 'min_version'>>,
   version: number,
-  tellKms: () => Promise<unknown>,
+  updateKms: () => Promise<unknown>,
 ): Promise<void> {
-  await using held = await holdLease({ store, name: 'key-min-version', ttlMs: LEASE_MS });
-  if (held === undefined) {
-    const why = 'another request is setting the minimum version of this key: check the key and try again';
-    throw new ColonnadeError('conflict', why);
+  await using lease = await holdLease({ store, name: 'key-min-version', ttlMs: LEASE_MS });
+  if (lease === undefined) {
+    const reason = 'another request is setting the minimum version of this key: check the key and try again';
+    throw new ColonnadeError('conflict', reason);
   }
   const key = await readKey();
   if (version < key.min_version) {
-    await tellKms();
-    held.check();
+    await updateKms();
+    lease.check();
     await store.closeKids(barredKids(key, version));
     return;
   }
   const before = await store.readClosedKids();
   await store.closeKids(barredKids(key, version));
   try {
-    await tellKms();
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || !REFUSALS.has(thrown.code)) throw asUnknown(thrown);
-    await reopen(store, before, held).catch(() => undefined);
-    throw thrown;
+    await updateKms();
+  } catch (error) {
+    if (!(error instanceof ColonnadeError) || !REFUSAL_CODES.has(error.code))
+      throw toUnknownOutcomeError(error);
+    await reopenVersions(store, before, lease).catch(() => undefined);
+    throw error;
   }
 }
 
 /** Reopens the versions only if the lease is still held, since otherwise another request may have started. */
-async function reopen(
+async function reopenVersions(
   store: Pick<EstateStore, 'closeKids'>,
   before: readonly string[],
-  held: HeldLease,
+  lease: HeldLease,
 ): Promise<void> {
-  held.check();
+  lease.check();
   await store.closeKids(before);
 }
 
-function asUnknown(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError)) return thrown;
-  const { code, message } = thrown;
-  const why = 'the versions may or may not be barred, and writes avoid them for now';
-  return new ColonnadeError(code, `${message}; ${why}: try again, or lower the minimum version`, {
-    cause: thrown,
+function toUnknownOutcomeError(error: unknown): unknown {
+  if (!(error instanceof ColonnadeError)) return error;
+  const { code, message } = error;
+  const reason = 'the versions may or may not be barred, and writes avoid them for now';
+  return new ColonnadeError(code, `${message}; ${reason}: try again, or lower the minimum version`, {
+    cause: error,
   });
 }

@@ -28,15 +28,15 @@ describe('the rewrap lease', () => {
 
   /** Whether another holder can acquire the lease. */
   const isFree = async () => (await store.acquireLease(NAME, 'another', TTL_MS)) !== undefined;
-  async function hold(through: LeaseStore = store) {
-    const lease = await holdLease({ store: through, name: NAME, holder: 'this', ttlMs: TTL_MS });
+  async function holdTestLease(leaseStore: LeaseStore = store) {
+    const lease = await holdLease({ store: leaseStore, name: NAME, holder: 'this', ttlMs: TTL_MS });
     assert.ok(lease);
     return lease;
   }
 
   test('excludes others while it is held, and is released afterward', async () => {
     {
-      await using _lease = await hold();
+      await using _lease = await holdTestLease();
       assert.equal(await isFree(), false);
     }
     assert.equal(await isFree(), true);
@@ -46,7 +46,7 @@ describe('the rewrap lease', () => {
 
   test('is lost when the store names another holder', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout'] });
-    await using lease = await hold();
+    await using lease = await holdTestLease();
     await store.releaseLease(NAME, 'this');
     assert.equal(await isFree(), true);
     t.mock.timers.tick(TTL_MS / 4);
@@ -60,7 +60,7 @@ describe('the rewrap lease', () => {
     t.mock.method(performance, 'now', () => Date.now());
     const renewal = Promise.withResolvers<void>();
     let requests = 0;
-    await using lease = await hold({
+    await using lease = await holdTestLease({
       async acquireLease() {
         requests += 1;
         if (requests === 1) return {};
@@ -78,8 +78,8 @@ describe('the rewrap lease', () => {
 
   test('is held while a run rewraps each value once, two at a time, and pauses between its steps', async (t) => {
     const names = ['a', 'b', 'c', 'd', 'e'];
-    await fill(store, names);
-    await using lease = await hold();
+    await seedSecrets(store, names);
+    await using lease = await holdTestLease();
     const steps: string[][] = [];
     const kms = {
       async rewrap({ items }: { items: readonly { context: { name: string } }[] }) {
@@ -92,12 +92,12 @@ describe('the rewrap lease', () => {
         items: items.map(() => ({ ok: true as const, result: {} })),
       }),
     };
-    const events = { rewrapped: () => {}, rewrapFaulty: () => {} };
+    const telemetry = { rewrapped: () => {}, rewrapFaulty: () => {} };
     // With the clock frozen, steps take no time, so each pause is a full second.
     const nowMs = performance.now();
     t.mock.method(performance, 'now', () => nowMs);
     const timers = t.mock.method(globalThis, 'setTimeout');
-    const deps = { store, kms, events, checkLease: lease.check, signal: lease.lost, perSecond: 2 };
+    const deps = { store, kms, events: telemetry, checkLease: lease.check, signal: lease.lost, perSecond: 2 };
     assert.equal((await rewrapAll(['k1'], PROGRESS, deps)).rewrapped, names.length);
     assert.deepEqual(steps.flat().sort(), names);
     assert.ok(steps.every((step) => step.length <= 2));
@@ -117,7 +117,7 @@ const PROGRESS: RewrapProgress = {
   left: 0,
 };
 
-async function fill(store: EstateStore, names: readonly string[]): Promise<void> {
+async function seedSecrets(store: EstateStore, names: readonly string[]): Promise<void> {
   const value = fromPlain({ $enc: { kid: 'k1', dek_wrap_nonce_b64: 'n', dek_wrapped_b64: 'w' } });
   const mutations = names.map((name): Mutation => {
     const record = { pid: `pid-${name}`, name, ...rootTarget, isSecret: true, value };

@@ -11,7 +11,7 @@ export function sealsValues({ name }: Pick<Key, 'name'>): boolean {
 
 /** @throws ColonnadeError `not_found` */
 export function findKey(keys: readonly Key[], name: string): Key {
-  const key = keys.find((one) => one.name === name);
+  const key = keys.find((candidate) => candidate.name === name);
   if (key !== undefined) return key;
   throw new ColonnadeError(
     'not_found',
@@ -26,28 +26,28 @@ export function activeKid({ versions }: Key): string | undefined {
 }
 
 /** A version that was created further in the future than this comes from a wrong clock, so nothing waits for it. */
-const WRONG_CLOCK_MS = 3_600_000;
+const MAX_CLOCK_SKEW_MS = 3_600_000;
 
 /** Returns the version that is about to become active, if a rotation is under way. */
 export function pendingVersion({ versions }: Key, nowMs: number): Key['versions'][number] | undefined {
   return versions.findLast(
-    ({ state, created_at_ms }) => state === 'prepublished' && created_at_ms <= nowMs + WRONG_CLOCK_MS,
+    ({ state, created_at_ms }) => state === 'prepublished' && created_at_ms <= nowMs + MAX_CLOCK_SKEW_MS,
   );
 }
 
 /** Returns the retired versions that can still decrypt and are still used by stored values. */
-export function kidsToRewrap(key: Key, use: ReadonlyMap<string, number>): readonly string[] {
+export function kidsToRewrap(key: Key, usageByKid: ReadonlyMap<string, number>): readonly string[] {
   return key.versions
     .filter(
       ({ state, version, kid }) =>
-        state === 'retired' && version >= key.min_version && (use.get(kid) ?? 0) > 0,
+        state === 'retired' && version >= key.min_version && (usageByKid.get(kid) ?? 0) > 0,
     )
     .map(({ kid }) => kid);
 }
 
 /** Counts the stored values that still use the versions from `kidsToRewrap`. */
-export function countLeft(key: Key, use: ReadonlyMap<string, number>): number {
-  return kidsToRewrap(key, use).reduce((sum, kid) => sum + (use.get(kid) ?? 0), 0);
+export function countLeft(key: Key, usageByKid: ReadonlyMap<string, number>): number {
+  return kidsToRewrap(key, usageByKid).reduce((sum, kid) => sum + (usageByKid.get(kid) ?? 0), 0);
 }
 
 /** Returns the versions that may no longer decrypt anything. */
@@ -60,9 +60,9 @@ export function barredKids(
 
 /**
  * Whether to start a run automatically. Values that the last run failed to rewrap do not trigger another.
- * @param left the number of values still under older versions
+ * @param remaining the number of values still under older versions
  */
-export function isDue(last: RewrapProgress | undefined, kid: string, left: number): boolean {
-  if (left === 0) return false;
-  return last === undefined || last.kid !== kid || last.left !== left;
+export function isDue(lastRun: RewrapProgress | undefined, kid: string, remaining: number): boolean {
+  if (remaining === 0) return false;
+  return lastRun === undefined || lastRun.kid !== kid || lastRun.left !== remaining;
 }

@@ -10,7 +10,7 @@ import { rewrapRows } from './step.ts';
 const STEP_ROWS = 100;
 const KMS_BUDGET_MS = 10_000;
 /** How often progress is saved. */
-const NOTE_MS = 1000;
+const SAVE_INTERVAL_MS = 1000;
 
 export type RunDeps = Round & {
   store: Pick<EstateStore, 'listSealed' | 'swapSealed' | 'writeRewrap'>;
@@ -33,8 +33,8 @@ export async function rewrapAll(
 ): Promise<RewrapProgress> {
   // Size the steps so that the pause after each is at most a second.
   const limit = Math.max(1, Math.min(STEP_ROWS, deps.perSecond));
-  let now = progress;
-  let notedMs = performance.now();
+  let currentProgress = progress;
+  let savedAtMs = performance.now();
   for (const kid of kids) {
     for (let after: string | undefined; !deps.signal.aborted; ) {
       const startedMs = performance.now();
@@ -42,25 +42,25 @@ export async function rewrapAll(
       const page = await deps.store.listSealed(kid, { after, limit });
       const { swapped, failed } = await rewrapRows(page.rows, { ...deps, call: startCall(KMS_BUDGET_MS) });
       deps.events.rewrapped({ swapped, failed: failed.length });
-      for (const one of failed) deps.events.rewrapFaulty({ ...one, kid });
-      now = {
-        ...now,
-        rewrapped: now.rewrapped + swapped,
-        failed: now.failed + failed.length,
+      for (const failure of failed) deps.events.rewrapFaulty({ ...failure, kid });
+      currentProgress = {
+        ...currentProgress,
+        rewrapped: currentProgress.rewrapped + swapped,
+        failed: currentProgress.failed + failed.length,
         updatedAtMs: Date.now(),
       };
-      if (performance.now() - notedMs > NOTE_MS) {
-        await deps.store.writeRewrap(now);
-        notedMs = performance.now();
+      if (performance.now() - savedAtMs > SAVE_INTERVAL_MS) {
+        await deps.store.writeRewrap(currentProgress);
+        savedAtMs = performance.now();
       }
       after = page.next;
       if (after === undefined) break;
-      const dueMs = (page.rows.length / deps.perSecond) * 1000 - (performance.now() - startedMs);
-      if (dueMs > 0) await pause(dueMs, deps.signal);
+      const delayMs = (page.rows.length / deps.perSecond) * 1000 - (performance.now() - startedMs);
+      if (delayMs > 0) await pause(delayMs, deps.signal);
     }
   }
   // Don't overwrite the progress of a process that has taken over.
   deps.checkLease();
-  await deps.store.writeRewrap(now);
-  return now;
+  await deps.store.writeRewrap(currentProgress);
+  return currentProgress;
 }

@@ -4,7 +4,7 @@ import type { Value } from '@colonnade/value';
 import type { Kms } from '../../kms/kms.ts';
 import { checkCount, findUndecryptable, toWire } from '../../kms/kms-check.ts';
 
-type Wrapping = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: string };
+type WrappedDek = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: string };
 export type Failed = { pid: string; code: ErrorCode };
 
 /**
@@ -22,32 +22,33 @@ export async function rewrapRows(
   }: { store: Pick<EstateStore, 'swapSealed'>; kms: Pick<Kms, 'rewrap' | 'check'>; call: Call },
 ): Promise<{ swapped: number; failed: readonly Failed[] }> {
   const failed: Failed[] = [];
-  const readable = rows.flatMap((row) => {
-    const wrapping = wrappingOf(row.value);
+  const validRows = rows.flatMap((row) => {
+    const wrapping = parseWrappedDek(row.value);
     if (wrapping === undefined) failed.push({ pid: row.pid, code: 'value_invalid' });
     return wrapping === undefined ? [] : [{ row, wrapping }];
   });
-  if (readable.length === 0) return { swapped: 0, failed };
-  const asked = readable.map(({ row, wrapping }) => ({ ...wrapping, context: toWire(row) }));
-  const { items } = await kms.rewrap({ items: asked }, call);
-  checkCount(items, readable);
-  const rewrapped = readable.flatMap(({ row }, i) => {
+  if (validRows.length === 0) return { swapped: 0, failed };
+  const requestItems = validRows.map(({ row, wrapping }) => ({ ...wrapping, context: toWire(row) }));
+  const { items } = await kms.rewrap({ items: requestItems }, call);
+  checkCount(items, validRows);
+  const rewrapped = validRows.flatMap(({ row }, i) => {
     const item = items[i];
-    if (item?.ok === true) return [{ context: row, value: withWrapping(row.value, item.result) }];
+    if (item?.ok === true) return [{ context: row, value: withWrappedDek(row.value, item.result) }];
     failed.push({ pid: row.pid, code: item?.error.code ?? 'internal' });
     return [];
   });
-  const bad = await findUndecryptable(kms, rewrapped, call);
+  const undecryptableIndexes = await findUndecryptable(kms, rewrapped, call);
   const swaps = rewrapped
-    .filter((_, i) => !bad.has(i))
+    .filter((_, i) => !undecryptableIndexes.has(i))
     .map(({ context: { pid, value: from }, value: to }) => ({ pid, from, to }));
   const swapped = swaps.length === 0 ? 0 : await store.swapSealed(swaps);
-  await checkStored(
+  await assertAlreadyUndecryptable(
     kms,
-    rewrapped.filter((_, i) => bad.has(i)).map(({ context }) => context),
+    rewrapped.filter((_, i) => undecryptableIndexes.has(i)).map(({ context }) => context),
     call,
   );
-  for (const i of bad) failed.push({ pid: rewrapped[i]?.context.pid ?? '', code: 'decrypt_failed' });
+  for (const i of undecryptableIndexes)
+    failed.push({ pid: rewrapped[i]?.context.pid ?? '', code: 'decrypt_failed' });
   return { swapped, failed };
 }
 
@@ -56,36 +57,45 @@ export async function rewrapRows(
  * at fault.
  * @throws ColonnadeError `kms_unavailable`
  */
-async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], call: Call): Promise<void> {
-  const faulty = await findUndecryptable(
+async function assertAlreadyUndecryptable(
+  kms: Pick<Kms, 'check'>,
+  rows: readonly SealedRow[],
+  call: Call,
+): Promise<void> {
+  const undecryptableIndexes = await findUndecryptable(
     kms,
     rows.map((row) => ({ context: row, value: row.value })),
     call,
   );
-  if (faulty.size === rows.length) return;
+  if (undecryptableIndexes.size === rows.length) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms rewrapped ${quantity(rows.length - faulty.size, 'value')} that it cannot decrypt again; such values are left unchanged. Check that all its processes have the same keys`,
+    `crypto-kms rewrapped ${quantity(rows.length - undecryptableIndexes.size, 'value')} that it cannot decrypt again; such values are left unchanged. Check that all its processes have the same keys`,
   );
 }
 
 /**
  * Returns undefined for a value that crypto-kms could not have produced. crypto-kms reports all other problems itself.
  */
-function wrappingOf(value: Value): Wrapping | undefined {
-  const enc = fieldsOf(fieldsOf(value)[ENC_MARKER]);
+function parseWrappedDek(value: Value): WrappedDek | undefined {
+  const enc = getFields(getFields(value)[ENC_MARKER]);
   const { kid, dek_wrap_nonce_b64, dek_wrapped_b64 } = enc;
-  const isText = (part: Value | undefined, most: number): part is string =>
-    typeof part === 'string' && part.length > 0 && part.length <= most;
-  if (!isText(kid, 128) || !isText(dek_wrap_nonce_b64, 32) || !isText(dek_wrapped_b64, 128)) return undefined;
+  const isBoundedString = (field: Value | undefined, maxLength: number): field is string =>
+    typeof field === 'string' && field.length > 0 && field.length <= maxLength;
+  if (
+    !isBoundedString(kid, 128) ||
+    !isBoundedString(dek_wrap_nonce_b64, 32) ||
+    !isBoundedString(dek_wrapped_b64, 128)
+  )
+    return undefined;
   return { kid, dek_wrap_nonce_b64, dek_wrapped_b64 };
 }
 
-function withWrapping(value: Value, wrapping: Wrapping): Value {
-  const enc = Object.assign(Object.create(null), fieldsOf(fieldsOf(value)[ENC_MARKER]), wrapping);
-  return Object.assign(Object.create(null), fieldsOf(value), { [ENC_MARKER]: enc });
+function withWrappedDek(value: Value, wrapping: WrappedDek): Value {
+  const enc = Object.assign(Object.create(null), getFields(getFields(value)[ENC_MARKER]), wrapping);
+  return Object.assign(Object.create(null), getFields(value), { [ENC_MARKER]: enc });
 }
 
-function fieldsOf(value: Value | undefined): { readonly [field: string]: Value } {
+function getFields(value: Value | undefined): { readonly [field: string]: Value } {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : {};
 }

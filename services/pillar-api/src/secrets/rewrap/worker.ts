@@ -50,7 +50,7 @@ export type Rewrap = {
    * Requests a run without waiting for it. A run already in progress is left alone.
    * @throws the same errors as `status`
    */
-  start(name: string, by: string, call: Call): Promise<RewrapStatus>;
+  start(name: string, requestedBy: string, call: Call): Promise<RewrapStatus>;
 };
 
 const BUDGET_MS = 10_000;
@@ -74,7 +74,7 @@ type Deps = {
 
 export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
   const { store } = deps;
-  let lookedMs = Number.NEGATIVE_INFINITY;
+  let lastCheckMs = Number.NEGATIVE_INFINITY;
   /** The key that `isDue` has found for the next round. */
   let dueKey: Key | undefined;
 
@@ -86,38 +86,39 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
         `the key ${name} is used only for signing: there is nothing to rewrap`,
       );
     const [kid, pending] = [activeKid(key) ?? '', pendingVersion(key, Date.now())];
-    const use = await store.countKeyUse();
-    const left = countLeft(key, use) + (pending === undefined ? 0 : (use.get(kid) ?? 0));
+    const usageByKid = await store.countKeyUse();
+    const left = countLeft(key, usageByKid) + (pending === undefined ? 0 : (usageByKid.get(kid) ?? 0));
     return { key, kid, left, pending, run: await store.readRewrap() };
   };
   return {
     async isDue() {
       const run = await store.readRewrap();
-      const isAsked = run !== undefined && run.finishedAtMs === undefined;
-      const isTime = settings.runMs > 0 && performance.now() - lookedMs >= settings.runMs;
-      if (!isAsked && !isTime) return false;
-      lookedMs = performance.now();
+      const isRequested = run !== undefined && run.finishedAtMs === undefined;
+      const isScheduled = settings.runMs > 0 && performance.now() - lastCheckMs >= settings.runMs;
+      if (!isRequested && !isScheduled) return false;
+      lastCheckMs = performance.now();
       dueKey = await readSettledKey(deps.kms);
       return dueKey !== undefined;
     },
     async run(round) {
       if (dueKey === undefined) return;
       try {
-        await closeBarred(dueKey, deps);
-        await runDue(dueKey, await store.readRewrap(), { ...settings, ...deps, ...round });
-      } catch (thrown) {
+        await closeBarredKids(dueKey, deps);
+        await rewrapIfDue(dueKey, await store.readRewrap(), { ...settings, ...deps, ...round });
+      } catch (error) {
         // A conflict means that another process has taken over.
-        if (toColonnadeError(thrown).code !== 'conflict') throw thrown;
+        if (toColonnadeError(error).code !== 'conflict') throw error;
       }
     },
     status,
-    async start(name, by, call) {
-      const now = await status(name, call);
-      if (now.run !== undefined && now.run.finishedAtMs === undefined) return now;
-      const run = newRun(now.key, by, now.left);
+    async start(name, requestedBy, call) {
+      const currentStatus = await status(name, call);
+      if (currentStatus.run !== undefined && currentStatus.run.finishedAtMs === undefined)
+        return currentStatus;
+      const run = createRun(currentStatus.key, requestedBy, currentStatus.left);
       await store.writeRewrap(run);
       deps.wake();
-      return { ...now, run };
+      return { ...currentStatus, run };
     },
   };
 }
@@ -132,14 +133,14 @@ async function readSettledKey(kms: Deps['kms']): Promise<Key | undefined> {
  * Marks the barred key versions in the store again, because a restored store is missing any that were barred after its
  * backup.
  */
-async function closeBarred(key: Key, { store, events }: Pick<Deps, 'store' | 'events'>): Promise<void> {
+async function closeBarredKids(key: Key, { store, events }: Pick<Deps, 'store' | 'events'>): Promise<void> {
   const barred = barredKids(key);
   const closed = await store.readClosedKids();
   if (barred.every((kid) => closed.includes(kid))) return;
   try {
     await store.closeKids(barred);
-  } catch (thrown) {
-    const error = toColonnadeError(thrown);
+  } catch (cause) {
+    const error = toColonnadeError(cause);
     if (error.code !== 'conflict') throw error;
     events.keysReopened({ error });
   }
@@ -147,46 +148,46 @@ async function closeBarred(key: Key, { store, events }: Pick<Deps, 'store' | 'ev
 
 type RunDeps = Deps & RewrapSettings & Round;
 
-async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps): Promise<void> {
+async function rewrapIfDue(key: Key, lastRun: RewrapProgress | undefined, deps: RunDeps): Promise<void> {
   const { store, signal } = deps;
-  const use = await store.countKeyUse();
-  const left = countLeft(key, use);
+  const usageByKid = await store.countKeyUse();
+  const left = countLeft(key, usageByKid);
   deps.events.rewrapLeft({ left });
   const kid = activeKid(key) ?? '';
-  const isUnfinished = last !== undefined && last.finishedAtMs === undefined;
-  if (!isUnfinished && !isDue(last, kid, left)) return;
-  const begun = isUnfinished ? { ...last, kid } : newRun(key, 'pillar-api', left);
-  await store.writeRewrap(begun);
-  const span = deps.auditor.begin(describe(begun));
+  const isUnfinished = lastRun !== undefined && lastRun.finishedAtMs === undefined;
+  if (!isUnfinished && !isDue(lastRun, kid, left)) return;
+  const startedRun = isUnfinished ? { ...lastRun, kid } : createRun(key, 'pillar-api', left);
+  await store.writeRewrap(startedRun);
+  const span = deps.auditor.begin(toAuditRequest(startedRun));
   // Values written during one pass are picked up by the next.
-  let run = begun;
+  let run = startedRun;
   for (let before = -1; run.rewrapped > before && !signal.aborted; ) {
     before = run.rewrapped;
     run = await rewrapAll(kidsToRewrap(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
   }
   if (signal.aborted) return;
   // If the key was rotated meanwhile, leave the run unfinished, so that it continues with the new version.
-  const latest = await readSettledKey(deps.kms);
-  if (latest === undefined || activeKid(latest) !== kid) return;
-  const leftNow = countLeft(key, await store.countKeyUse());
-  const ended = { ...run, left: leftNow, updatedAtMs: Date.now(), finishedAtMs: Date.now() };
-  await store.writeRewrap(ended);
-  deps.events.rewrapLeft({ left: leftNow });
-  deps.events.rewrapEnded(ended);
+  const latestKey = await readSettledKey(deps.kms);
+  if (latestKey === undefined || activeKid(latestKey) !== kid) return;
+  const remaining = countLeft(key, await store.countKeyUse());
+  const finishedRun = { ...run, left: remaining, updatedAtMs: Date.now(), finishedAtMs: Date.now() };
+  await store.writeRewrap(finishedRun);
+  deps.events.rewrapLeft({ left: remaining });
+  deps.events.rewrapEnded(finishedRun);
   const annotations = {
-    'colonnade/rewrapped': String(ended.rewrapped),
-    'colonnade/failed': String(ended.failed),
-    'colonnade/kid': ended.kid,
+    'colonnade/rewrapped': String(finishedRun.rewrapped),
+    'colonnade/failed': String(finishedRun.failed),
+    'colonnade/kid': finishedRun.kid,
   };
   await span.complete({ code: 200, annotations });
 }
 
-function newRun(key: Key, by: string, left: number): RewrapProgress {
+function createRun(key: Key, requestedBy: string, left: number): RewrapProgress {
   const nowMs = Date.now();
   return {
     key: key.name,
     kid: activeKid(key) ?? '',
-    by,
+    by: requestedBy,
     startedAtMs: nowMs,
     updatedAtMs: nowMs,
     finishedAtMs: undefined,
@@ -197,7 +198,7 @@ function newRun(key: Key, by: string, left: number): RewrapProgress {
 }
 
 /** The audit record of a run, which is written when the run ends. */
-function describe({ key, by }: RewrapProgress): Parameters<Auditor['begin']>[0] {
+function toAuditRequest({ key, by }: RewrapProgress): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'rewrap',
     requestURI: `/keys/${key}/rewrap`,

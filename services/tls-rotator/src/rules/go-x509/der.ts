@@ -53,12 +53,12 @@ export class Der {
 
   any(part = this.#part): { tag: number; body: Der } {
     const { rest } = this;
-    const [tag = 0, first = 0] = rest;
-    const digits = first < 0x80 ? 0 : first - 0x80;
-    const start = 2 + digits;
-    this.expect(tag % 32 !== 31 && first !== 0x80 && digits <= 4 && rest.length >= start);
-    const length = digits === 0 ? first : rest.readUIntBE(2, digits);
-    const isShortest = digits === 0 || (length >= 0x80 && rest[2] !== 0);
+    const [tag = 0, lengthByte = 0] = rest;
+    const lengthSize = lengthByte < 0x80 ? 0 : lengthByte - 0x80;
+    const start = 2 + lengthSize;
+    this.expect(tag % 32 !== 31 && lengthByte !== 0x80 && lengthSize <= 4 && rest.length >= start);
+    const length = lengthSize === 0 ? lengthByte : rest.readUIntBE(2, lengthSize);
+    const isShortest = lengthSize === 0 || (length >= 0x80 && rest[2] !== 0);
     this.expect(isShortest && rest.length >= start + length);
     this.rest = rest.subarray(start + length);
     return { tag, body: new Der(rest.subarray(start, start + length), part) };

@@ -3,7 +3,7 @@ import { checkAlternativeNames, checkConstraint } from './names.ts';
 
 type Rule = { name: string; neverCritical?: true; check(value: Der): void };
 
-const itemsOf = (value: Der, tag: number = TAG.sequence) => value.read(TAG.sequence).list(tag);
+const readItems = (value: Der, tag: number = TAG.sequence) => value.read(TAG.sequence).list(tag);
 
 /** The extensions that Go looks into, by OID. It accepts any contents in the others. */
 const RULES: Readonly<Record<string, Rule>> = {
@@ -38,7 +38,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   '2.5.29.31': {
     name: 'CRL distribution points',
     check(value) {
-      for (const point of itemsOf(value)) {
+      for (const point of readItems(value)) {
         const names = point.optional(group(0))?.read(group(0));
         while (names?.isAt(field(6))) names.any();
       }
@@ -47,14 +47,14 @@ const RULES: Readonly<Record<string, Rule>> = {
   '2.5.29.32': {
     name: 'certificate policies',
     check(value) {
-      const ids = itemsOf(value).map((policy) => policy.oid({ isLimited: false }));
+      const ids = readItems(value).map((policy) => policy.oid({ isLimited: false }));
       refuseUnless(new Set(ids).size === ids.length, 'lists a certificate policy twice');
     },
   },
   '2.5.29.33': {
     name: 'policy mappings',
     check(value) {
-      for (const pair of itemsOf(value)) {
+      for (const pair of readItems(value)) {
         pair.read(TAG.oid);
         pair.read(TAG.oid);
       }
@@ -84,7 +84,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     name: 'authority information access',
     neverCritical: true,
     check(value) {
-      for (const access of itemsOf(value)) {
+      for (const access of readItems(value)) {
         access.oid();
         access.optional(field(6));
       }

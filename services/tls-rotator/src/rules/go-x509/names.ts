@@ -9,7 +9,7 @@ const [EMAIL, DNS, URI, IP] = [field(1), field(2), field(6), field(7)];
 const isAscii = ({ text }: Der) => /^\p{ASCII}*$/u.test(text);
 
 /** The string types that Go supports in a subject or issuer, by tag. */
-const STRINGS: Rules = {
+const STRING_TYPES: Rules = {
   12: ({ rest }) => isUtf8(rest),
   18: ({ text }) => /^[\d ]*$/u.test(text),
   19: ({ text }) => /^[A-Za-z\d '()+,\-./:=?*&]*$/u.test(text),
@@ -39,9 +39,9 @@ export function checkName(certificate: Der, part: string): void {
     for (const attribute of attributes.list(TAG.sequence)) {
       attribute.oid();
       const { tag, body } = attribute.any();
-      refuseUnless(tag in STRINGS, `has an unsupported string type in its ${part}`);
+      refuseUnless(tag in STRING_TYPES, `has an unsupported string type in its ${part}`);
       refuseUnless(
-        STRINGS[tag]?.(body) === true,
+        STRING_TYPES[tag]?.(body) === true,
         `has a character in its ${part} that the string's type forbids`,
       );
     }
@@ -87,8 +87,8 @@ const hasValidEscapes = (text: string) => !/%(?![\da-f]{2})/iu.test(text);
 
 /** Follows Go's `net/url`, which accepts and refuses other strings than `URL` does. */
 function isUri(text: string): boolean {
-  const parts = /^(?:([a-z][a-z\d+.-]*):)?([^?#]*)[^#]*(.*)$/isu.exec(text) ?? [];
-  const [, scheme = '', rest = '', fragment = ''] = parts;
+  const match = /^(?:([a-z][a-z\d+.-]*):)?([^?#]*)[^#]*(.*)$/isu.exec(text) ?? [];
+  const [, scheme = '', rest = '', fragment = ''] = match;
   if (!/^[ -"$-~]*(?:#\p{ASCII}*)?$/u.test(text) || !hasValidEscapes(fragment)) return false;
   if (!rest.startsWith('/')) return scheme !== '' || (!/^[^/]*:/u.test(rest) && hasValidEscapes(rest));
   const [, user = '', host = ''] = /^\/\/(?:([^/]*)@)?([^/]*)/u.exec(rest) ?? [];

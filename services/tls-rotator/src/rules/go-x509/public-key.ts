@@ -26,7 +26,7 @@ const RULES: Readonly<Record<string, (key: Der, parameters: Der) => void>> = {
   '1.3.101.112': (key, parameters) => key.expect(parameters.isEmpty && key.rest.length === 32),
   '1.2.840.10040.4.1'(key, parameters) {
     const numbers = parameters.read(TAG.sequence);
-    key.expect([key, numbers, numbers, numbers].every((from) => from.integer() > 0n));
+    key.expect([key, numbers, numbers, numbers].every((reader) => reader.integer() > 0n));
   },
 };
 
